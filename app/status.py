@@ -6,6 +6,7 @@ from typing import Any
 
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
+from engine.core.version import VERSION
 from engine.dispatch.outbox import Outbox
 from engine.dispatch.worker import Worker
 from engine.history.retention import in_words
@@ -99,7 +100,9 @@ def _nodes(raft: RaftStatus, view: View, own_address: str, node_id: str) -> list
         )
         for peer in raft.peers
     ]
-    return [own | {"node_id": node_id, "applied_index": raft.applied_index}, *peers]
+    # Just after an upgrade, the log still holds the version that this node ran before.
+    own |= {"node_id": node_id, "version": VERSION, "applied_index": raft.applied_index}
+    return [own, *peers]
 
 
 def _row(
@@ -116,6 +119,7 @@ def _row(
         "node_id": known.node if known else address,
         "address": address,
         "http_address": known.http_address if known else None,
+        "version": known.version if known else None,
         "role": "leader" if address == raft.leader else role,
         "connected": connected,
         "match_index": match_index,

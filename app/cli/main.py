@@ -14,6 +14,7 @@ from typer.main import get_command, get_group
 
 from app.cli.files import Encoding, remember_encoding
 from app.cli.session import ApiKey, Confirmed, Url, remember
+from app.cli.version import VersionOption
 
 GROUPS: Final = {
     "Start": {
@@ -164,6 +165,7 @@ def root(
     api_key: ApiKey = None,
     confirmed: Confirmed = False,
     encoding: Encoding = "",
+    version: VersionOption = False,
 ) -> None:
     """Talk to a Chronos cluster."""
     remember(context, url, api_key, confirmed)

@@ -18,6 +18,7 @@ import yaml
 
 from app.cli.cluster import cluster
 from app.cli.console import console
+from app.cli.version import VersionOption
 from app.cli.worker import worker
 from app.config import FOREVER, Config, load_config
 from app.datadir import KEYS, DataDirTaken, back_up, placed
@@ -63,6 +64,11 @@ Held = Annotated[
         "the node stands by itself, whatever peers the settings name.",
     ),
 ]
+
+
+@app.callback()
+def root(version: VersionOption = False) -> None:
+    """A node of a Chronos cluster."""
 
 
 @app.command()
@@ -285,7 +291,7 @@ def arguments(given: Sequence[str]) -> list[str]:
     >>> arguments(["--http", "127.0.0.1:0"]), arguments(["check-config"]), arguments(["--help"])
     (['serve', '--http', '127.0.0.1:0'], ['check-config'], ['--help'])
     """
-    if given and given[0].startswith("-") and given[0] not in ("--help", "-h"):
+    if given and given[0].startswith("-") and given[0] not in ("--help", "-h", "--version"):
         return ["serve", *given]
     return list(given)
 

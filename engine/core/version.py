@@ -1,6 +1,7 @@
-"""The version of this program; a test holds it equal to the one in `pyproject.toml`."""
+"""The version of Chronos and the level of its log format."""
 
-VERSION = "0.1.0"
+VERSION = "0.1.2"
+"""Unique to each release. `tests/tidy/test_version.py` checks the copies in packaging files."""
 
 BUILT_US = 1_796_083_200_000_000
 """The first of the month of the release: a clock that shows less is wrong."""

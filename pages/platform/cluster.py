@@ -170,6 +170,7 @@ def _live(console: Console) -> None:
             {
                 "node": [node["node_id"] for node in nodes],
                 "role": [[node["role"]] for node in nodes],
+                "version": [node.get("version") for node in nodes],  # 0.1.0 does not list it
                 "raft address": [node["address"] for node in nodes],
                 "REST address": [node["http_address"] or "–" for node in nodes],
                 "log index": [node["match_index"] for node in nodes],

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from engine.core.version import LEVEL
+from engine.core.version import LEVEL, VERSION
 from tests.cluster.jobs_at_work import caught_up, check_nothing_missed, start_jobs, stop_jobs
 from tests.cluster.shares_at_work import check_shares, give_permit_back, use_shares
 from tests.kit.cluster import Cluster, cluster, target, wait_for
@@ -43,6 +43,8 @@ def test_nodes_of_two_builds_run_together_and_are_upgraded_one_by_one(tmp_path: 
             own = [LEVEL] * done + [LEVEL - 1] * (3 - done)
             least = LEVEL if done == 3 else LEVEL - 1
             wait_for(lambda own=own, least=least: levels(nodes) == (own, {least}))  # type: ignore[misc]  # bound at once
+            versions = sorted(row["version"] for row in node.status()["nodes"])
+            assert versions == ["0.1.0"] * (3 - done) + [VERSION] * done
             if done < 3:
                 with pytest.raises(AssertionError, match="canaries"):
                     node.request("POST", CANARY, json=TRIED)

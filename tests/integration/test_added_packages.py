@@ -16,6 +16,7 @@ from typing import Any
 import pytest
 
 from engine.core.clock import rfc3339
+from engine.core.version import VERSION
 from tests.kit.cluster import HTTP, ROOT, Cluster, Node, wait_for
 from tests.kit.program import Program
 
@@ -159,7 +160,7 @@ def test_what_is_broken_is_left_out_and_said(node: Node) -> None:
         "other": "cannot be loaded: it is no detector, as it has no signal",
         "plain": "cannot be loaded: it has no Options under @protocol('plain')",
         "lost": "nothing here reads its group",
-        "older": "is for chronos-cron <0.1, and this is 0.1.0",
+        "older": f"is for chronos-cron <0.1, and this is {VERSION}",
         "tenfold": "cannot be loaded: the detector tenfold is there already",
         "odd": "cannot be loaded: 'odd/{s}' is no plural for a URL",
     }

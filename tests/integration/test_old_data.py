@@ -16,7 +16,7 @@ from app.api.main import describe_app
 from app.api.routing import ApiRoute
 from app.datadir import restore
 from engine.core.clock import SystemClock, rfc3339
-from engine.core.version import LEVEL
+from engine.core.version import LEVEL, VERSION
 from engine.timing.parse import parse_schedule
 from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, Node, cluster, wait_for
 from tests.kit.shapes import check
@@ -60,6 +60,7 @@ def test_the_data_of_an_older_build_opens(tmp_path: Path, level: str) -> None:
         status = node.status()
         assert status["applied_index"] > told["applied_index"]
         assert status["alarms"] == []
+        assert status["nodes"][0]["version"] == VERSION
         jobs = {job["id"]: job for job in node.request("GET", "/api/v1/jobs?limit=1000")["jobs"]}
         assert set(jobs) == {job["id"] for job in told["jobs"]}
         for old in told["jobs"]:

@@ -37,10 +37,11 @@ async def show_fleet(request: Request) -> Response:
 async def upgrade_order(
     request: Request,
     version: Annotated[
-        str, Query(description="That all should have; without it, that of this cluster.")
-    ] = VERSION,
+        str | None, Query(description="The target version. Defaults to this node's version.")
+    ] = None,
 ) -> Response:
     """Say which clusters may be upgraded now, and what the others wait for."""
+    version = version or VERSION
     found = order_of(await _clusters(request), version, services_of(request).clock.now_us())
     return fetched(
         request,

@@ -54,7 +54,8 @@ class ClusterStatus(Shape):
     nodes: list[dict[str, Any]] = Field(
         description="This node first. `clock_offset_us`: how far a node's clock is ahead of the "
         "cluster's time, where this node knows it; `clock_agrees`: whether that is near enough "
-        "to lead."
+        "to lead. `version`: the version that the node reported when it last started; null if it "
+        "has never joined."
     )
     history: HistoryStatus = Field(description="How far the history follows the log.")
     uptime_s: float = 0.0

@@ -12,7 +12,10 @@ from app.cli.session import connected, refuse
 
 app = typer.Typer(help="The nodes, their leader and their log.", no_args_is_help=True)
 
-COLUMNS: Final = ("node_id", "role", "connected", "address", "http_address", "lag", "clock")
+COLUMNS: Final = (
+    *("node_id", "role", "connected", "address", "http_address"),
+    *("lag", "clock", "version"),
+)
 _SHOWN: Final[tuple[str, ...]] = (
     *("node_id", "leader", "term", "jobs_total", "running"),
     *("commit_index", "applied_index", "uptime_s", "version"),

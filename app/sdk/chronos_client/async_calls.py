@@ -1278,7 +1278,7 @@ class AsyncFleet(AsyncAsking):
         """Say which clusters may be upgraded now, and what the others wait for.
 
         Args:
-            version: That all should have; without it, that of this cluster.
+            version: The target version. Defaults to this node's version.
         """
         found: types.UpgradeOrder = await self._asks(
             "GET", "/api/v1/fleet/order", {"version": version}

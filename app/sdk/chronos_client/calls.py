@@ -1254,7 +1254,7 @@ class Fleet(Asking):
         """Say which clusters may be upgraded now, and what the others wait for.
 
         Args:
-            version: That all should have; without it, that of this cluster.
+            version: The target version. Defaults to this node's version.
         """
         found: types.UpgradeOrder = self._asks("GET", "/api/v1/fleet/order", {"version": version})
         return found

@@ -1548,6 +1548,8 @@ class ClusterStatus(TypedDict):
     nodes: list[dict[str, Any]]
     """This node first. `clock_offset_us`: how far a node's clock is ahead of the cluster's
     time, where this node knows it; `clock_agrees`: whether that is near enough to lead.
+    `version`: the version that the node reported when it last started; null if it has never
+    joined.
     """
     history: HistoryStatus
     """How far the history follows the log."""

@@ -2,6 +2,6 @@ apiVersion: v2
 name: chronos
 description: A distributed cron that people trust, with its console.
 type: application
-version: 0.1.0
-appVersion: "0.1.0"
+version: 0.1.2
+appVersion: "0.1.2"
 kubeVersion: ">=1.27-0"
