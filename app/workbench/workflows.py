@@ -14,6 +14,7 @@ from engine.history.readable import Readable
 from engine.history.workflow_steps import PastStep, steps_of
 from engine.model.document import execution_document
 from engine.model.job import Document, Job
+from engine.model.step_output import NestedTooDeeply, parse_output
 from engine.model.workflow import Graph, Step, StepStatus, graph_of, passes
 from engine.state.flows import Items, Progress
 from engine.state.rules.steps import fate_by
@@ -151,8 +152,8 @@ def _shown(output: str) -> Any:
     if not output or len(output) > OUTPUT_SHOWN:
         return output[:OUTPUT_SHOWN] or None
     try:
-        return msgspec.json.decode(output)
-    except msgspec.DecodeError:
+        return parse_output(output)
+    except NestedTooDeeply:
         return output
 
 
@@ -187,6 +188,6 @@ def _together(steps: Mapping[int | None, PastStep]) -> str:
 def _as_json(output: str) -> str:
     try:
         msgspec.json.decode(output)
-    except msgspec.DecodeError:
+    except (msgspec.DecodeError, RecursionError):
         return msgspec.json.encode(output or None).decode()
     return output

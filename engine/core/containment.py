@@ -131,3 +131,12 @@ class contained:  # noqa: N801  # named like `contextlib.suppress`
 def report_item_failure(kind: str, name: str, error: BaseException) -> None:
     """Report an error that the caller caught itself, as `contained` does."""
     item_failures.get().record_failure(kind, name, error)
+
+
+def describe_error(error: BaseException) -> str:
+    """An unexpected error as a short text that can be stored as the reason for a failure.
+
+    >>> describe_error(ZeroDivisionError("division by zero"))
+    'ZeroDivisionError: division by zero'
+    """
+    return f"{type(error).__name__}: {error}"[:500].encode(errors="backslashreplace").decode()

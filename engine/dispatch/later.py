@@ -176,7 +176,7 @@ def _state(body: bytes) -> str:
     """What a status says of the work, in one word; empty where it says none."""
     try:
         said: Any = msgspec.json.decode(body)
-    except (msgspec.DecodeError, UnicodeDecodeError):
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
         return ""
     if not isinstance(said, dict):
         return ""

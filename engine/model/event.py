@@ -123,6 +123,8 @@ def data_of(kind: str, body: bytes) -> dict[str, Any]:
             return {"data": msgspec.json.decode(text)}
         if kind.startswith("text/") or kind.endswith(("/xml", "+xml", "/yaml", "urlencoded")):
             return {"data": text}
+    except RecursionError:
+        raise InvalidDocument([Problem("body", "is nested too deeply", "send less")]) from None
     except (ValueError, msgspec.DecodeError):
         if is_json and kind:
             raise InvalidDocument([Problem("body", f"is not {kind}")]) from None

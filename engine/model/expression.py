@@ -77,6 +77,8 @@ def evaluate(text: str, known: Mapping[str, Any]) -> Any:
     except _TooMany:
         message = f"{text[:60]!r} would go through more than {most:,} values; name one of them"
         raise Faulty(message) from None
+    except OverflowError:
+        raise Faulty(f"{text[:60]!r} uses a number that is too large") from None
     try:
         result = program.eval(data=named)
     except RuntimeError as error:
@@ -197,7 +199,8 @@ def _found(path: re.Match[str], known: Mapping[str, Any]) -> Any:
         except (KeyError, IndexError):
             pass
         raise Faulty(f"{name} has no {key}")
-    return value
+    # `steps` is a lazy mapping, which cannot be encoded as JSON.
+    return dict(value) if type(value) is not dict and isinstance(value, Mapping) else value
 
 
 def _plain(value: Any, room: list[int], splits: bool) -> Any:
@@ -228,7 +231,8 @@ def _shown(value: Any) -> Any:
     if isinstance(value, datetime):
         return rfc3339(from_datetime(value))
     if isinstance(value, timedelta):
-        return format_duration(value // timedelta(microseconds=1))
+        sign = "-" if value < timedelta() else ""
+        return sign + format_duration(abs(value) // timedelta(microseconds=1))
     if isinstance(value, Mapping):
         return {as_text(key): _shown(one) for key, one in value.items()}
     if isinstance(value, list | tuple):

@@ -14,6 +14,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from engine.core.clock import rfc3339
+from engine.core.containment import describe_error, report_item_failure
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
 from engine.core.ids import ExecutionId, Instant, JobId
@@ -22,6 +23,7 @@ from engine.model.execution import Change
 from engine.model.expression import Faulty, as_text, evaluate
 from engine.model.inputs import resolved, with_values
 from engine.model.job import Concurrency, Job
+from engine.model.step_output import DEPTH_MAX, NestedTooDeeply, parse_output
 from engine.model.targets.workflow import (
     Approval,
     Condition,
@@ -116,7 +118,6 @@ class _Plan:
         self._progress = progress
         self._now = now
         self._policies = policies
-        self._graph: Graph = graph_of(progress.workflow)
         self.run = progress.run.id
         self.is_over = progress.is_over
         self.spreads: list[Spread] = []
@@ -130,22 +131,32 @@ class _Plan:
     def make(self, room: int) -> int:
         """Plan what is ready, as far as there is room; how many steps begin."""
         for name, due_us in self._progress.waits.items():
-            if due_us and due_us <= self._now:
-                self._wake(name, self._graph.nodes[name])
-            elif due_us:
-                self.later.append(due_us)
-        if self._progress.ready and self._holds(self._progress.workflow):
-            return 0
-        for name in self._progress.ready:
-            if len(self.going) >= room:
-                self.is_cut = True
-                break
-            node = self._graph.nodes[name]
             try:
-                self._go_on(name, node, room - len(self.going))
+                if due_us and due_us <= self._now:
+                    self._wake(name, self._graph.nodes[name])
+                elif due_us:
+                    self.later.append(due_us)
+            except Exception as error:
+                self._fail_step(name, error)
+        for name in self._progress.ready:
+            try:
+                if self._is_workflow_held:
+                    break
+                if len(self.going) >= room:
+                    self.is_cut = True
+                    break
+                self._go_on(name, self._graph.nodes[name], room - len(self.going))
             except Faulty as error:
                 self._settle(name, StepStatus.FAILED, error=str(error))
+            except Exception as error:
+                self._fail_step(name, error)
         return len(self.going)
+
+    def _fail_step(self, name: str, error: Exception) -> None:
+        """Fail one step because of an unexpected error."""
+        report_item_failure("run", self.run, error)
+        reason = f"the step could not be started: {describe_error(error)}"
+        self._settle(name, StepStatus.FAILED, error=reason)
 
     # ---- what steps are -------------------------------------------------------------------------
 
@@ -250,6 +261,14 @@ class _Plan:
     # ---- what they know -------------------------------------------------------------------------
 
     @cached_property
+    def _graph(self) -> Graph:
+        return graph_of(self._progress.workflow)
+
+    @cached_property
+    def _is_workflow_held(self) -> bool:
+        return self._holds(self._progress.workflow)
+
+    @cached_property
     def _known(self) -> dict[str, Any]:
         """What expressions can use."""
         run, workflow, options = self._progress.run, self._progress.workflow, self._graph.workflow
@@ -292,10 +311,14 @@ class Outputs(Mapping[str, Any]):
     def __getitem__(self, name: str) -> dict[str, Any]:
         """Of one step; an output of JSON is a value."""
         step, items = self._steps[name], self._items.get(name)
-        output: Any = _value(step.output)
-        if items is not None:
-            said = items.outputs
-            output = [_value(said.get(place, "")) for place in range(len(items.values))]
+        try:
+            output = _value(step.output)
+            if items is not None:
+                said = items.outputs
+                output = [_value(said.get(place, "")) for place in range(len(items.values))]
+        except NestedTooDeeply:
+            reason = f"the output of step {name} is nested more than {DEPTH_MAX} levels deep"
+            raise Faulty(reason) from None
         return {"status": str(step.status), "error": step.error, "output": output}
 
     def __iter__(self) -> Iterator[str]:
@@ -307,12 +330,7 @@ class Outputs(Mapping[str, Any]):
         return len(self._steps)
 
 
-@lru_cache(_OUTPUTS_KEPT)
-def _value(output: str) -> Any:
-    try:
-        return msgspec.json.decode(output)
-    except msgspec.DecodeError:
-        return output or None
+_value = lru_cache(_OUTPUTS_KEPT)(parse_output)
 
 
 def _text(value: Any) -> str:

@@ -42,6 +42,7 @@ class Leader:
         door.replica.subscribe(self.due.take)
         self.broken: set[str] = set()
         self.called: list[str] = []
+        self.responses = {"extract": "[1, 2]"}
 
     def finish(self) -> None:
         while self._step():
@@ -74,7 +75,7 @@ class Leader:
             finished_us=one.attempt_started_us + 1,
             status_code=400 if is_broken else 200,
             error="HTTP 400" if is_broken else "",
-            response="[1, 2]" if name == "extract" else "{}",
+            response=self.responses.get(name, "{}"),
             retry_after_us=None if is_broken else 0,
         )
 
@@ -367,3 +368,29 @@ async def test_new_steps_are_tried_beside_the_old_ones(
         await said(client.post(url, params={"version": version}), 202)
         leader.finish()
     assert leader.called == ["new", "old"]
+
+
+@pytest.mark.parametrize("depth", [300, 1_500])
+async def test_a_deeply_nested_response_fails_only_the_step_that_uses_it(
+    client: httpx.AsyncClient, leader: Leader, depth: int
+) -> None:
+    nodes = {
+        "a": {"type": "http", "config": {"url": "http://h/deep"}},
+        "b": {"type": "http", "config": {"url": "http://h/b?s=${{ steps.a.status }}"}},
+        "c": {"type": "http", "config": {"url": "http://h/c"}},
+        "sign": {"type": "approval", "config": {"message": "Continue?"}},
+    }
+    workflow = {"name": "nightly", "nodes": nodes, "edges": ["a -> b", "a -> c", "c -> sign"]}
+    await said(client.post("/api/v1/workflows", json=workflow), 201)
+    leader.responses["a"] = deep = "[" * depth + "]" * depth
+    run = await said(client.post("/api/v1/workflows/default/nightly/trigger"), 202)
+    leader.finish()
+
+    path = f"/api/v1/workflows/default/nightly/runs/{run['id']}"
+    steps = (await said(client.get(path)))["node_states"]
+    assert leader.called == ["a", "c"]
+    assert (steps["a"]["status"], steps["a"]["output"]) == ("success", deep)
+    assert steps["b"]["status"] == "failed"
+    assert steps["b"]["error"] == "the output of step a is nested more than 200 levels deep"
+    assert (await client.post(f"{path}/cancel")).is_success
+    assert (await said(client.get(path)))["status"] == "cancelled"

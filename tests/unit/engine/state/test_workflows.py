@@ -478,3 +478,21 @@ def test_every_step_is_decided_once_whoever_leads(graph, takeovers):
     handled = {edge.split(" -> ")[0] for edge in edges if edge.endswith(": failure")}
     fails = any(fate == "failed" and name not in handled for name, fate in fates.items())
     assert flows.end("exe_1").status is (Status.FAILED if fails else Status.SUCCESS)
+
+
+@pytest.mark.parametrize(
+    ("expression", "output", "error"),
+    [
+        ("steps", '{"a":{"status":"success","error":""', ""),
+        ("duration('1s') - duration('3s')", '"-2s"', ""),
+        ("steps.a.output + 1", "", "uses a number that is too large"),
+    ],
+)
+def test_unusual_expression_values_affect_only_their_step(expression, output, error):
+    flows = Flows(lambda _name, _run: "9" * 400 if error else "1")
+    transform = {"type": "transform", "config": {"output": "${{ " + expression + " }}"}}
+    flows.workflow({"a": HTTP, "b": transform}, "a -> b")
+    assert flows.run().status is (Status.FAILED if error else Status.SUCCESS)
+    step = flows.settled["b"].settled
+    assert step.output.startswith(output)
+    assert error in step.error
