@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
+from engine.core.containment import contained
 from engine.core.ids import ExecutionId, JobId
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.worker import Worker
@@ -50,8 +51,11 @@ class DispatchFeed:
                 if epoch and event.execution.epoch == epoch:
                     job = self._view.sent_by(event.execution)
                     if job is not None:
-                        job = changed(job, event.execution.change)
-                        requests[event.execution.id] = self._request(event.execution, job)
+                        try:
+                            sent = changed(job, event.execution.change)
+                            requests[event.execution.id] = self._request(event.execution, sent)
+                        except Exception as error:
+                            self._worker.fail(Request(execution=event.execution, job=job), error)
             elif type(event) is ExecutionEnded:
                 if event.status is Status.CANCELLED:
                     requests.pop(event.execution.id, None)  # begun and replaced in the same entry
@@ -63,10 +67,12 @@ class DispatchFeed:
 
     def ask(self, executions: Sequence[Execution]) -> None:
         """Have targets asked how far these attempts are, on which they work on."""
-        known = ((one, self._view.sent_by(one)) for one in executions)
-        self._worker.submit(
-            [self._request(one, changed(job, one.change)) for one, job in known if job is not None]
-        )
+        requests = []
+        for execution in executions:
+            if (job := self._view.sent_by(execution)) is not None:
+                with contained("run", execution.id):
+                    requests.append(self._request(execution, changed(job, execution.change)))
+        self._worker.submit(requests)
 
     def _request(self, execution: Execution, job: Job) -> Request:
         # What is tried again has failed, and the traces of all failures are kept.
@@ -79,4 +85,5 @@ class DispatchFeed:
         known = [job for job in map(self._view.job, jobs) if job is not None]
         self._worker.expect(known)
         for secrets in {job.spec.secrets for job in known if job.spec.secrets}:
-            self._expect_secrets(secrets)
+            with contained("secret", ", ".join(secrets)):
+                self._expect_secrets(secrets)

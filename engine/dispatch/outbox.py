@@ -9,9 +9,11 @@ from itertools import chain
 
 import structlog
 
+from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId
-from engine.model.execution import AttemptResult
+from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.raft.batches import RejectedItem, propose_batch
 from engine.raft.store import Store
 from engine.state.messages import Rejected
 from engine.state.messages.executions import RecordExecutions
@@ -156,8 +158,9 @@ class Outbox:
             self._flushing = batch = self._batches.pop()
             if not self._batches and not self._arriving:
                 self._arrived.clear()
-            if batch:  # what woke this may have been taken before
-                await self._propose(batch)
+            # The batch is empty if the results that woke this loop were taken earlier.
+            if batch and (rejected := await self._propose(batch)):
+                await self._propose([_failed(result, error) for result, error in rejected])
             self._flushing = []
             if not self.size:
                 self._idle.set()
@@ -170,15 +173,32 @@ class Outbox:
         except TimeoutError:
             log.warning("results left behind; their attempts will be tried again", count=self.size)
 
-    async def _propose(self, batch: list[AttemptResult]) -> None:
+    async def _propose(self, batch: list[AttemptResult]) -> list[RejectedItem]:
         command = RecordExecutions(results=tuple(batch))
         while True:
             try:
-                answer = await self._store.propose(command, actor=self._node)
+                answer, rejected = await propose_batch(self._store, command, actor=self._node)
             except ChronosError as error:
                 log.warning("results not answered, proposed again", error=str(error))
                 await asyncio.sleep(RETRY_S)
             else:
                 if isinstance(answer, Rejected):
                     log.error("results refused", count=len(batch), reason=answer.message)
-                return
+                return rejected
+
+
+def _failed(result: AttemptResult, error: Exception) -> AttemptResult:
+    """A failure to record instead of a result that the log rejected.
+
+    The attempt is not retried, because its target may have done the work.
+    """
+    report_item_failure("run", result.execution_id, error)
+    return AttemptResult(
+        execution_id=result.execution_id,
+        attempt=result.attempt,
+        outcome=AttemptOutcome.FAILED,
+        started_us=result.started_us,
+        finished_us=result.finished_us,
+        error=f"its result could not be recorded: {describe_error(error)}",
+        retry_after_us=None,
+    )

@@ -14,6 +14,7 @@ from collections import deque
 from collections.abc import Callable
 
 from engine.core.clock import Clock
+from engine.core.containment import report_item_failure
 from engine.core.ids import Instant
 
 READ, WRITE, FAULT = select.EPOLLIN, select.EPOLLOUT, select.EPOLLERR | select.EPOLLHUP
@@ -111,7 +112,10 @@ class Reactor:
             if descriptor == self._wake_read:
                 os.read(self._wake_read, 65536)
             elif (ready := self._ready.get(descriptor)) is not None:
-                ready(descriptor, mask)
+                try:
+                    ready(descriptor, mask)
+                except Exception as error:  # the attempt that uses the socket ends by its timeout
+                    report_item_failure("socket", str(descriptor), error)
         if self._due and min(self._due.values()) <= (now := self._clock.monotonic_us()):
             for action in [action for action, due in self._due.items() if due <= now]:
                 del self._due[action]

@@ -10,6 +10,7 @@ import structlog
 from msgspec import structs
 
 from engine.core.clock import Clock
+from engine.core.containment import report_item_failure
 from engine.core.ids import ExecutionId
 from engine.dispatch.dispatcher import Ended, Request, Unsendable, result_of
 from engine.dispatch.guards.guard import Guards
@@ -85,7 +86,10 @@ class Reports:
             reason = f"its protocol failed to report: {type(error).__name__}: {error}"
             return self.failed(taken, reason)
         if taken.target.guard is not None or result.outcome is not _SUCCESS:
-            self._guards.note(taken, result)
+            try:
+                self._guards.note(taken, result)
+            except Exception as error:  # the result is still valid
+                report_item_failure("job", taken.request.job.id, error)
         return result
 
     # ---- results of attempts that no protocol reports -------------------------------------------

@@ -12,11 +12,13 @@ from collections.abc import Callable
 
 import structlog
 
+from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.dispatch.outbox import Outbox
 from engine.dispatch.reports import Attempt
 from engine.dispatch.worker import Worker
 from engine.model.execution import Status
+from engine.raft.batches import propose_batch
 from engine.raft.store import Store, accepted
 from engine.state.messages.executions import LoseAttempts, Lost
 
@@ -77,10 +79,12 @@ class Watchdog:
             return
         log.error("attempts that nobody holds are declared lost", count=len(lost), first=lost[0])
         try:
-            answer = await self._store.propose(command, actor=self._node)
+            answer, rejected = await propose_batch(self._store, command, actor=self._node)
         except ChronosError as error:
             log.warning("lost attempts not answered, looked at again", error=str(error))
         else:
+            for attempt, cause in rejected:
+                report_item_failure("run", attempt.execution_id, cause)
             if not accepted(answer):
                 log.warning("lost attempts refused", answer=answer)
 

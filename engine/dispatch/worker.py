@@ -17,6 +17,7 @@ import structlog
 from msgspec import structs
 
 from engine.core.clock import Clock
+from engine.core.containment import describe_error, report_item_failure
 from engine.core.ids import ExecutionId, Instant
 from engine.core.registry import UnknownName
 from engine.dispatch.between import Between, Nothing
@@ -193,6 +194,10 @@ class Worker:
         """Take attempts to make; never blocks."""
         self._reactor.order(lambda: self._take(requests))
 
+    def fail(self, request: Request, error: Exception) -> None:
+        """Fail an attempt whose request could not be built; never blocks."""
+        self._reactor.order(lambda: self._fail(request, error))
+
     def expect(self, jobs: Sequence[Job]) -> None:
         """Hear of jobs that are about to fire; never blocks."""
         self._reactor.order(lambda: self._expected.extend(jobs))
@@ -254,11 +259,20 @@ class Worker:
     def _take(self, requests: Sequence[Request]) -> None:
         direct = []
         for request in requests:
-            if self._between.prepares(request):
-                self._prepare(request)
-            else:
-                direct.append(request)
+            try:
+                if self._between.prepares(request):
+                    self._prepare(request)
+                else:
+                    direct.append(request)
+            except Exception as error:
+                self._awaiting.pop(request.execution.id, None)
+                self._fail(request, error)
         self._line_up(direct)
+
+    def _fail(self, request: Request, error: Exception) -> None:
+        """Fail an attempt that was not sent because of an unexpected error."""
+        report_item_failure("job", request.job.id, error)
+        self._on_results([self._reports.unsendable(request, error)])
 
     def _prepare(self, request: Request) -> None:
         """Let an attempt wait for what stands between it and its target."""
@@ -273,14 +287,12 @@ class Worker:
         for request in requests:
             try:
                 target = self._dispatcher(request.job.spec.protocol).target(request)
-            except UnknownName as error:
-                self._on_results([self._reports.unsendable(request, error)])
-            except Exception as error:  # the protocol's own fault, which must not stop the others
-                log.exception("a protocol failed", protocol=request.job.spec.protocol)
-                self._on_results([self._reports.unsendable(request, error)])
-            else:
                 if not request.execution.failures or not self.guards.puts_off(target, request):
                     self._waiting.add(request, target)
+            except UnknownName as error:
+                self._on_results([self._reports.unsendable(request, error)])
+            except Exception as error:
+                self._fail(request, error)
 
     def _make_ready(self) -> None:
         for _ in range(min(EXPECTED_A_TURN, len(self._expected))):
@@ -385,12 +397,19 @@ class Worker:
             if taken is None:
                 log.error("a protocol reported what it does not hold", name=protocol)
                 continue
-            if protocol and self._disturber.delays(taken.request, one):
-                continue
-            if not is_judged and self._between.judges(taken.request):
-                self._judge(taken, result_of(one))
-                continue
-            self._reports.add(taken, one, self._reactor.woke_us)
+            result = one
+            try:
+                if protocol and self._disturber.delays(taken.request, one):
+                    continue
+                if not is_judged and self._between.judges(taken.request):
+                    self._judge(taken, result_of(one))
+                    continue
+            except Exception as error:
+                report_item_failure("job", taken.request.job.id, error)
+                self._judged.discard(attempt)
+                reason = f"its response could not be checked: {describe_error(error)}"
+                result = self._reports.failed(taken, reason)
+            self._reports.add(taken, result, self._reactor.woke_us)
             del self._running[attempt]
             self._waiting.done(taken)
 

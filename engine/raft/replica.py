@@ -18,6 +18,7 @@ from itertools import chain
 
 import msgspec
 
+from engine.core.containment import report_item_failure
 from engine.core.errors import Incompatible
 from engine.core.ids import Instant
 from engine.raft.tail import Line, Tail
@@ -100,6 +101,7 @@ class Replica:
         self._state = State()
         self.view = View(self._state, self.lock)
         self._sinks: list[Sink] = []
+        self._contained: list[Sink] = []
         self._watermark = watermark
         self._on_gap = on_gap
         self._on_restore = on_restore
@@ -113,9 +115,15 @@ class Replica:
         """Up to which level all members understand the log."""
         return self.view.level(self._members)
 
-    def subscribe(self, sink: Sink) -> None:
-        """Hear every committed entry from now on, in order, in the tick thread; never block it."""
+    def subscribe(self, sink: Sink, *, contain_errors: bool = False) -> None:
+        """Call `sink` with every committed entry from now on, in order, in the Raft thread.
+
+        The sink must not block. An exception in it stops the node, unless `contain_errors` is set:
+        then the exception is reported, and only this sink misses the entry.
+        """
         self._sinks.append(sink)
+        if contain_errors:
+            self._contained.append(sink)
 
     def apply(self, index: int, raw: bytes) -> Result:
         """Apply one log entry.
@@ -210,7 +218,12 @@ class Replica:
 
     def _publish(self, committed: Committed) -> None:
         for sink in self._sinks:
-            sink(committed)
+            try:
+                sink(committed)
+            except Exception as error:
+                if sink not in self._contained:
+                    raise
+                report_item_failure("log subscriber", sink.__qualname__, error)
 
 
 _LISTS_JOBS = frozenset(event for event in EVENTS.values() if event.LISTS_JOBS)

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Sequence
 import structlog
 
 from engine.core.clock import Clock
+from engine.core.containment import describe_error, report_item_failure
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.policy.book import Book
 from engine.guard.policy.runs import RunPolicies
@@ -16,14 +17,16 @@ from engine.scheduler.ahead import AHEAD_US, Ahead, Planned
 from engine.scheduler.backfills import plan_backfills
 from engine.scheduler.clock_watch import ClockWatch
 from engine.scheduler.lines import Line, line_after
-from engine.scheduler.planner import GRACE_US, Plan, plan
+from engine.scheduler.planner import FAULT_PAUSE_US, GRACE_US, Plan, plan
 from engine.scheduler.queue import DueQueue
 from engine.scheduler.redrives import plan_redrives
 from engine.scheduler.regions import RegionTurns
 from engine.scheduler.steps_due import StepsDue
-from engine.state.messages import Command, Committed, Event
+from engine.state.messages import Committed, Event
+from engine.state.messages.backfills import BeginBackfill
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.jobs import JobCreated, JobUpdated
+from engine.state.messages.redrives import BeginRedrive
 from engine.state.messages.time import JobsAimed, TimeSetBack
 from engine.state.messages.workflows import AdvanceWorkflows
 from engine.state.view import View
@@ -79,6 +82,8 @@ class Agenda:
         self._watch = ClockWatch(clock)
         self._epoch = 0
         self._since: Instant = 0
+        self._suspended: dict[str, Instant] = {}
+        """Backfills and redrives that the log rejected, and when each is tried again."""
         self.ahead = Ahead()
         self.faults: dict[JobId, str] = {}
         """Jobs that could not be planned, and why: faults of ours."""
@@ -240,15 +245,33 @@ class Agenda:
         """What the runs of workflows go on with."""
         return self._steps.plan(log_now, epoch=self._epoch, policies=self._policies or None)
 
-    def plan_past(self, now: Instant) -> list[Command]:
+    def plan_past(self, now: Instant) -> Sequence[BeginBackfill | BeginRedrive]:
         """What there is room for of backfills and redrives."""
         view, epoch, policies = self._view, self._epoch, self._policies
         commands, faults = plan_backfills(view, epoch=epoch, now=now, policies=policies)
         for job, error in faults:
-            if job not in self.faults:
-                self._fault(job, error)
-        return [*commands, *plan_redrives(view, epoch=epoch, now=now, policies=policies)]
+            self._fault(job, error)
+        redrives = plan_redrives(view, epoch=epoch, now=now, policies=policies)
+        planned: list[BeginBackfill | BeginRedrive] = [*commands, *redrives]
+        if not self._suspended:
+            return planned
+        self._suspended = {key: until for key, until in self._suspended.items() if until > now}
+        return [command for command in planned if command.id not in self._suspended]
+
+    # ---- errors -------------------------------------------------------------------------------
+
+    def suspend_job(self, job: JobId, error: Exception) -> None:
+        """Plan a job again only after a pause, because the log rejected its fire time."""
+        self._fault(job, error)
+        if (fire_us := self._view.next_us(job)) is not None:
+            self._queue.put_off([(self._clock.now_us() + FAULT_PAUSE_US, job, fire_us)])
+
+    def suspend_past(self, command: BeginBackfill | BeginRedrive, error: Exception) -> None:
+        """Continue a backfill or redrive only after a pause, because the log rejected it."""
+        kind = "backfill" if isinstance(command, BeginBackfill) else "redrive"
+        report_item_failure(kind, command.id, error)
+        self._suspended[command.id] = self._clock.now_us() + FAULT_PAUSE_US
 
     def _fault(self, job: JobId, error: Exception) -> None:
-        self.faults[job] = f"{type(error).__name__}: {error}"
-        log.error("a job cannot be planned; it is tried again", job=job, exc_info=error)
+        self.faults[job] = describe_error(error)
+        report_item_failure("job", job, error)

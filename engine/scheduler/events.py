@@ -16,6 +16,7 @@ import orjson
 import structlog
 
 from engine.core.clock import SECOND_US
+from engine.core.containment import contained, describe_error, report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.event_batch import EventBatch
@@ -23,6 +24,7 @@ from engine.model.expression import Faulty
 from engine.model.inputs import takes_values, with_values
 from engine.model.job import Concurrency, Job
 from engine.model.workflow import graph_of
+from engine.raft.batches import RejectedItem, propose_batch
 from engine.raft.store import Store
 from engine.state.messages import Committed
 from engine.state.messages.events import EventsTaken, ReadyBatch, StartBatches
@@ -103,7 +105,10 @@ class DueBatches:
         job = self._view.job(job_id)
         if job is None:  # they only leave
             return AT_ONCE_MAX
-        if self._view.held_at(job, now) is not None:
+        is_held = True
+        with contained("job", job_id):
+            is_held = self._view.held_at(job, now) is not None
+        if is_held:
             return 0
         if job.spec.concurrency is Concurrency.ALLOW:
             return AT_ONCE_MAX
@@ -130,9 +135,21 @@ class DueBatches:
 
 def ready(found: Iterable[tuple[Job | None, EventBatch]]) -> tuple[ReadyBatch, ...]:
     """The batches with what their runs send."""
-    return tuple(
-        _ready(job, batch)._replace(version=job.version if job else 0) for job, batch in found
-    )
+    batches = []
+    for job, batch in found:
+        try:
+            prepared = _ready(job, batch)
+        except Exception as error:
+            prepared = _failed(ReadyBatch(batch.id, len(batch.events)), error)
+        batches.append(prepared._replace(version=job.version if job else 0))
+    return tuple(batches)
+
+
+def _failed(batch: ReadyBatch, error: Exception) -> ReadyBatch:
+    """The batch with a run that fails immediately because of an unexpected error."""
+    report_item_failure("run", batch.id, error)
+    reason = f"the run could not be started: {describe_error(error)}"
+    return batch._replace(change=None, inputs=None, error=reason)
 
 
 def _ready(job: Job | None, batch: EventBatch) -> ReadyBatch:
@@ -213,10 +230,8 @@ class EventRuns:
         if not found:
             return False
         try:
-            command = StartBatches(
-                epoch=self._epoch(), batches=await asyncio.to_thread(ready, found)
-            )
-            await self._store.propose(command, actor=self._node)
+            if rejected := await self._propose(await asyncio.to_thread(ready, found)):
+                await self._propose(tuple(_failed(batch, cause) for batch, cause in rejected))
         except ChronosError as error:
             # Each starts once: proposing again what may be applied already is harmless.
             log.warning("runs of events not answered, planned again", error=str(error))
@@ -224,3 +239,8 @@ class EventRuns:
         for batch in left:
             self._due.add(batch)
         return len(left) < len(found)
+
+    async def _propose(self, batches: tuple[ReadyBatch, ...]) -> list[RejectedItem]:
+        command = StartBatches(epoch=self._epoch(), batches=batches)
+        _, rejected = await propose_batch(self._store, command, actor=self._node)
+        return rejected

@@ -9,10 +9,12 @@ from typing import Final
 import structlog
 
 from engine.core.clock import SECOND_US, Clock
+from engine.core.containment import contained, report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant
 from engine.model.execution import Execution, Status
 from engine.model.targets.heartbeat import heartbeat_of
+from engine.raft.batches import propose_batch
 from engine.raft.store import Store
 from engine.state.messages.executions import Lost
 from engine.state.messages.pings import Ping, RecordPings, Signal
@@ -82,7 +84,7 @@ class Leases:
             if one.is_reported and _is_unheard(view, one, at)
         )
         if unheard:
-            await self._store.propose(RecordPings(pings=unheard[:BATCH_MAX]), actor=self._node)
+            await self._propose(RecordPings(pings=unheard[:BATCH_MAX]))
         leased = [one for one in runs if one.lease is not None]
         self._ask_some(leased, now)
         is_new = self._clock.monotonic_us() - self._since_us < GRACE_US
@@ -93,7 +95,15 @@ class Leases:
         if late or silent:
             attempts = tuple(Lost(one.id, one.attempt) for one in late[:BATCH_MAX])
             command = EndLeases(attempts=attempts, workers=tuple(silent[:BATCH_MAX]))
-            await self._store.propose(command, actor=self._node)
+            await self._propose(command)
+
+    async def _propose(self, command: RecordPings | EndLeases) -> None:
+        _, rejected = await propose_batch(self._store, command, actor=self._node)
+        for item, error in rejected:
+            if isinstance(item, Ping | Lost):
+                report_item_failure("run", item.execution_id, error)
+            else:
+                report_item_failure("worker", str(item), error)
 
     def _ask_some(self, leased: Sequence[Execution], now: Instant) -> None:
         monotonic_us = self._clock.monotonic_us()
@@ -117,5 +127,7 @@ class Leases:
 def _is_unheard(view: View, run: Execution, now: Instant) -> bool:
     """Whether nobody reported in time how a run elsewhere ended."""
     job = view.job(run.job_id)
-    heartbeat = heartbeat_of(job.spec) if job else None
-    return now - run.attempt_started_us > (heartbeat.longest_us if heartbeat else 0)
+    with contained("run", run.id):
+        heartbeat = heartbeat_of(job.spec) if job else None
+        return now - run.attempt_started_us > (heartbeat.longest_us if heartbeat else 0)
+    return False

@@ -12,14 +12,27 @@ from collections.abc import Callable, Iterable, Sequence
 import structlog
 
 from engine.core.clock import Clock
+from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import ChronosError
-from engine.core.ids import Instant, JobId
+from engine.core.ids import ExecutionId, Instant, JobId
+from engine.model.workflow import StepStatus
+from engine.raft.batches import propose_batch
 from engine.raft.store import Store, accepted
 from engine.scheduler.agenda import BATCH_MAX, FIRST_MAX, Agenda
 from engine.scheduler.planner import Plan
 from engine.scheduler.regions import RegionTurns
 from engine.state.messages import Command, Committed, Rejected
-from engine.state.messages.executions import Begin, RecoverExecutions, StartExecutions
+from engine.state.messages.backfills import BeginBackfill
+from engine.state.messages.executions import (
+    Begin,
+    CancelExecution,
+    Fire,
+    RecoverExecutions,
+    Skip,
+    StartExecutions,
+)
+from engine.state.messages.redrives import BeginRedrive
+from engine.state.messages.workflows import AdvanceWorkflows, Going, Settled, Spread
 
 log = structlog.get_logger(__name__)
 
@@ -189,7 +202,9 @@ class Scheduler:
 
     async def _propose(self, command: Command) -> bool:
         try:
-            result = await self._store.propose(command, actor=self._node)
+            result, rejected = await propose_batch(self._store, command, actor=self._node)
+            for item, cause in rejected:
+                await self._fail_item(command, item, cause)
         except ChronosError as error:
             # Claims are compare-and-set: proposing again what may be applied already is harmless.
             log.warning("claims not answered, planned again", error=str(error))
@@ -199,5 +214,28 @@ class Scheduler:
         if isinstance(result, Rejected):
             log.warning("claims refused", message=result.message)
             self._agenda.rebuild()
-            return result.code != "NO_LEADER"
+            if result.code == "NO_LEADER":
+                return False
+            await asyncio.sleep(RETRY_S)
         return True
+
+    async def _fail_item(self, command: Command, item: object, error: Exception) -> None:
+        """Keep an item that the log rejected from being proposed again and again."""
+        reason = f"the scheduler could not record it: {describe_error(error)}"
+        if isinstance(command, BeginBackfill | BeginRedrive):
+            self._agenda.suspend_past(command, error)
+        elif isinstance(item, Fire | Skip):
+            self._agenda.suspend_job(item.job_id, error)
+        elif isinstance(command, AdvanceWorkflows) and isinstance(item, Going | Settled | Spread):
+            report_item_failure("run", item.run, error)
+            failed = Settled(item.run, item.node, StepStatus.FAILED, error=reason)
+            failure = AdvanceWorkflows(epoch=command.epoch, settled=(failed,))
+            if not accepted(await self._store.propose(failure, actor=self._node)):
+                await self._cancel(item.run, reason)
+        else:  # the start of an attempt, or the end of a workflow run
+            run = item.execution_id if isinstance(item, Begin) else str(item)
+            report_item_failure("run", run, error)
+            await self._cancel(run, reason)
+
+    async def _cancel(self, run: ExecutionId, reason: str) -> None:
+        await self._store.propose(CancelExecution(id=run, reason=reason), actor=self._node)

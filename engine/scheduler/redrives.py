@@ -1,10 +1,11 @@
-"""What a leader proposes for the redrives that are running; pure."""
+"""What a leader proposes for the redrives that are running."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from typing import Final
 
+from engine.core.containment import contained
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.policy.runs import RunPolicies
 from engine.model.job import Concurrency
@@ -26,9 +27,9 @@ def plan_redrives(
             continue
         behind_us = min(now - redrive.next_us, BEHIND_US)
         room = min(AT_ONCE_MAX, 1 + behind_us // max(1, redrive.every_us))
-        runs = tuple(_runs(view, redrive, room, now, policies))
-        if runs:
-            commands.append(BeginRedrive(epoch=epoch, id=redrive.id, runs=runs))
+        with contained("redrive", redrive.id):
+            if runs := tuple(_runs(view, redrive, room, now, policies)):
+                commands.append(BeginRedrive(epoch=epoch, id=redrive.id, runs=runs))
     return commands
 
 

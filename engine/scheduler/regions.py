@@ -7,6 +7,7 @@ from itertools import islice
 from typing import Final
 
 from engine.core.clock import Clock
+from engine.core.containment import report_item_failure
 from engine.core.ids import Instant, JobId
 from engine.federation.peer import Peer
 from engine.federation.turns import Elsewhere, turn_of
@@ -81,5 +82,9 @@ class RegionTurns:
 
     def _is_mine(self, key: JobId, first: Instant, now: Instant) -> bool:
         job = self._view.job(key)
-        there = None if job is None else self.elsewhere(job, first, now)
+        try:
+            there = None if job is None else self.elsewhere(job, first, now)
+        except Exception as error:
+            report_item_failure("job", key, error)
+            return True  # its fire time is not decided, so it must be reported as behind
         return there is None or there.is_own

@@ -15,6 +15,7 @@ from typing import Final, Protocol
 import structlog
 
 from engine.core.clock import SECOND_US, Clock
+from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant, JobId, execution_id
 from engine.core.version import BUILT_US
@@ -169,8 +170,8 @@ def _aims(
             if job.enabled:
                 following = without(view.fires(job), ran).next_after(at)
                 next_us = min([*_reopened(job, ahead), *_known(following)], default=None)
-        except Exception:  # a fault of ours in one job, which must not stop the others
-            log.exception("a job cannot be planned by the right time", job=job.id)
+        except Exception as error:
+            report_item_failure("job", job.id, error)
             continue
         if ran or next_us != view.next_us(job.id):
             aims.append(Aim(job.id, next_us, ran))

@@ -14,6 +14,7 @@ from typing import Final
 import structlog
 
 from engine.core.clock import SECOND_US
+from engine.core.containment import contained
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 from engine.dispatch.guards.guard import ALL, Aside, Guards, Shown
@@ -219,7 +220,10 @@ class TargetKeeper:
     def _calls_another(self, one: Execution) -> bool:
         view = self._store.view
         job = view.job(one.job_id)
-        return job is not None and reached_by(view.asked(job, one.job_version).spec) != one.awaits
+        if job is not None:
+            with contained("run", one.id):
+                return reached_by(view.asked(job, one.job_version).spec) != one.awaits
+        return False
 
 
 def _is_well(shown: Shown) -> bool:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
+from engine.core.containment import contained
 from engine.core.durations import parse_duration
 from engine.core.rates import Rate, parse_rate
 from engine.model.kinds.target import TargetSpec
@@ -55,7 +56,10 @@ class LimitBook:
     """The limits that people described, by their addresses."""
 
     def __init__(self, described: Iterable[Resource] = ()):
-        specs = [TargetSpec.model_validate(one.body) for one in described]
+        specs = []
+        for target in described:
+            with contained("target", target.key):
+                specs.append(TargetSpec.model_validate(target.body))
         self._rules = [
             (_rule(spec.address), limits_of(spec))
             for spec in sorted(specs, key=lambda spec: len(spec.address), reverse=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
@@ -78,7 +79,9 @@ class RunPolicies:
                 return False
             job = find(job_id)
             if job is not None and self._passed.get(job.id) is not job.spec:
-                self._verdicts(job)
+                # `denials` raises the same error when the job is due, and the planner reports it.
+                with suppress(Exception):
+                    self._verdicts(job)
         return True
 
     def denials(self, job: Job, first: Instant, last: Instant) -> list[Denial]:

@@ -12,6 +12,7 @@ from engine.dispatch.dispatcher import Request, Unsendable, WorkerLimits
 from engine.dispatch.worker import Worker
 from engine.model.execution import AttemptResult
 from tests.kit.cluster import wait_for
+from tests.kit.item_failures import Injector
 from tests.unit.engine.dispatch.test_contained import Bench, Plain, request
 
 
@@ -95,3 +96,17 @@ def test_an_answer_counts_as_it_was_judged(bench: Bench, between: Patient) -> No
     assert {one: found.error for one, found in bench.outcomes().items()} == {
         mine.execution.id: "as judged"
     }
+
+
+@pytest.mark.parametrize("hook", ["prepares", "prepare", "judges", "judge"])
+def test_an_error_in_a_hook_fails_only_that_attempt(
+    bench: Bench, between: Patient, monkeypatch: pytest.MonkeyPatch, hook: str
+) -> None:
+    bad, good = request(f"{hook.rstrip('s')}d", "http"), request("other", "http")
+    Injector(monkeypatch).fail(between, hook, lambda asked, *_: asked.job.id == bad.job.id)
+    bench.worker.submit([bad, good])
+    wait_for(lambda: len(bench.results) == 2, what="both attempts are reported")
+    results = {result.execution_id: result for result in bench.results}
+    assert results[good.execution.id].outcome == "success"
+    assert results[bad.execution.id].outcome == "failed"
+    assert "injected" in results[bad.execution.id].error
