@@ -17,11 +17,13 @@ from typing import Final, NamedTuple
 import structlog
 
 from engine.core.clock import SECOND_US, Clock
+from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant, new_salt
 from engine.guard.caller import Caller
 from engine.guard.need import Need
 from engine.history.rows import action_of
+from engine.raft.batches import propose_batch
 from engine.raft.store import Store
 from engine.state.messages import Command
 from engine.state.messages.audit import Attempt, NoteAttempts
@@ -119,7 +121,10 @@ class Attempts:
         with contextlib.suppress(ChronosError):  # there is no leader: later
             while self._waiting:
                 batch = tuple(self._waiting[:BATCH_MAX])
-                await self._store.propose(NoteAttempts(attempts=batch), actor=self._node)
+                command = NoteAttempts(attempts=batch)
+                _, rejected = await propose_batch(self._store, command, actor=self._node)
+                for _, error in rejected:
+                    report_item_failure("audit record", "denied request", error)
                 del self._waiting[:BATCH_MAX]
 
     def _due(self, *, whole: bool) -> list[Attempt]:

@@ -16,6 +16,7 @@ from app.backups.places import Places
 from app.backups.storage import Storage
 from app.depots.depot import Depot
 from engine.core.clock import SECOND_US, Clock
+from engine.core.containment import describe_error, report_item_failure
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, NotReady
 from engine.dispatch.secrets import OpenConnection
@@ -98,6 +99,9 @@ class Depots:
             except (ChronosError, OSError, duckdb.Error, msgspec.MsgspecError) as error:
                 log.warning("attempts do not move", depot=one.name, error=str(error))
                 faults[one.name] = str(error) or type(error).__name__
+            except Exception as error:
+                report_item_failure("cold storage", one.name, error)
+                faults[one.name] = describe_error(error)
 
     async def _tend(self, one: Resource) -> None:
         spec = DepotSpec.model_construct(None, **one.body)

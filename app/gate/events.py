@@ -15,6 +15,7 @@ from app.gate.proposer import DECIDE_TRIES, Proposer
 from app.gate.refused import Refused, refused
 from app.gate.schemas import Schemas
 from engine.core.clock import SECOND_US, Clock
+from engine.core.containment import contained, describe_error, report_item_failure
 from engine.core.ids import (
     ExecutionId,
     Instant,
@@ -36,6 +37,7 @@ from engine.state.rules.sequences import PART
 from engine.state.view import View
 
 FindTaken = Callable[[Collection[int]], dict[int, ExecutionId]]
+OnUnfit = Callable[[Event, Exception], None]
 UNDER_WAY_BYTES: Final = 8 << 20
 """So large may be what a node has the log take, but for a single request."""
 TYPES_KEPT: Final = 10_000
@@ -94,8 +96,9 @@ class _Listeners:
 
 def _listeners(view: View) -> Iterator[_Listener]:
     for resource in view.resources("trigger"):
-        if (listener := _listener(resource)).spec.enabled:
-            yield listener
+        with contained("trigger", f"{resource.namespace}/{resource.name}"):
+            if (listener := _listener(resource)).spec.enabled:
+                yield listener
 
 
 def _listener(trigger: Resource) -> _Listener:
@@ -149,6 +152,7 @@ class Events:
         namespace: str | None = None,
         only: str = "",
         dry_run: bool = False,
+        on_unfit: OnUnfit | None = None,
     ) -> list[list[Fate]]:
         """Give events to the triggers of the namespaces where whoever acts may send them.
 
@@ -158,6 +162,8 @@ class Events:
             namespace: only the triggers there.
             only: the key of the only trigger that is asked.
             dry_run: say what would come of it, and do nothing.
+            on_unfit: called, in a thread, for an event that is too large or cannot be encoded.
+                The other events are taken. Without it, such an event fails the whole call.
 
         Returns:
             For each event what came of it at each trigger that listens to its type.
@@ -169,7 +175,7 @@ class Events:
         places = access_of(actor).where("event:create")
         if namespace is not None:
             places = places.within(Places(frozenset((namespace,))))
-        fates, passed, left = await asyncio.to_thread(self._match, events, places, only)
+        fates, passed, left = await asyncio.to_thread(self._match, events, places, only, on_unfit)
         if dry_run or not (passed or left):
             return fates
         size = sum(len(one.event.event) for _, _, one in passed)
@@ -201,7 +207,7 @@ class Events:
     # ---- which triggers they pass -----------------------------------------------------------
 
     def _match(
-        self, events: Sequence[Event], places: Places, only: str
+        self, events: Sequence[Event], places: Places, only: str, on_unfit: OnUnfit | None
     ) -> tuple[list[list[Fate]], list[tuple[int, int, _Passed]], list[tuple[Intake, str, str]]]:
         """What becomes of each event; of what passed, where that stands; and what is left."""
         fates: list[list[Fate]] = []
@@ -214,17 +220,24 @@ class Events:
         intakes: dict[str, Intake] = {}
         for number, event in enumerate(events):
             fates.append([])
-            text = orjson.dumps(event).decode()
-            if len(text) > EVENT_BYTES_MAX:
-                message = f"event {event['id'][:80]!r} has more than {EVENT_BYTES_MAX:,} bytes"
-                raise Refused("TOO_LARGE", message)
+            try:
+                text = _encode(event)
+            except (Refused, orjson.JSONEncodeError) as error:
+                if on_unfit is None:
+                    raise
+                on_unfit(event, error)
+                continue
             for one in listeners.of(event["type"]):
                 is_asked = one.resource.key == only if only else not one.spec.has_own_source
                 if not is_asked or one.resource.namespace not in places:
                     continue
-                if (intake := intakes.get(one.name)) is None:
-                    intake = intakes[one.name] = self._intake(one, now)
-                found = self._schemas.fault(event) or _ask(one, intake, event, text)
+                try:
+                    if (intake := intakes.get(one.name)) is None:
+                        intake = intakes[one.name] = self._intake(one, now)
+                    found = self._schemas.fault(event) or _ask(one, intake, event, text)
+                except Exception as error:
+                    report_item_failure("trigger", one.name, error)
+                    intake, found = one.intake, f"the trigger failed: {describe_error(error)}"
                 if isinstance(found, _Passed):
                     passed.append((number, len(fates[-1]), found))
                     fates[-1].append(Fate(one.name))
@@ -296,6 +309,14 @@ class Events:
         if known or forgotten:
             known |= self._find_taken(marks if forgotten else known)
         return known, upto
+
+
+def _encode(event: Event) -> str:
+    text = orjson.dumps(event).decode()
+    if len(text) > EVENT_BYTES_MAX:
+        message = f"event {event['id'][:80]!r} has more than {EVENT_BYTES_MAX:,} bytes"
+        raise Refused("TOO_LARGE", message)
+    return text
 
 
 def _ask(listener: _Listener, intake: Intake, event: Event, text: str) -> _Passed | str:

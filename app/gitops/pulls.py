@@ -16,6 +16,7 @@ from app.gitops.offers import Offers
 from app.gitops.planning import Planner
 from app.notify.sending import page_at
 from engine.core.clock import Clock
+from engine.core.containment import report_item_failure
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
@@ -70,8 +71,11 @@ class PullPlans:
         try:
             while True:
                 for one in self._view.resources(REPOSITORY):
-                    if self._is_due(one) or await self._offers.is_due(one):
-                        await self.look(one)
+                    try:
+                        if self._is_due(one) or await self._offers.is_due(one):
+                            await self.look(one)
+                    except Exception as error:
+                        report_item_failure("repository", one.name, error)
                 await asyncio.sleep(LOOK_S)
         finally:
             self._looked.clear()
@@ -119,7 +123,9 @@ class PullPlans:
                         continue
                     try:
                         await self._tell(one, forge, pull)
-                    except (ChronosError, OSError) as error:  # the others are told all the same
+                    except Exception as error:  # the other pull requests still get their plans
+                        if not isinstance(error, ChronosError | OSError):
+                            report_item_failure("pull request", f"{one.name}#{pull.number}", error)
                         faults.append(f"{pull.number}: {words(error)}")
                     else:
                         self._told[one.name, pull.number] = pull.head, state

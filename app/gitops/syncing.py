@@ -16,8 +16,9 @@ from app.gitops.faults import placed, words
 from app.gitops.fetcher import Fetcher
 from app.gitops.plan import Plan, Thing, drifted, file_of, is_much, plan_of, version_of
 from engine.core.clock import Clock
+from engine.core.containment import report_item_failure
 from engine.core.durations import parse_duration
-from engine.core.errors import ChronosError, InvalidDocument
+from engine.core.errors import ChronosError, InvalidDocument, NotReady, OutcomeUnknown
 from engine.core.ids import Instant, new_request_id
 from engine.dispatch.secrets import OpenConnection
 from engine.model.kinds import KINDS
@@ -74,8 +75,13 @@ class Repositories:
         self._looked.clear()
         while True:
             for one in self._store.view.resources(REPOSITORY):
-                if one.body.get("enabled", True) and (why := await self.is_due(one)):
-                    await self.look(one, is_forced=why != "time")
+                try:
+                    if one.body.get("enabled", True) and (why := await self.is_due(one)):
+                        await self.look(one, is_forced=why != "time")
+                except (NotReady, OutcomeUnknown) as error:
+                    log.warning("sync status not recorded", repository=one.name, error=str(error))
+                except Exception as error:
+                    report_item_failure("repository", one.name, error)
             await asyncio.sleep(LOOK_S)
 
     async def is_due(self, one: Resource) -> str:
@@ -101,7 +107,9 @@ class Repositories:
         self._looked[one.name] = now, one.version
         try:
             await self.sync(one, synced, is_forced=is_forced)
-        except (ChronosError, OSError) as error:
+        except Exception as error:
+            if not isinstance(error, ChronosError | OSError):
+                report_item_failure("repository", one.name, error)
             fault = words(error)
             log.warning("repository not synced", repository=one.name, error=fault)
             if fault != synced.fault:

@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from app.notify.rules import Rule, deadlines
 from app.observe.runs import MISSED
+from engine.core.containment import contained, report_item_failure
 from engine.core.durations import parse_duration
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.dispatch.reached import server_reached
@@ -109,9 +110,13 @@ class Heard:
     def after(self, number: int, now: Instant) -> tuple[int, list[Alert]]:
         """What was heard since `number`, 0 for all that is fresh, and the number to go on from."""
         with self._lock:
-            news = [one for one in self._events.values() if one[0] > number]
-        alerts = [_alert(event, at) for _, at, event in news if at >= now - FRESH_US]
-        return max((one[0] for one in news), default=number), alerts
+            news = [(key[1], entry) for key, entry in self._events.items() if entry[0] > number]
+        alerts = []
+        for job_id, (_, at, event) in news:
+            if at >= now - FRESH_US:
+                with contained("job", job_id):
+                    alerts.append(_alert(event, at))
+        return max((entry[0] for _, entry in news), default=number), alerts
 
 
 def _alert(event: Event, seen: Instant) -> Alert:
@@ -155,16 +160,20 @@ def lasting(
     `tallies` are of the runs of 30 days. `foreseen` is what forecasts say, and `spent`
     what budgets of money do; where nobody looked yet, what was said before lasts.
     """
-    yield from _still(view, now, AlertKind.FORECAST) if foreseen is None else foreseen
-    yield from _still(view, now, AlertKind.BUDGET, f":{OF_COSTS}") if spent is None else spent
+    yield from open_alerts(view, now, AlertKind.FORECAST) if foreseen is None else foreseen
+    yield from open_alerts(view, now, AlertKind.BUDGET, f":{OF_COSTS}") if spent is None else spent
     yield from _waiting(view, now)
     for rule in rules:
-        if rule.spec.objective:
-            yield from _overdrawn(view, rule, tallies, now)
-        if rule.spec.longer_than:
-            yield from _long(view, rule, now)
-        if rule.spec.done_by and AlertKind.NOT_DONE in rule.spec.on:
-            yield from _not_done(view, rule, now)
+        with contained("alert rule", rule.key) as outcome:
+            if rule.spec.objective:
+                yield from _overdrawn(view, rule, tallies, now)
+            if rule.spec.longer_than:
+                yield from _long(view, rule, now)
+            if rule.spec.done_by and AlertKind.NOT_DONE in rule.spec.on:
+                yield from _not_done(view, rule, now)
+        if outcome.error is not None:  # its state is unknown, so its incidents stay open
+            for kind in (AlertKind.BUDGET, AlertKind.LONG, AlertKind.NOT_DONE):
+                yield from open_alerts(view, now, kind, f":{rule.key}:")
     is_wanted = any(AlertKind.FINDING in rule.spec.on for rule in rules)
     for finding in view.findings() if is_wanted else ():
         if finding.state is FindingState.OPEN and not finding.job_name:
@@ -225,7 +234,11 @@ def _not_done(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
         last = view.last_run(job.id)
         if last and last.status is Status.SUCCESS and last.scheduled_us > since:
             continue
-        fire = view.fires(job).next_after(max(since, job.created_at))
+        try:
+            fire = view.fires(job).next_after(max(since, job.created_at))
+        except Exception as error:
+            report_item_failure("job", job.id, error)
+            continue
         if fire is not None and fire <= until:
             title = f"{name_of(job)} was not done by {rule.spec.done_by}"
             cause = "it failed" if last and last.scheduled_us >= fire else "it did not run"
@@ -234,8 +247,8 @@ def _not_done(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
             yield Alert(AlertKind.NOT_DONE, key, fire, now, title, cause, job.id)
 
 
-def _still(view: View, now: Instant, kind: AlertKind, part: str = "") -> Iterator[Alert]:
-    """What was said before, of a kind and with a part in its key."""
+def open_alerts(view: View, now: Instant, kind: AlertKind, part: str = "") -> Iterator[Alert]:
+    """Alerts that keep the open incidents of a kind open, if their key contains `part`."""
     for one in view.incidents():
         if one.kind is kind and one.is_open and part in one.key:
             job_id = one.jobs[-1] if one.jobs else ""

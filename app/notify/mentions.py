@@ -15,6 +15,7 @@ from msgspec import structs
 from app.gate.discussions import COMMENTS, DISCUSSION, WAITING, comments_of
 from app.notify.sending import Note, Sender, Undelivered, page_at
 from engine.core.clock import Clock
+from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant, new_request_id
 from engine.model.incident import News
@@ -66,9 +67,14 @@ class Mentions:
             seen, again_us = view.resource_changes, now + int(AGAIN_S * 1e6)
             discussions = view.resources(DISCUSSION)
             try:
-                for one in discussions:
-                    if any(comment[WAITING] for comment in comments_of(one)):
-                        await self._tell(one, now)
+                for discussion in discussions:
+                    try:
+                        if any(comment[WAITING] for comment in comments_of(discussion)):
+                            await self._tell(discussion, now)
+                    except ChronosError:
+                        raise
+                    except Exception as error:
+                        report_item_failure("discussion", discussion.key, error)
                 await self._forget(discussions)
             except ChronosError as error:
                 log.warning("who was mentioned is told later", error=str(error))
@@ -83,6 +89,10 @@ class Mentions:
                 except Undelivered as error:
                     log.warning("a mention did not arrive", channel=key, error=str(error))
                     if not error.is_final and now - comment["at_us"] < GIVEN_UP_US:
+                        continue
+                except Exception as error:
+                    report_item_failure("channel", key, error)
+                    if now - comment["at_us"] < GIVEN_UP_US:
                         continue
                 told.add((comment["id"], key))
         latest = self._store.view.resource(discussion.key)

@@ -19,9 +19,11 @@ from app.notify.planning import plan
 from app.notify.rules import Rule, rules_of
 from app.notify.sending import Undelivered
 from engine.core.clock import Clock
+from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant, JobId
 from engine.model.incident import Incident, Message
+from engine.raft.batches import propose_batch
 from engine.raft.store import Store
 from engine.state.messages.incidents import RecordIncidents
 
@@ -126,7 +128,11 @@ class Notifier:
             sent = self._sent.copy()
             incidents = tuple(_updated(one, sent) for one in news.values())
             command = RecordIncidents(epoch=epoch, incidents=incidents)
-            await self._store.propose(command, actor=self._node)
+            _, rejected = await propose_batch(self._store, command, actor=self._node)
+            for incident, error in rejected:
+                report_item_failure("incident", incident.key, error)
+                for message in incident.messages:  # stays in `_sent`, so that it is not resent
+                    sent.pop(message.id, None)
             for identity in sent:
                 del self._sent[identity]
         self._number = number

@@ -1,4 +1,4 @@
-"""What becomes of alerts: which incidents begin and end, and who is sent a message of it. Pure."""
+"""What becomes of alerts: which incidents begin and end, and who is sent a message of it."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from msgspec import structs
 
 from app.notify.alerts import Alert
 from app.notify.rules import Rule
+from engine.core.containment import report_item_failure
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant, incident_id
 from engine.model.execution import Status
@@ -59,17 +60,30 @@ def plan(
     changed = []
     for key in known | causes:
         before = known.get(key)
-        incident = _with_alerts(before, causes.get(key, []), now)
-        if incident.is_open or now - incident.resolved_us < ENDED_US:
-            messages = list(_messages(view, incident, rules, now))
-            if not messages and _is_over(view, incident, now, lasts=key in causes):
-                incident = structs.replace(incident, resolved_us=now)
-                messages = list(_messages(view, incident, rules, now))
-            if messages:
-                incident = structs.replace(incident, messages=(*incident.messages, *messages))
+        try:
+            incident = _with_alerts(before, causes.get(key, []), now)
+            incident = _advance(view, incident, rules, now, lasts=key in causes)
+        except Exception as error:
+            report_item_failure("incident", key, error)
+            continue
         if incident is not before:
             changed.append(incident)
     return changed
+
+
+def _advance(
+    view: View, incident: Incident, rules: Sequence[Rule], now: Instant, *, lasts: bool
+) -> Incident:
+    """The incident with the messages that are due, resolved if it is over."""
+    if not incident.is_open and now - incident.resolved_us >= ENDED_US:
+        return incident
+    messages = list(_messages(view, incident, rules, now))
+    if not messages and _is_over(view, incident, now, lasts=lasts):
+        incident = structs.replace(incident, resolved_us=now)
+        messages = list(_messages(view, incident, rules, now))
+    if messages:
+        incident = structs.replace(incident, messages=(*incident.messages, *messages))
+    return incident
 
 
 def _gathered(alerts: Sequence[Alert], known: dict[str, Incident]) -> Iterator[Alert]:
@@ -171,18 +185,21 @@ def _news(
         return
     near = tuple(_near(view, incident))
     for rule in rules:
-        if not _wants(view, rule, incident, now):
-            continue
-        spec = rule.spec
-        channels = tuple(_on_call(view, channel_keys(spec.channels, rule.namespace), now))
-        channels = channels or near
-        yield from ((channel, News.OPENED) for channel in channels)
-        if spec.escalate_after:
-            opened = [made.get(incident.message(key, News.OPENED, now).id) for key in channels]
-            since = min((one.made_us for one in opened if one), default=now)
-            if now - since >= parse_duration(spec.escalate_after):
-                escalated = _on_call(view, channel_keys(spec.escalate_to, rule.namespace), now)
-                yield from ((channel, News.ESCALATED) for channel in escalated)
+        try:
+            if not _wants(view, rule, incident, now):
+                continue
+            spec = rule.spec
+            channels = tuple(_on_call(view, channel_keys(spec.channels, rule.namespace), now))
+            channels = channels or near
+            yield from ((channel, News.OPENED) for channel in channels)
+            if spec.escalate_after:
+                opened = [made.get(incident.message(key, News.OPENED, now).id) for key in channels]
+                since = min((one.made_us for one in opened if one), default=now)
+                if now - since >= parse_duration(spec.escalate_after):
+                    escalated = _on_call(view, channel_keys(spec.escalate_to, rule.namespace), now)
+                    yield from ((channel, News.ESCALATED) for channel in escalated)
+        except Exception as error:
+            report_item_failure("alert rule", rule.key, error)
 
 
 def _near(view: View, incident: Incident) -> Iterator[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
+from engine.core.containment import contained
 from engine.core.ids import Instant
 from engine.model.kinds.rule import RuleSpec, minute_of
 from engine.model.resource import key_of
@@ -28,10 +29,10 @@ class Rule(NamedTuple):
 
 def rules_of(view: View) -> list[Rule]:
     """All that are enabled."""
-    written = [
-        Rule(one.key, one.namespace, RuleSpec.model_validate(one.body))
-        for one in view.resources("rule")
-    ]
+    written = []
+    for rule in view.resources("rule"):
+        with contained("alert rule", rule.key):
+            written.append(Rule(rule.key, rule.namespace, RuleSpec.model_validate(rule.body)))
     if all(rule.key != DEFAULT for rule in written):
         written.append(Rule(DEFAULT, "default", RuleSpec()))
     return [rule for rule in written if rule.spec.enabled]

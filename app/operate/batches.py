@@ -1,4 +1,4 @@
-"""The batches that rules watch: what is left of each, and what its forecast says. Pure.
+"""The batches that rules watch: what is left of each, and what its forecast says.
 
 A rule's batch of a day is what its jobs have to run between two deadlines. It is looked at from its
 first fire time until its last run has ended, also where that is after the deadline. Jobs that run
@@ -12,10 +12,11 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from analytics.models.batch_fires import runs_all_day, some_fires
-from app.notify.alerts import Alert, name_of
+from app.notify.alerts import Alert, name_of, open_alerts
 from app.notify.rules import Rule, deadlines
 from app.operate.tasks import Batch, BatchEnd, BatchPart
 from engine.core.clock import to_datetime
+from engine.core.containment import contained
 from engine.core.ids import Instant, JobId
 from engine.model.dependencies import Condition
 from engine.model.execution import Execution, Status
@@ -45,17 +46,20 @@ def watched(view: View, rules: Sequence[Rule], now: Instant) -> tuple[list[Watch
     for one in view.open_executions() if rules else ():
         opened[one.job_id].append(one)
     for rule in rules:
-        jobs = [job for job in view.jobs() if job.enabled and rule.spec.covers(job)]
-        if len(jobs) > JOBS_MAX:
-            refused.append(_too_many(rule, len(jobs), now))
-            continue
-        before, last, following = deadlines(rule.spec, now)
-        jobs = [job for job in jobs if not runs_all_day(view.fires(job), last)]
-        for since, until in ((before, last), (last, following)):
-            if parts := list(_parts(view, jobs, opened, since, until, now)):
-                day, _ = _shown(rule, until)
-                key = f"{AlertKind.FORECAST}:{rule.key}:{day}"
-                found.append(Watched(rule, Batch(key, now, until, parts)))
+        with contained("alert rule", rule.key) as outcome:
+            jobs = [job for job in view.jobs() if job.enabled and rule.spec.covers(job)]
+            if len(jobs) > JOBS_MAX:
+                refused.append(_too_many(rule, len(jobs), now))
+                continue
+            before, last, following = deadlines(rule.spec, now)
+            jobs = [job for job in jobs if not runs_all_day(view.fires(job), last)]
+            for since, until in ((before, last), (last, following)):
+                if parts := list(_parts(view, jobs, opened, since, until, now)):
+                    day, _ = _shown(rule, until)
+                    key = f"{AlertKind.FORECAST}:{rule.key}:{day}"
+                    found.append(Watched(rule, Batch(key, now, until, parts)))
+        if outcome.error is not None:  # its state is unknown, so its incidents stay open
+            refused += open_alerts(view, now, AlertKind.FORECAST, f":{rule.key}:")
     return found, refused
 
 

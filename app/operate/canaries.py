@@ -5,11 +5,11 @@ from __future__ import annotations
 import asyncio
 from typing import Final
 
-import duckdb
 import structlog
 
 from analytics.stats.canary import compare, verdict
 from engine.core.clock import Clock
+from engine.core.containment import contained
 from engine.core.errors import ChronosError
 from engine.core.ids import JobId
 from engine.history.canaries import tried_runs
@@ -43,13 +43,15 @@ class CanaryKeeper:
             await asyncio.sleep(LOOK_S)
             try:
                 await self.look()
-            except (ChronosError, duckdb.Error) as error:
+            except ChronosError as error:
                 log.warning("canaries not judged, tried again", error=str(error))
 
     async def look(self) -> None:
         """Go on with what has shown enough, or back."""
         for job_id, canary in self._store.view.canaries().items():
-            found = await asyncio.to_thread(self._judged, job_id, canary)
+            found = None
+            with contained("canary", job_id):
+                found = await asyncio.to_thread(self._judged, job_id, canary)
             if found is None:
                 continue
             goes_on, reason = found

@@ -14,6 +14,7 @@ from app.keyring import Keyring
 from app.operate.courier import Courier, Letters, MakeWorker
 from app.operate.delivery import Delivery
 from engine.core.clock import Clock
+from engine.core.containment import contained, describe_error
 from engine.core.errors import ChronosError
 from engine.history.journal import END, Happened, Place, given_up, happened
 from engine.history.readable import Readable
@@ -126,7 +127,10 @@ class Deliveries:
         broken = [key for key, (_, task) in self._served.items() if task.done()]
         self._end({*broken, *(self._served.keys() - wanted.keys())})
         for key in wanted.keys() - self._served.keys():
-            self._begin(key, *wanted[key])
+            with contained("subscription", key.name) as outcome:
+                self._begin(key, *wanted[key])
+            if outcome.error is not None:
+                self._faults[key.name] = describe_error(outcome.error)
 
     def _connection(self, subscription: Resource) -> tuple[int, ...]:
         """Which edition of its connection there is."""

@@ -19,6 +19,7 @@ import structlog
 from app.operate.courier import Courier, Letters
 from app.operate.own_events import with_job
 from engine.core.clock import SECOND_US
+from engine.core.containment import describe_error, report_item_failure
 from engine.core.ids import event_mark, started_execution_id
 from engine.dispatch.guards.guard import fault_of
 from engine.history.journal import Happened, Place
@@ -145,22 +146,30 @@ class Delivery:
 
     def _wanted(self, found: Sequence[Happened]) -> Iterator[Parcel]:
         """Those of some events that the subscription is given."""
-        spec, whose = self._spec, self._subscription
-        for one in filter(None, (with_job(one, self._view.job) for one in found)):
-            event = one.event
-            if not spec.hears(whose.namespace, event["type"], one.namespace):
-                continue
+        for entry in found:
             try:
-                if spec.filter and evaluate(spec.filter, {"event": event}) is not True:
-                    continue
-                key = as_text(evaluate(spec.key, {"event": event})) if spec.key else ""
+                named = with_job(entry, self._view.job)
+                if named is not None and (parcel := self._parcel(named)):
+                    yield parcel
             except Faulty as error:
-                log.warning("event left out", subscription=whose.key, error=str(error))
-                continue
-            mark = event_mark(whose.key, whose.created_us, event["source"], event["id"])
-            identity = started_execution_id(f"{whose.key} {self._turn}", mark)
-            event = event | {HOPS: hops_of(event) + 1}
-            yield Parcel(one.place, one.at_us, event, identity, key if spec.key else identity)
+                log.warning("event left out", subscription=self._subscription.key, error=str(error))
+            except Exception as error:
+                self._report(entry.event, error)
+
+    def _parcel(self, entry: Happened) -> Parcel | None:
+        """The event ready for delivery, or None if the subscription does not select it."""
+        spec, subscription, event = self._spec, self._subscription, entry.event
+        if not spec.hears(subscription.namespace, event["type"], entry.namespace):
+            return None
+        if spec.filter and evaluate(spec.filter, {"event": event}) is not True:
+            return None
+        mark = event_mark(subscription.key, subscription.created_us, event["source"], event["id"])
+        identity = started_execution_id(f"{subscription.key} {self._turn}", mark)
+        key = as_text(evaluate(spec.key, {"event": event})) if spec.key else identity
+        return Parcel(entry.place, entry.at_us, event | {HOPS: hops_of(event) + 1}, identity, key)
+
+    def _report(self, event: dict[str, object], error: Exception) -> None:
+        report_item_failure("event", f"{self._subscription.key} {event.get('id')}", error)
 
     # ---- sending ----------------------------------------------------------------------------
 
@@ -173,9 +182,16 @@ class Delivery:
         while self._ready and len(self._under_way) < most:
             parcel = self._ready.popleft()
             parcel.attempt += 1
-            self._under_way[parcel.identity] = parcel
             key = parcel.key if self._spec.key else ""
-            request = self._letters.request(parcel.event, parcel.identity, key, parcel.attempt, now)
+            try:
+                request = self._letters.request(
+                    parcel.event, parcel.identity, key, parcel.attempt, now
+                )
+            except Exception as error:
+                self._report(parcel.event, error)
+                self._give_up(parcel, 0, f"the request cannot be built: {describe_error(error)}")
+                continue
+            self._under_way[parcel.identity] = parcel
             self._courier.send(request, partial(self._heard, parcel))
 
     def _heard(self, parcel: Parcel, result: AttemptResult) -> None:
@@ -202,7 +218,8 @@ class Delivery:
             self.fault, self._wait_us = "", 0
             parcel.refusals += 1
             if wait_us is None or parcel.refusals > self._spec.retries:
-                self._give_up(parcel, result)
+                reason = result.error or f"HTTP {result.status_code}"
+                self._give_up(parcel, result.status_code, reason)
             else:
                 pause_us = min(WAIT_US << (parcel.refusals - 1), WAIT_US_MAX)
                 loop = asyncio.get_running_loop()
@@ -212,13 +229,13 @@ class Delivery:
         self._ready.append(parcel)
         self._news.set()
 
-    def _give_up(self, parcel: Parcel, result: AttemptResult) -> None:
+    def _give_up(self, parcel: Parcel, status_code: int, reason: str) -> None:
         parcel.lost = Undelivered(
             self._subscription.key,
             orjson.dumps(parcel.event).decode(),
             parcel.attempt,
-            result.status_code,
-            result.error or f"HTTP {result.status_code}",
+            status_code,
+            reason,
         )
         self._end(parcel)
 

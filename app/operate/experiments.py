@@ -11,12 +11,12 @@ from collections.abc import Callable, Iterator, Sequence
 from fnmatch import fnmatchcase
 from typing import Final
 
-import duckdb
 import structlog
 from msgspec import structs
 
 from app.operate.orders import Orders
 from engine.core.clock import SECOND_US, Clock
+from engine.core.containment import contained
 from engine.core.durations import format_duration, parse_duration
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
@@ -90,7 +90,7 @@ class Experiments:
         while True:
             try:
                 await self.look()
-            except (ChronosError, duckdb.Error) as error:
+            except ChronosError as error:
                 log.warning("experiments are not looked after", error=str(error))
             await asyncio.sleep(LOOK_S)
 
@@ -98,14 +98,16 @@ class Experiments:
         """Begin what is due, end what is over, and give the faults of all others again."""
         for one in self._store.view.resources(EXPERIMENT):
             name = _name(one)
-            known = self._store.view.trial(name)
-            now = await self._next(one, known)
+            now = known = self._store.view.trial(name)
+            with contained("experiment", name):
+                now = await self._next(one, known)
             if now != known:
                 command = NoteTrial(epoch=self._epoch(), experiment=name, trial=now)
                 is_noted = accepted(await self._store.propose(command, actor=self._node))
                 has_begun = now.verdict == RUNS != known.verdict
                 if is_noted and has_begun and FAULTS[spec_of(one).fault].once:
-                    await self._orders.give(name, node_of(now), spec_of(one))
+                    with contained("experiment", name):
+                        await self._orders.give(name, node_of(now), spec_of(one))
         await self._disturb_nodes()
         faults = [*self._faults()]
         if faults or self._disturbs:
@@ -118,7 +120,8 @@ class Experiments:
         for one, trial in self._disturbing():
             if FAULTS[spec_of(one).fault].on_node:
                 node = node_of(trial)
-                await self._orders.give(_name(one), node, spec_of(one))
+                with contained("experiment", _name(one)):
+                    await self._orders.give(_name(one), node, spec_of(one))
         await self._orders.take_back(keep=node)
 
     def _disturbing(self) -> Iterator[tuple[Resource, Trial]]:
@@ -127,8 +130,9 @@ class Experiments:
         for one in self._store.view.resources(EXPERIMENT):
             trial = self._store.view.trial(_name(one))
             is_on = trial.verdict == RUNS and now < trial.until_us
-            if is_on and not FAULTS[spec_of(one).fault].once:
-                yield one, trial
+            with contained("experiment", _name(one)):
+                if is_on and not FAULTS[spec_of(one).fault].once:
+                    yield one, trial
 
     def _faults(self) -> Iterator[Fault]:
         """What befalls attempts."""

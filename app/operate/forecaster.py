@@ -13,13 +13,15 @@ from typing import Final
 import msgspec
 import structlog
 
-from app.notify.alerts import Alert
+from app.notify.alerts import Alert, open_alerts
 from app.notify.rules import rules_of
 from app.operate.batches import alert_of, watched
 from app.operate.tasks import BatchEnd
 from app.operate.worker_process import WorkerProcess
 from engine.core.clock import Clock
+from engine.core.containment import contained
 from engine.core.errors import ChronosError
+from engine.model.incident import AlertKind
 from engine.raft.store import Store
 
 FORESEE: Final = "app.operate.forecast_worker:foresee"
@@ -63,10 +65,14 @@ class Forecaster:
         """What the forecasts say now."""
         view, now = self._store.view, self._clock.now_us()
         batches, found = await asyncio.to_thread(lambda: watched(view, rules_of(view), now))
-        if not batches:
-            return found
-        async with WorkerProcess(FORESEE, BatchEnd, self._export_dir) as worker:
-            for one in batches:
-                async for ends in worker.ask(one.batch):
-                    found += [alert for end in ends if (alert := alert_of(view, one, end))]
+        while batches:  # an error may end the process, so the remaining batches get a new one
+            async with WorkerProcess(FORESEE, BatchEnd, self._export_dir) as worker:
+                while batches:
+                    item = batches.pop(0)
+                    with contained("forecast", item.batch.key) as outcome:
+                        async for ends in worker.ask(item.batch):
+                            found += [alert for end in ends if (alert := alert_of(view, item, end))]
+                    if outcome.error is not None:
+                        found += open_alerts(view, now, AlertKind.FORECAST, item.batch.key)
+                        break
         return found

@@ -7,6 +7,7 @@ and so starts a thing once; so does one that is there when a node starts.
 from __future__ import annotations
 
 import asyncio
+import os
 from collections.abc import Iterable, Iterator, Sequence
 from glob import has_magic, iglob
 from itertools import islice, takewhile
@@ -17,6 +18,7 @@ import structlog
 
 from app.gate.events import Events
 from engine.core.clock import rfc3339
+from engine.core.containment import contained, report_item_failure
 from engine.core.errors import ChronosError
 from engine.model.event import OWN, Event
 from engine.model.resource import Resource
@@ -66,10 +68,7 @@ class NewFiles:
         """Look again and again, until cancelled."""
         while self._folders:
             await asyncio.sleep(LOOK_S)
-            try:
-                await self.look()
-            except (ChronosError, OSError) as error:
-                log.warning("new files not reported, looked at again", error=str(error))
+            await self.look()
 
     async def look(self) -> None:
         """Report the files that are new, and have not grown since the last look."""
@@ -77,13 +76,32 @@ class NewFiles:
         for key in self._seen.keys() - {one.key for one in triggers}:
             del self._seen[key]
         for trigger in triggers:
-            before = self._seen.get(trigger.key, {})
-            found = await asyncio.to_thread(self._find, trigger)
-            fresh = [one for one in found if before.get(one) is False]
-            for start in range(0, len(fresh), AT_ONCE):
-                events = [*map(self._event, fresh[start : start + AT_ONCE])]
-                await self._events.take(events, actor="", only=trigger.key)
-            self._seen[trigger.key] = {one: one in before for one in found}
+            with contained("trigger", f"{trigger.namespace}/{trigger.name}"):
+                try:
+                    await self._poll(trigger)
+                except ChronosError as error:  # no leader, or too many events are queued
+                    log.warning("new files not reported", trigger=trigger.key, error=str(error))
+
+    async def _poll(self, trigger: Resource) -> None:
+        before = self._seen.get(trigger.key, {})
+        found = await asyncio.to_thread(self._find, trigger)
+        fresh = [file for file in found if before.get(file) is False]
+        for start in range(0, len(fresh), AT_ONCE):
+            events = []
+            for file in fresh[start : start + AT_ONCE]:
+                try:
+                    events.append(self._event(file))
+                except Exception as error:
+                    await self._reject(trigger, file, error)
+            await self._events.take(events, actor="", only=trigger.key)
+        self._seen[trigger.key] = {file: file in before for file in found}
+
+    async def _reject(self, trigger: Resource, file: _File, error: Exception) -> None:
+        """Report a file that cannot become an event, and list it among the trigger's events."""
+        report_item_failure("file", file.path, error)
+        printable = os.fsencode(file.path).decode(errors="backslashreplace")
+        event = self._event(_File(printable, file.size, modified_ns=0))
+        await self._events.leave(trigger, [event], f"the file was skipped: {error}")
 
     def _find(self, trigger: Resource) -> list[_File]:
         """The files that a trigger watches, and that appeared since it was made."""
@@ -102,11 +120,16 @@ class NewFiles:
     def _matching(self, pattern: str) -> Iterator[Path]:
         """The paths that fit, as far as they lie in a folder that may be watched."""
         for text in iglob(pattern):
-            path = Path(text)
-            if any(path.resolve().is_relative_to(folder) for folder in self._folders):
-                yield path
+            # Unlike `Path.resolve`, this does not raise an error for a symlink loop.
+            target = Path(os.path.realpath(text))
+            if any(target.is_relative_to(folder) for folder in self._folders):
+                yield Path(text)
 
     def _event(self, file: _File) -> Event:
+        try:
+            file.path.encode()
+        except UnicodeEncodeError:
+            raise ValueError("its path is not valid UTF-8; rename it") from None
         path, modified = Path(file.path), rfc3339(file.modified_ns // 1_000)
         return {
             "specversion": "1.0",

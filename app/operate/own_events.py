@@ -14,6 +14,7 @@ import structlog
 
 from app.gate.events import Events
 from engine.core.clock import SECOND_US
+from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 from engine.history.journal import END, Happened, Place, entry_before, happened
@@ -78,7 +79,7 @@ class OwnEvents:
         # A trigger hears of its own namespace: of the others its author may know nothing.
         for namespace in dict.fromkeys(one.namespace for one in known):
             events = [*_own(one.event for one in known if one.namespace == namespace)]
-            await self._events.take(events, actor="", namespace=namespace)
+            await self._events.take(events, actor="", namespace=namespace, on_unfit=_report)
         view = self._store.view
         if reached.entry - view.heard_jobs >= NOTE_ENTRIES:
             await self._store.propose(HearJobs(upto=reached.entry - 1), actor=self._node)
@@ -86,7 +87,12 @@ class OwnEvents:
         return True
 
     def _named(self, found: Iterable[Happened]) -> Iterator[Happened]:
-        return filter(None, (with_job(one, self._store.view.job) for one in found))
+        for entry in found:
+            try:
+                if named := with_job(entry, self._store.view.job):
+                    yield named
+            except Exception as error:
+                _report(entry.event, error)
 
     def _listened_since(self) -> Instant | None:
         """Since when triggers listen to own events; None where none does."""
@@ -116,7 +122,14 @@ def _own(events: Iterable[Event]) -> Iterator[Event]:
     for one in events:
         if not one["type"].startswith(OWN):
             continue
-        if one["data"].get("chain", 0) > CHAIN_MAX:
-            log.error("runs start each other in a circle; it ends here", job=one["subject"])
-            continue
-        yield one
+        try:
+            if one["data"].get("chain", 0) > CHAIN_MAX:
+                log.error("runs start each other in a circle; it ends here", job=one["subject"])
+            else:
+                yield one
+        except Exception as error:
+            _report(one, error)
+
+
+def _report(event: Event, error: Exception) -> None:
+    report_item_failure("event", event["id"], error)

@@ -19,6 +19,7 @@ import structlog
 from app.gate.events import Events
 from app.observe.sources import SourceStates
 from engine.core.clock import Clock, rfc3339
+from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import ChronosError
 from engine.dispatch.carrier import check_addresses
 from engine.dispatch.dispatcher import WorkerLimits
@@ -137,34 +138,40 @@ class SourceReader:
 
     async def _take(self, came: Sequence[Came]) -> None:
         """Have the log take the events, however long it lets them wait."""
-        events, long = await asyncio.to_thread(self._events_of, came)
+        events, skipped = await asyncio.to_thread(self._events_of, came)
         while True:
             try:
                 await self._reading.events.take(events, actor="", only=self._trigger.key)
-                if long:
-                    await self._reading.events.leave(self._trigger, long, LONG)
+                for event, reason in skipped:
+                    await self._reading.events.leave(self._trigger, [event], reason)
             except ChronosError as fault:  # no leader, or too many events wait
                 self._fail(fault)
                 await asyncio.sleep(RETRY_S)
             else:
                 return
 
-    def _events_of(self, came: Sequence[Came]) -> tuple[list[Event], list[Event]]:
-        """Those of messages, and what names the ones that no log can take.
+    def _events_of(self, came: Sequence[Came]) -> tuple[list[Event], list[tuple[Event, str]]]:
+        """The events of the messages, and a placeholder and a reason for each one that is skipped.
 
-        These are left out, or nothing behind them would ever be read.
+        A message that the log cannot store is skipped, or it would block all later messages.
         """
         now = str(rfc3339(self._reading.clock.now_us()))
         events: list[Event] = []
-        long: list[Event] = []
-        for one in came:
-            event = event_in(one, self._protocol, self._spec.topic, now)
+        skipped: list[tuple[Event, str]] = []
+        for message in came:
+            try:
+                event = event_in(message, self._protocol, self._spec.topic, now)
+            except Exception as error:
+                report_item_failure("message", f"{self._name} {message.place}", error)
+                placeholder = event_in(Came("", b""), self._protocol, "", now)
+                skipped.append((placeholder, f"left out: {describe_error(error)}"))
+                continue
             if len(orjson.dumps(event)) <= EVENT_BYTES_MAX:
                 events.append(event)
             else:
-                long.append({name: event[name] for name in NAMES})
+                skipped.append(({name: event[name] for name in NAMES}, LONG))
                 log.error("message left out: too long", trigger=self._name, id=event["id"])
-        return events, long
+        return events, skipped
 
     def _fail(self, fault: Exception) -> None:
         text = without_values(reason_of(fault), self._secrets)

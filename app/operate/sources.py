@@ -10,6 +10,7 @@ import structlog
 
 from app.operate.source_reader import Reading, SourceReader
 from app.operate.tended import Tended
+from engine.core.containment import contained
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError
 from engine.history.events import latest_events
@@ -79,12 +80,13 @@ class Sources:
         found = {}
         for one in self._triggers():
             if silence := one.body.get("silence"):
-                heard = await asyncio.to_thread(
-                    latest_events, self._history, one.namespace, one.name, 1
-                )
-                last_us = max([one.updated_us, *(event.at_us for event in heard)])
-                if self._reading.clock.now_us() - last_us > parse_duration(silence):
-                    found[_name(one)] = silence
+                with contained("trigger", _name(one)):
+                    heard = await asyncio.to_thread(
+                        latest_events, self._history, one.namespace, one.name, 1
+                    )
+                    last_us = max([one.updated_us, *(event.at_us for event in heard)])
+                    if self._reading.clock.now_us() - last_us > parse_duration(silence):
+                        found[_name(one)] = silence
         self._reading.states.silent = found
 
 

@@ -9,11 +9,12 @@ from typing import Final
 import duckdb
 import structlog
 
-from app.notify.alerts import OF_COSTS, Alert
+from app.notify.alerts import OF_COSTS, Alert, open_alerts
 from app.notify.rules import rules_of
-from app.workbench.budgets import standings
+from app.workbench.budgets import BudgetEvaluator, Standing
 from app.workbench.costs import seen_by_node
 from engine.core.clock import SECOND_US, Clock
+from engine.core.containment import contained
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 from engine.history.readable import Readable
@@ -69,11 +70,24 @@ class Spending:
             if AlertKind.BUDGET in rule.spec.on and not (rule.spec.jobs or rule.spec.tags)
         ]
         seen = seen_by_node(self._view, self._history)
-        for one in standings(seen, now) if rules else ():
-            if one.state == "kept":
-                continue
-            verb = "" if one.state.startswith("will") else "is "
-            for rule in rules:
-                key = f"budget:{rule.key}:{OF_COSTS}{one.name}"
-                title = f"The budget {one.name} {verb}{one.state}"
-                yield Alert(AlertKind.BUDGET, key, one.period.since, now, title, one.words)
+        budgets = self._view.resources("budget")
+        if not (rules and budgets and seen.rates):
+            return
+        evaluator = BudgetEvaluator(seen, now)
+        for budget in budgets:
+            keys = [f"budget:{rule.key}:{OF_COSTS}{budget.name}" for rule in rules]
+            with contained("budget", budget.name) as outcome:
+                yield from _budget_alerts(evaluator.evaluate(budget), keys, now)
+            if outcome.error is not None:  # its state is unknown, so its incidents stay open
+                alerts = open_alerts(self._view, now, AlertKind.BUDGET)
+                yield from (alert for alert in alerts if alert.key in keys)
+
+
+def _budget_alerts(standing: Standing, keys: Sequence[str], now: Instant) -> list[Alert]:
+    """One alert per key, unless the budget is within its limit."""
+    if standing.state == "kept":
+        return []
+    verb = "" if standing.state.startswith("will") else "is "
+    title = f"The budget {standing.name} {verb}{standing.state}"
+    since = standing.period.since
+    return [Alert(AlertKind.BUDGET, key, since, now, title, standing.words) for key in keys]

@@ -7,6 +7,7 @@ from typing import Final
 
 import structlog
 
+from engine.core.containment import contained
 from engine.core.errors import ChronosError
 from engine.raft.store import Store
 from engine.state.messages.jobs import DeleteJob
@@ -39,8 +40,11 @@ class SpentJobs:
         """Delete those whose last run is over; one that others wait for stays while they do."""
         view = self._store.view
         for job in await asyncio.to_thread(view.spent_jobs):
-            # Where another region runs it, its last run may not be over there.
-            if not view.waited_for_by(job.id) and not view.run_elsewhere(job):
+            is_deletable = False
+            with contained("job", job.id):
+                # Where another region runs it, its last run may not be over there.
+                is_deletable = not view.waited_for_by(job.id) and not view.run_elsewhere(job)
+            if is_deletable:
                 # Refused where somebody was quicker, and has it run again.
                 command = DeleteJob(id=job.id, is_exact=True, if_spent=True)
                 await self._store.propose(command, actor=self._node)

@@ -17,6 +17,7 @@ from app.operate.worker_process import WorkerFailed, WorkerProcess
 from app.peers import asking
 from app.plugins.files import ModuleFiles
 from app.plugins.terms import Found
+from engine.core.containment import contained
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.model.kinds import Written
 from engine.model.resource import PLUGIN
@@ -78,7 +79,8 @@ class Spreading:
                 named = {*self._named()}
                 for digest in named:
                     if not self._files.has(digest):
-                        await self._fetch(digest)
+                        with contained("plugin module", digest):
+                            await self._fetch(digest)
                 if not self._lacking:
                     waiting = await asyncio.to_thread(self._files.waiting)
                     await self._compile([one for one in waiting if one not in self._refused])

@@ -38,6 +38,7 @@ from app.regions.sharing import (
 )
 from app.regions.taking import Taking
 from engine.core.clock import SECOND_US, Clock
+from engine.core.containment import contained, describe_error, report_item_failure
 from engine.core.errors import ChronosError, NotReady
 from engine.core.ids import new_request_id
 from engine.federation.merging import Stamp, common_clock
@@ -143,7 +144,8 @@ class Syncing:
                 if notes.things or notes.faults:
                     await self._propose(notes)
                 for job in await asyncio.to_thread(self._misnumbered, part):
-                    await self._number(job)
+                    with contained("job", job.id):
+                        await self._number(job)
 
     def _found(self, keys: Sequence[str]) -> Notes:
         """What of these was edited here since it was noted last, and what is long gone."""
@@ -165,6 +167,11 @@ class Syncing:
                 continue
             except NotReady:
                 self._edits.again(key)
+                continue
+            except Exception as error:
+                report_item_failure("resource", key, error)
+                if known.get(key) != (reason := describe_error(error)):
+                    notes.faults[key] = reason
                 continue
             if present.edition is not None:
                 notes.things[key] = replica_of(present.edition.stamp)

@@ -23,7 +23,8 @@ from app.regions.sharing import (
     is_named,
     job_in,
 )
-from engine.core.errors import ChronosError, InvalidDocument, NotReady
+from engine.core.containment import describe_error, report_item_failure
+from engine.core.errors import ChronosError, InvalidDocument, NotReady, OutcomeUnknown
 from engine.core.ids import new_request_id
 from engine.federation.merging import Overruled, edited
 from engine.model.job import Job
@@ -89,12 +90,18 @@ class Taking:
                 continue
             try:
                 present = self._editions.present(one.key, self._sharing)
+                if (change := change_of(one, present, self._sharing)) is not None:
+                    found.append(change)
             except (HoldsSecret, NotReady) as error:
                 self.faults[one.key] = str(error)
-                continue
-            if (change := change_of(one, present, self._sharing)) is not None:
-                found.append(change)
+            except Exception as error:
+                self._fail(one.key, error)
         return found
+
+    def _fail(self, key: str, error: Exception) -> None:
+        """Record an unexpected error for one resource."""
+        report_item_failure("resource", key, error)
+        self.faults[key] = describe_error(error)
 
     def _renamed(self, change: Change) -> Job | None:
         """The job that a new one is, under another name."""
@@ -112,18 +119,21 @@ class Taking:
 
     async def _create(self, changes: Sequence[Change]) -> None:
         """Create jobs together; where one is refused, the others without it."""
-        found = [(change, *job_in(change.edition.body or {})) for change in changes]
-        shared = [self._shared(change, change.generation, written) for change, _, written in found]
         how = self._how(together(one.notes for one in changes))
         try:
+            found = [(change, *job_in(change.edition.body or {})) for change in changes]
+            shared = [self._shared(job, job.generation, written) for job, _, written in found]
             await self._gate.jobs.create([one for _, one, _ in found], shared=shared, **how)
-        except (InvalidDocument, Refused) as error:
-            if len(changes) == 1:
+        except (NotReady, OutcomeUnknown):
+            raise
+        except Exception as error:
+            if middle := len(changes) // 2:
+                await self._create(changes[:middle])
+                await self._create(changes[middle:])
+            elif isinstance(error, InvalidDocument | Refused):
                 self.faults[changes[0].key] = _words(error)
-                return
-            middle = len(changes) // 2
-            await self._create(changes[:middle])
-            await self._create(changes[middle:])
+            else:
+                self._fail(changes[0].key, error)
 
     async def _each(self, changes: Iterable[Change]) -> None:
         async with asyncio.TaskGroup() as tasks:
@@ -143,6 +153,8 @@ class Taking:
                     await self._carry_out(found)
             except ChronosError as error:
                 self.faults[change.key] = _words(error)
+            except Exception as error:
+                self._fail(change.key, error)
 
     async def _carry_out(self, change: Change) -> None:
         body, thing, how = change.edition.body, change.present.thing, self._how(change.notes)

@@ -10,14 +10,13 @@ import asyncio
 from functools import partial
 from typing import Any, Final
 
-import duckdb
 import orjson
 import structlog
 
 from app.operate.courier import Courier, MakeWorker
 from app.scaling.deciding import Decider, Decision, scope_of
 from engine.core.clock import SECOND_US, Clock, rfc3339
-from engine.core.errors import ChronosError
+from engine.core.containment import contained, describe_error
 from engine.core.ids import Instant
 from engine.dispatch.dispatcher import Request
 from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
@@ -61,10 +60,7 @@ class Telling:
         self._sent.clear()
         try:
             while True:
-                try:
-                    await self.look()
-                except (ChronosError, duckdb.Error, OSError, ValueError) as error:
-                    log.warning("no workers are asked for", error=str(error))
+                await self.look()
                 await asyncio.sleep(LOOK_S)
         finally:
             await self._courier.close()
@@ -76,17 +72,23 @@ class Telling:
         for key in self.told.keys() - found.keys():
             del self.told[key]
         for key, scaler in found.items():
-            spec = scope_of(scaler).spec
-            if not spec.enabled or not (spec.connection or spec.url):
-                self.told.pop(key, None)
-                continue
-            decision = await asyncio.to_thread(self._decider.decide, scaler, now)
-            version, workers, at = self._sent.get(key, (0, -1, 0))
-            if (version, workers) == (scaler.version, decision.workers) and now < at + AGAIN_US:
-                continue
-            self._sent[key] = scaler.version, decision.workers, now
-            heard = partial(self._heard, key, decision)
-            self._courier.send(request_of(scaler, spec, decision, now), heard)
+            with contained("autoscaler", key) as outcome:
+                await self._apply(scaler, now)
+            if outcome.error is not None:
+                self._record_error(key, describe_error(outcome.error))
+
+    async def _apply(self, scaler: Resource, now: Instant) -> None:
+        key, spec = scaler.key, scope_of(scaler).spec
+        if not spec.enabled or not (spec.connection or spec.url):
+            self.told.pop(key, None)
+            return
+        decision = await asyncio.to_thread(self._decider.decide, scaler, now)
+        version, workers, at = self._sent.get(key, (0, -1, 0))
+        if (version, workers) == (scaler.version, decision.workers) and now < at + AGAIN_US:
+            return
+        self._sent[key] = scaler.version, decision.workers, now
+        heard = partial(self._heard, key, decision)
+        self._courier.send(request_of(scaler, spec, decision, now), heard)
 
     def _heard(self, key: str, decision: Decision, result: AttemptResult) -> None:
         if result.outcome is AttemptOutcome.SUCCESS:
@@ -96,9 +98,12 @@ class Telling:
                 "fault": "",
             }
             return
-        self._sent.pop(key, None)
         fault = result.error or f"HTTP {result.status_code}"
         log.warning("a number of workers did not arrive", scaler=key, error=fault)
+        self._record_error(key, fault)
+
+    def _record_error(self, key: str, fault: str) -> None:
+        self._sent.pop(key, None)
         self.told[key] = {"workers": None, "at": None} | self.told.get(key, {}) | {"fault": fault}
 
 

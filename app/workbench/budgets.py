@@ -16,7 +16,8 @@ from app.workbench.costs import CURRENCY, Seen, spent, teams_of
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.model.job import Document
-from engine.model.kinds.budget import BudgetSpec
+from engine.model.kinds.budget import AMOUNT_MIN, BudgetSpec
+from engine.model.resource import Resource
 from engine.timing.local_days import DAY_US
 
 LEARNED_US: Final = 28 * DAY_US
@@ -68,19 +69,32 @@ class Standing(NamedTuple):
         return said
 
 
+class BudgetEvaluator:
+    """Evaluates budgets at one instant, reading the costs of each period only once."""
+
+    def __init__(self, seen: Seen, now: Instant):
+        self._seen = seen
+        self._now = now
+        self._past = spent(seen, now - LEARNED_US, now, "UTC")
+        self._ledgers: dict[Period, Ledger] = {}
+
+    def evaluate(self, budget: Resource) -> Standing:
+        """How much of a budget is spent, and how much will be."""
+        # Earlier releases accepted and stored smaller amounts.
+        amount = max(budget.body["amount"], AMOUNT_MIN)
+        spec = BudgetSpec.model_validate(budget.body | {"amount": amount})
+        period = period_of(spec.period, spec.timezone, self._now)
+        if period not in self._ledgers:
+            self._ledgers[period] = spent(self._seen, period.since, self._now, spec.timezone)
+        forecast = _outlook(self._seen, spec, period, self._ledgers[period], self._past)
+        return Standing(budget.name, spec, period, forecast)
+
+
 def standings(seen: Seen, now: Instant) -> Iterator[Standing]:
     """Each budget as it stands; `seen` has all runs, whoever asks."""
-    found = seen.view.resources("budget")
-    if not found or not seen.rates:
-        return
-    past = spent(seen, now - LEARNED_US, now, "UTC")
-    ledgers: dict[Period, Ledger] = {}
-    for one in found:
-        spec = BudgetSpec.model_validate(one.body)
-        period = period_of(spec.period, spec.timezone, now)
-        if period not in ledgers:
-            ledgers[period] = spent(seen, period.since, now, spec.timezone)
-        yield Standing(one.name, spec, period, _outlook(seen, spec, period, ledgers[period], past))
+    budgets = seen.view.resources("budget")
+    if budgets and seen.rates:
+        yield from map(BudgetEvaluator(seen, now).evaluate, budgets)
 
 
 def _outlook(seen: Seen, spec: BudgetSpec, period: Period, now: Ledger, past: Ledger) -> Outlook:

@@ -17,6 +17,7 @@ from app.workbench.search.filters import Filter
 from app.workbench.search.index import Flags, TextIndex
 from app.workbench.search.meanings import Meanings
 from app.workbench.search.rhythm import NIGHTLY, rhythm_of, span_of
+from engine.core.containment import contained
 from engine.core.ids import JobId
 from engine.guard.places import Places
 from engine.model.job import Job
@@ -176,7 +177,8 @@ class Jobs:
         fresh = [*islice((job for job in jobs if known.get(job.id) is not job), PORTION)]
         for job in fresh:
             known[job.id] = job
-            self._table.put(job)
+            with contained("job", job.id):
+                self._table.put(job)
         self.is_whole = len(fresh) < PORTION
         if not self.is_whole:
             return

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Annotated, Literal
+from typing import Annotated, Final, Literal
 
-from pydantic import Field
+from pydantic import Field, field_validator
 
 from engine.model.checked import JobNames, JobTags, Names, TimeZone, names
 from engine.model.kinds import Spec, kind
 from engine.model.resource import key_of
 from engine.model.selecting import selects
+
+AMOUNT_MIN: Final = 1e-15
+"""Costs are counted in whole multiples of this many dollars, so a smaller budget would be zero."""
 
 
 @kind("budget", plural="budgets", is_global=True)
@@ -33,6 +36,13 @@ class BudgetSpec(Spec):
         int, Field(ge=1, le=100, description="Percent of it from which it is reported.")
     ] = 80
     description: Annotated[str, Field(max_length=2_000)] = ""
+
+    @field_validator("amount")
+    @classmethod
+    def _check_amount(cls, amount: float) -> float:
+        if amount < AMOUNT_MIN:
+            raise ValueError(f"must be at least {AMOUNT_MIN:g} dollars")
+        return amount
 
     @property
     def is_about_all(self) -> bool:

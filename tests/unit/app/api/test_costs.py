@@ -8,6 +8,7 @@ import httpx
 import pytest
 
 from app.operate.spending import Spending
+from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.access import ADMIN, bearer, give_key, guarded
 from tests.kit.door import Door, open_door
 
@@ -146,3 +147,30 @@ async def test_a_rate_follows_a_bill(door: Door, client: httpx.AsyncClient) -> N
     params = {"rate": "idle", "billed": "1", **span}
     refused = await client.get("/api/v1/cost/calibration", params=params)
     assert refused.status_code == 400
+
+
+async def test_a_budget_that_would_round_to_zero_is_rejected(client: httpx.AsyncClient) -> None:
+    response = await client.post("/api/v1/budgets", json={"name": "tiny", "amount": 1e-16})
+    assert response.status_code == 400
+    assert "at least 1e-15 dollars" in response.text
+
+
+async def test_a_stored_budget_that_rounds_to_zero_is_still_evaluated(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    stored = Draft(kind="budget", namespace="", name="tiny", body={"amount": 1e-16, "jobs": ["x"]})
+    door.store.apply(ApplyResources(save=(stored,)))
+    await saved(client, "rates", {"name": "all", "call": 1})
+    await saved(client, "budgets", {"name": "tight", "amount": 0.5})
+    job = await saved(client, "jobs", JOB)
+    run = await saved(client, f"jobs/{job['id']}/trigger", {})
+    door.begin(run["id"])
+    door.finish(run["id"])
+    assert door.history.wait_for(door.store.index, 10)
+
+    (alert,) = Spending(door.store.view, door.history, door.clock).look()
+    assert alert.title == "The budget tight is exceeded"
+    budgets = (await asked(client, "budgets"))["budgets"]
+    assert {b["name"]: b["state"] for b in budgets} == {"tiny": "kept", "tight": "exceeded"}
+    assert (await client.get("/api/v1/budgets/tiny")).json()["data"]["amount"] == 1e-16
+    assert (await client.delete("/api/v1/budgets/tiny")).is_success

@@ -20,6 +20,7 @@ from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.worker import Worker
 from engine.state.messages.executions import TriggerJob
 from tests.kit.door import Door, open_door
+from tests.kit.item_failures import Injector
 from tests.kit.program import Program
 
 KEY = "whsec_bXktc2VjcmV0LXNpZ25pbmcta2V5"
@@ -202,3 +203,16 @@ async def test_events_are_refused_that_do_not_fit_or_go_in_a_circle(
         assert (answer.status_code, "circle" in answer.text) == (409, True)
         answer = await client.post("/api/v1/schemas", json=schema | {"definition": {"type": "x"}})
         assert answer.status_code == 400
+
+
+async def test_an_event_that_cannot_be_sent_does_not_block_later_ones(
+    tmp_path: Path, program: Program, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    injector = Injector(monkeypatch)
+    injector.fail(delivery, "hops_of", lambda event: event["id"] == "1")
+    injector.fail(delivery.Letters, "request", lambda _, event, *__: event["id"] == "2")
+    async with open_door(tmp_path) as (door, client), leading(door):
+        await subscribe(client, "shop", program.url, key="'same'")
+        await send(client, (1, {}), (2, {}), (3, {}))
+        assert [event["id"] for event in await came_to(program, "/shop", 1)] == ["3"]
+    assert [name[-1] for _, name in injector.reported] == ["1", "2"]

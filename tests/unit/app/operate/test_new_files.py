@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 from pathlib import Path
 from typing import Any
@@ -94,3 +95,27 @@ async def test_nothing_outside_of_the_folders_is_seen(tmp_path: Path, way: str) 
         for _ in range(3):
             await looking.look()
         assert taken(door) == []
+
+
+async def test_a_file_name_that_is_not_utf8_is_skipped_and_listed(tmp_path: Path) -> None:
+    async with open_door(tmp_path / "node") as (door, client):
+        watcher = await watching(door, client, tmp_path / "*.csv")
+        (tmp_path / os.fsdecode(b"M\xfcller.csv")).write_text("1")
+        (tmp_path / "good.csv").write_text("1")
+        for _ in range(4):
+            await watcher.look()
+        assert [json.loads(text)["subject"] for text in taken(door)] == ["good.csv"]
+        assert door.history.wait_for(door.store.index, 10)
+        listed = (await client.get("/api/v1/triggers/t/-/events")).text
+        assert listed.count("its path is not valid UTF-8") == 1
+        assert r"M\\xfcller.csv" in listed
+
+
+async def test_a_symlink_loop_does_not_hide_other_files(tmp_path: Path) -> None:
+    async with open_door(tmp_path / "node") as (door, client):
+        watcher = await watching(door, client, tmp_path / "*.csv")
+        (tmp_path / "loop.csv").symlink_to(tmp_path / "loop.csv")
+        (tmp_path / "good.csv").write_text("1")
+        for _ in range(2):
+            await watcher.look()
+        assert [json.loads(text)["subject"] for text in taken(door)] == ["good.csv"]
