@@ -79,11 +79,14 @@ class Node:
             callers_max=share.callers,
             on_over=self._on_over,
         )
+        # These three must never miss an entry, so an error in one of them stops the node.
+        for essential in (base.feed, planning.scheduler, sending.feed):
+            base.replica.subscribe(essential.take)
         for subscriber in (
-            *(base.feed, planning.scheduler, sending.feed, base.live, serving.run_metrics),
-            *(writing.desk, sending.plugins, *planning.subscribers),
+            *(base.live, serving.run_metrics, writing.desk, sending.plugins),
+            *planning.subscribers,
         ):
-            base.replica.subscribe(subscriber.take)
+            base.replica.subscribe(subscriber.take, contain_errors=True)
         self._pulse = Pulse(
             {"dispatch": lambda: sending.worker.turns, "scheduler": LoopBeat(self._loop)}
         )

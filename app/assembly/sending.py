@@ -110,7 +110,7 @@ class Sending:
             is_busy=lambda: self.worker.is_behind,
         )
         if self.traces is not None:
-            base.replica.subscribe(self.traces.ended.take)
+            base.replica.subscribe(self.traces.ended.take, contain_errors=True)
         self.feed = DispatchFeed(
             view,
             self.worker,

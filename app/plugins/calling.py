@@ -24,6 +24,7 @@ from app.plugins.lane import Lane
 from app.plugins.said import NOTHING, Told
 from app.plugins.terms import AFTER, ANSWER, BEFORE, REQUEST, VALIDATE, Call, Done
 from engine.core.clock import Clock
+from engine.core.containment import report_item_failure
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.extras import lacks
 from engine.dispatch.dispatcher import Request, Unsendable
@@ -173,9 +174,12 @@ class Plugins:
             return
         for event in committed.events:
             if type(event) is ExecutionEnded:
-                told = [one for one in self.book.of(event.job) if self._wants(one, AFTER)]
-                if told:
-                    self._go(self._ended(event, told), lambda _: None, None)
+                try:
+                    told = [one for one in self.book.of(event.job) if self._wants(one, AFTER)]
+                    if told:
+                        self._go(self._ended(event, told), lambda _: None, None)
+                except Exception as error:
+                    report_item_failure("job", event.job.id, error)
 
     def _ended(self, event: ExecutionEnded, plugins: Sequence[Plugin]) -> Steps[None]:
         for plugin in plugins:
