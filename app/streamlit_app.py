@@ -13,12 +13,15 @@ if sys.path[0] != str(ROOT):  # Streamlit puts this file's folder first, not the
 
 import anyio  # noqa: E402  # after the path is right
 import streamlit as st  # noqa: E402  # as above
+from starlette.middleware import Middleware  # noqa: E402  # as above
 from starlette.routing import Route, WebSocketRoute  # noqa: E402  # as above
 
 from app.console import cookie, rooms, sso  # noqa: E402  # as above
 from app.console.changes import PATH, changes  # noqa: E402  # as above
 from app.console.embedded import EmbeddedNode  # noqa: E402  # as above
+from app.console.guard_policy import ConsolePolicy, logged_response  # noqa: E402  # as above
 from app.environment import names_a_node  # noqa: E402  # as above
+from app.request_guard.middleware import RequestGuard  # noqa: E402  # as above
 
 
 @asynccontextmanager
@@ -36,6 +39,7 @@ async def lifespan(_: object) -> AsyncIterator[None]:
 app = st.App(
     ROOT / "app" / "console_script.py",
     lifespan=lifespan,
+    middleware=[Middleware(RequestGuard, policy=ConsolePolicy(), render=logged_response)],
     routes=[
         Route(PATH, changes),
         Route(cookie.PATH, cookie.session, methods=["POST", "DELETE"]),

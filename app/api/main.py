@@ -13,6 +13,7 @@ from starlette.responses import Response
 from app.api import bins
 from app.api.aws.operations import ROUTES
 from app.api.gauges import leads, read_gauges
+from app.api.guard_policy import ApiPolicy, error_response
 from app.api.indexed import Indexed
 from app.api.middleware.authenticate import Authenticate
 from app.api.middleware.cors import Cors
@@ -25,7 +26,7 @@ from app.api.middleware.silence import Silence
 from app.api.middleware.trace import Trace
 from app.api.middleware.warn import Warn
 from app.api.openapi import openapi_document, served_document
-from app.api.problems import install_handlers
+from app.api.problems import answer, install_handlers
 from app.api.routing import check
 from app.limits.limits import Limits
 from app.observe.backups import BackupMetrics
@@ -33,6 +34,8 @@ from app.observe.metrics import CONTENT_TYPE, Metrics
 from app.observe.subscriptions import SubscriptionMetrics
 from app.observe.targets import TargetMetrics
 from app.regions.health import RegionMetrics
+from app.request_guard import exposure
+from app.request_guard.middleware import RequestGuard
 from app.visible.services import Visible
 
 if TYPE_CHECKING:
@@ -285,6 +288,12 @@ def create_app(services: Services) -> FastAPI:
                 check(request, "execution:read", everywhere=True)
             return Response(metrics.render(), headers={"Content-Type": CONTENT_TYPE})
 
+    guard_policy = ApiPolicy(services)
+
+    @app.get(exposure.PATH, include_in_schema=False)
+    async def report_exposure(local: bool = False) -> Response:
+        return answer((await guard_policy.exposure(local=local))._asdict())
+
     app.router.routes.extend(rooms.ROUTES)
     app.router.routes.append(bins.ROUTE)
     if services.config.server.eventbridge:
@@ -303,13 +312,13 @@ def create_app(services: Services) -> FastAPI:
         settings=services.config.auth,
         callers=services.callers,
         also_open=open_paths,
-        origins=http.cors_origins,
     )
     if limits.are_on:
         app.add_middleware(LimitAddresses, limits=limits, clock=services.clock)
     app.add_middleware(Familiar)
-    app.add_middleware(Cors, origins=http.cors_origins)
     app.add_middleware(Patience, read_us=http.read_timeout_us, write_us=http.write_timeout_us)
+    app.add_middleware(RequestGuard, policy=guard_policy, render=error_response)
+    app.add_middleware(Cors, origins=http.cors_origins)
     app.add_middleware(NoteRefusals, note=services.attempts.note)
     app.add_middleware(Trace, metrics=metrics, clock=services.clock)
     app.add_middleware(Silence, is_on=services.silence)

@@ -46,10 +46,12 @@ class Sending:
         config, view = base.config, base.view
         alone = not config.cluster.raft.peers
         told = config.notifications
-        if config.dispatcher.commands.modes and config.auth.type == "none":
-            log.warning("everybody on this machine can run commands as this node's user")
-        if config.dispatcher.containers.socket and config.auth.type == "none":
-            log.warning("everybody on this machine can run containers, and so be root")
+        runs_commands = config.dispatcher.commands.modes or config.dispatcher.containers.socket
+        if runs_commands and config.auth.type == "none":
+            if config.auth.trusts_everyone:
+                log.warning("every local user can run commands, as auth.trusted_users contains *")
+            if not alone and not config.cluster.raft.secret:
+                log.warning("every local user can reach the Raft port; set cluster.raft.secret")
         self._base = base
         self.outbox = Outbox(base.id, base.store)
         self.reporter = Reporter(base.export_dir)

@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 from typing import Final
-from urllib.parse import quote, urlsplit
+from urllib.parse import quote
 
 from starlette.websockets import WebSocket, WebSocketDisconnect
 from websockets.asyncio.client import ClientConnection, connect
@@ -28,10 +28,6 @@ TRY_AGAIN: Final = 1013
 
 async def enter(socket: WebSocket) -> None:
     """Carry frames between a browser and a room until one side goes."""
-    origin = socket.headers.get("origin")
-    if origin is not None and urlsplit(origin).netloc != socket.headers.get("host"):
-        await socket.close()
-        return
     url, api_key = client_environment()
     shown = api_key or socket.cookies.get(name_of(url), "")
     how = reaching(url)

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+import pwd
 from pathlib import Path
 from typing import Final, Literal
 
-from pydantic import Field, model_validator
+from pydantic import Field, field_validator, model_validator
 
 from app.setting_sources import with_secret
 from app.settings.section import Section
-from app.settings.values import MINUTE_US, SECRET_LENGTH_MIN, Duration, IssuerUrl, WebAddress
+from app.settings.values import MINUTE_US, SECRET_LENGTH_MIN, Duration, IssuerUrl, Names, WebAddress
 
 
 class ApiKeySettings(Section):
@@ -88,9 +89,39 @@ class AuthSettings(Section):
     """Who may call: everybody, or who has a key or a session.
 
     `none` is refused unless every listener is on loopback; a node beyond it that is told nothing
-    asks for logins.
+    asks for logins. With `none`, a cluster that can run commands accepts changes only from the
+    node's own user, root and `trusted_users`.
     """
 
     type: Literal["none", "api_key"] = "none"
     keys: tuple[ApiKeySettings, ...] = ()
     oidc: OidcSettings = OidcSettings()
+    trusted_users: Names = ()
+
+    @field_validator("trusted_users", mode="before")
+    @classmethod
+    def _uids_as_text(cls, users: object) -> object:
+        return [str(user) for user in users] if isinstance(users, list) else users
+
+    @field_validator("trusted_users")
+    @classmethod
+    def _users_exist(cls, users: tuple[str, ...]) -> tuple[str, ...]:
+        for user in set(users) - {"*"}:
+            _uid(user)
+        return users
+
+    @property
+    def trusts_everyone(self) -> bool:
+        """Whether the check of local users is turned off."""
+        return "*" in self.trusted_users
+
+    def trusted_uids(self) -> tuple[int, ...]:
+        """Return the uids of `trusted_users`."""
+        return tuple(_uid(user) for user in self.trusted_users if user != "*")
+
+
+def _uid(user: str) -> int:
+    try:
+        return int(user) if user.isdecimal() else pwd.getpwnam(user).pw_uid
+    except KeyError:
+        raise ValueError(f"{user!r} is not a user of this machine; use a name or a uid") from None

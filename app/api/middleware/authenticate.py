@@ -1,8 +1,7 @@
-"""Who calls. Puts the actor into the scope as `chronos.actor`, or answers 401 or 403.
+"""Identifies the caller and stores it in the scope as `chronos.actor`, or responds with 401.
 
-Without authentication every listener is on loopback, where the danger is not the network but a
-web page open in this machine's browser: its cross-site calls are refused, and so are host names
-that somebody's DNS could point here.
+Without authentication every caller has full access. The request guard has by then refused the
+requests of foreign web pages and of other local users.
 """
 
 from __future__ import annotations
@@ -12,17 +11,16 @@ import re
 from collections.abc import Collection
 from dataclasses import replace
 from typing import Final
-from urllib.parse import urlsplit
 
 from starlette.datastructures import Headers
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from app.api.middleware.cors import is_listed
 from app.api.problems import failure
 from app.api.secured import NAMES
 from app.auth.callers import Callers
 from app.auth.jwks import Untrusted
 from app.config import AuthSettings
+from app.request_guard.rules import is_cross_site
 from engine.core.errors import Problem
 from engine.guard.access import FULL, Access
 from engine.guard.caller import ANONYMOUS, Caller
@@ -40,6 +38,7 @@ OPEN_PATHS: Final = frozenset(
             "/internal/plugins/modules",
             "/internal/faults",
             "/internal/captures",
+            "/internal/exposure",
             "/echo",
         ),
         *("/auth/provider", "/auth/login", "/auth/callback", "/auth/session"),
@@ -76,7 +75,6 @@ class Authenticate:
         settings: the method.
         callers: know who shows what.
         also_open: paths that need no key either.
-        origins: whose web pages may call without authentication, too.
     """
 
     def __init__(
@@ -86,11 +84,9 @@ class Authenticate:
         settings: AuthSettings,
         callers: Callers,
         also_open: Collection[str] = frozenset(),
-        origins: Collection[str] = (),
     ):
         self.app = app
         self.settings = settings
-        self._origins = origins
         self._open = also_open
         self._callers = callers
 
@@ -101,24 +97,21 @@ class Authenticate:
             return
         headers = Headers(scope=scope)
         address = str((scope.get("client") or ("",))[0])
-        refusal: Problem | None
         if self.settings.type == "none":
-            code, refusal = "FORBIDDEN", _foreign(headers, self._origins)
             actor: Caller | None = Caller(_claimed(headers, scope) or ANONYMOUS, FULL, address)
         else:
-            text, fault = shown(headers), _KEY_NEEDED
-            if text or _is_cross_site(headers, self._origins):  # browsers show theirs to any page
-                actor, fault = await self._known(text, address)
+            text, problem = shown(headers), _KEY_NEEDED
+            # A browser presents its client certificate whichever page causes the request.
+            if text or ("origin" not in headers and is_cross_site(headers)):
+                actor, problem = await self._known(text, address)
             else:
                 names = scope.get("state", {}).get(NAMES, ())
                 actor = self._callers.by_certificate(names, address)
             path = scope["path"]
-            needs_key = not actor and path not in self._open and not is_open(path)
-            code, refusal = "UNAUTHENTICATED", fault if needs_key else None
-        if refusal is not None:
-            response = failure(code, f"{refusal.field} {refusal.reason}", [refusal])
-            await response(scope, receive, send)
-            return
+            if not actor and path not in self._open and not is_open(path):
+                message = f"{problem.field} {problem.reason}"
+                await failure("UNAUTHENTICATED", message, [problem])(scope, receive, send)
+                return
         scope["chronos.actor"] = actor or Caller(ANONYMOUS, Access(), address)
         await self.app(scope, receive, send)
 
@@ -156,32 +149,8 @@ def _claimed(headers: Headers, scope: Scope) -> str:
     return ""
 
 
-def _is_cross_site(headers: Headers, origins: Collection[str]) -> bool:
-    is_other = headers.get("sec-fetch-site") == "cross-site"
-    if "upgrade" in headers:  # of a WebSocket browsers say only whose page opens it
-        origin = headers.get("origin")
-        is_other |= origin is not None and urlsplit(origin).netloc != headers.get("host")
-    return is_other and not is_listed(headers, origins)
-
-
-def _foreign(headers: Headers, origins: Collection[str]) -> Problem | None:
-    if _is_cross_site(headers, origins):
-        return Problem("Origin", "is another site's page", "list it in server.http.cors_origins")
-    host = headers.get("host", "")
-    name = host.rpartition(":")[0] if host.rpartition(":")[2].isdecimal() else host
-    name = name.strip("[]").lower()
-    if "." not in name or name.endswith(".localhost") or _is_address(name):
-        return None
-    return Problem("Host", f"{name[:60]!r} is not this machine", "use localhost, or auth: api_key")
-
-
-def _is_address(name: str) -> bool:
+def _is_local(name: str) -> bool:
     try:
-        ipaddress.ip_address(name)
+        return ipaddress.ip_address(name).is_loopback
     except ValueError:
         return False
-    return True
-
-
-def _is_local(name: str) -> bool:
-    return _is_address(name) and ipaddress.ip_address(name).is_loopback

@@ -9,6 +9,8 @@ from starlette.datastructures import Headers
 from starlette.middleware.cors import CORSMiddleware
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from app.request_guard.rules import is_listed
+
 METHODS: Final = ("GET", "POST", "PUT", "PATCH", "DELETE")
 SENT: Final = (
     *("Authorization", "X-API-Key", "Content-Type", "Idempotency-Key", "If-Match"),
@@ -20,13 +22,6 @@ SHOWN: Final = (
     *("RateLimit", "RateLimit-Policy"),
     *("X-RateLimit-Limit", "X-RateLimit-Remaining", "X-RateLimit-Reset"),
 )
-ANY: Final = "*"
-
-
-def is_listed(headers: Headers, origins: Collection[str]) -> bool:
-    """Whether a request comes from a page of one of these origins."""
-    origin = headers.get("origin")
-    return origin is not None and (origin in origins or ANY in origins)
 
 
 class Cors(CORSMiddleware):
@@ -44,7 +39,7 @@ class Cors(CORSMiddleware):
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Pass on, with the headers by which a browser shows the answer to the page."""
-        if scope["type"] == "http" and is_listed(Headers(scope=scope), self._origins):
+        if scope["type"] == "http" and is_listed(Headers(scope=scope).get("origin"), self._origins):
             await super().__call__(scope, receive, send)
         else:
             await self.app(scope, receive, send)

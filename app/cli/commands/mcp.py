@@ -68,4 +68,4 @@ def mcp(
     except OSError as error:
         refuse(f"cannot listen on port {port}: {error.strerror}")
     say(f"assistants reach {url} at http://127.0.0.1:{port}/mcp")
-    asyncio.run(serve_http(assistant, listening))
+    asyncio.run(serve_http(assistant, url, listening))

@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 from socket import socket
-from typing import Final
 
 import uvicorn
 from mcp.server.stdio import stdio_server
 from mcp.server.transport_security import TransportSecuritySettings
-from starlette.applications import Starlette
+from starlette.types import ASGIApp
 
 from app.cli.mcp.server import Assistant
-
-_NAMES: Final = ("127.0.0.1", "localhost", "[::1]")
+from app.client.guard_policy import FrontendPolicy
+from app.request_guard.middleware import RequestGuard
 
 
 async def serve_stdio(assistant: Assistant) -> None:
@@ -22,19 +21,15 @@ async def serve_stdio(assistant: Assistant) -> None:
         await server.run(reading, writing, server.create_initialization_options())
 
 
-async def serve_http(assistant: Assistant, listening: socket) -> None:
+async def serve_http(assistant: Assistant, node_url: str, listening: socket) -> None:
     """Answer at `/mcp` until the program is told to stop."""
-    config = uvicorn.Config(http_app(assistant), log_level="warning")
+    config = uvicorn.Config(http_app(assistant, node_url), log_level="warning")
     await uvicorn.Server(config).serve([listening])
 
 
-def http_app(assistant: Assistant) -> Starlette:
-    """Streamable HTTP, of which pages of other sites get nothing.
-
-    A page could have a browser call it by a name of its own that means this machine.
-    """
-    security = TransportSecuritySettings(
-        allowed_hosts=[f"{name}:*" for name in _NAMES],
-        allowed_origins=[f"http://{name}:*" for name in _NAMES],
-    )
-    return assistant.server().streamable_http_app(stateless_http=True, transport_security=security)
+def http_app(assistant: Assistant, node_url: str) -> ASGIApp:
+    """Return the Streamable HTTP application behind the request guard."""
+    # The request guard replaces the MCP library's own checks of Host and Origin.
+    security = TransportSecuritySettings(enable_dns_rebinding_protection=False)
+    app = assistant.server().streamable_http_app(stateless_http=True, transport_security=security)
+    return RequestGuard(app, FrontendPolicy(lambda: node_url))

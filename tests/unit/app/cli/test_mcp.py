@@ -336,13 +336,13 @@ def test_one_gets_the_tools_that_one_may_use(tmp_path: Path) -> None:
             code = talk.call("run_job", job="nightly")["confirm"]
             assert "[FORBIDDEN]" in talk.call("run_job", job="nightly", confirm=code)
         assistant = Assistant(lambda key: rest.Client(served.url, key))
-        with by_http(assistant) as url:
+        with by_http(assistant, served.url) as url:
             for shown, answer in ((bearer(key), "nightly"), ({}, "chronosctl login")):
                 with talking(reached(url, shown)) as talk:
                     assert answer in str(talk.call("list_jobs"))
             for name in ("Host", "Origin"):
                 headers = bearer(key) | {name: "http://elsewhere.test"}
-                assert httpx.post(url, json={}, headers=headers).status_code in (403, 421)
+                assert httpx.post(url, json={}, headers=headers).status_code == 403
 
 
 @asynccontextmanager
@@ -356,9 +356,9 @@ async def reached(url: str, headers: dict[str, str]) -> AsyncIterator[Any]:
 
 
 @contextmanager
-def by_http(assistant: Assistant) -> Iterator[str]:
+def by_http(assistant: Assistant, node_url: str) -> Iterator[str]:
     """The address at which an assistant is served."""
-    config = uvicorn.Config(http_app(assistant), log_config=None, ws="none")
+    config = uvicorn.Config(http_app(assistant, node_url), log_config=None, ws="none")
     server = uvicorn.Server(config)
     with socket.create_server(("127.0.0.1", 0)) as listening:
         thread = threading.Thread(target=server.run, args=([listening],))

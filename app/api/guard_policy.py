@@ -1,0 +1,117 @@
+"""The request guard's policy for the REST API."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import re
+from typing import TYPE_CHECKING, Final
+from urllib.parse import urlsplit
+
+from starlette.responses import Response
+
+from app.api.middleware.authenticate import is_open
+from app.api.problems import failure
+from app.peers import Peers, asking
+from app.request_guard import exposure
+from app.request_guard.exposure import Exposure, fetch_exposure
+from app.request_guard.rules import Policy, Rejection, Request
+
+if TYPE_CHECKING:
+    from app.services import Services
+
+_READ_METHODS: Final = frozenset({"GET", "HEAD", "OPTIONS"})
+_COMMAND_SCHEMES: Final = ("ssh:", "docker:", "docker+tcp:")
+"""URL schemes of the connections through which jobs run commands."""
+_WORKER_PROTOCOL: Final = re.compile(
+    r"PUT /api/v1/workers/[^/]+|POST /api/v1/workers/[^/]+/(claim|report)"
+)
+
+
+class ApiPolicy(Policy):
+    """Without authentication, a cluster that can run commands is read-only for other local users.
+
+    Nearly every kind of change can lead to a command, if only through an HTTP job that calls this
+    API as the node's user, so the policy does not try to distinguish them.
+    """
+
+    origin_hint = "add the origin to server.http.cors_origins"
+    host_hint = "use localhost, or set auth.type to api_key"
+
+    def __init__(self, services: Services):
+        config = services.config
+        self._config = config
+        self._view = services.view
+        self._peers = Peers(self._view.nodes, config.cluster.node_id, config.server.http.tls.files)
+        self._authenticates = config.auth.type != "none"
+        self._trusted_uids = (os.geteuid(), *config.auth.trusted_uids())
+        self.allowed_origins = config.server.http.cors_origins
+        if config.notifications.api_url:
+            public = urlsplit(config.notifications.api_url)
+            self.own_origins = (f"{public.scheme}://{public.netloc}",)
+
+    def accepts_cross_site(self, request: Request) -> bool:
+        """Accept them with authentication, where they carry no credentials."""
+        return self._authenticates
+
+    async def accepts_host(self, request: Request) -> bool:
+        """Accept any name with authentication."""
+        return self._authenticates
+
+    def expects_json(self, request: Request) -> bool:
+        """Pings, webhooks, request bins and the acknowledgment form take other content types."""
+        return request.path.startswith(("/api/", "/aws/"))
+
+    async def accepts_user(self, request: Request) -> bool:
+        """Accept trusted users, and anyone if no command can run."""
+        if request.peer_uid() in self._trusted_uids:
+            return True
+        if _WORKER_PROTOCOL.fullmatch(f"{request.method} {request.path}"):
+            # Otherwise a worker that another user runs would lock itself out by registering.
+            return not self._runs_commands_itself() or self._config.auth.trusts_everyone
+        return not (await self.exposure(local=False)).restricted
+
+    def is_open_to_any_user(self, request: Request) -> bool:
+        """Whether the request only reads, or has its credentials, token or signature checked."""
+        if self._authenticates:
+            return True
+        path = request.path
+        if path.startswith("/internal/") and path != exposure.PATH:
+            # The peer token is derived from this secret, so without one anyone can compute it.
+            return bool(self._config.cluster.raft.secret)
+        # Without authentication, the AWS-compatible routes do not check signatures.
+        return request.method in _READ_METHODS or (is_open(path) and not path.startswith("/aws/"))
+
+    async def exposure(self, *, local: bool) -> Exposure:
+        """Return this node's exposure; with `local`, without querying the other members."""
+        if self._authenticates:
+            return Exposure(authenticates=True, restricted=False)
+        restricted = not self._config.auth.trusts_everyone and (
+            self._runs_commands_itself()
+            or self._runs_commands_remotely()
+            or (not local and await self._has_restricted_peer())
+        )
+        return Exposure(restricted=restricted, trusted_uids=self._trusted_uids)
+
+    def _runs_commands_itself(self) -> bool:
+        dispatcher = self._config.dispatcher
+        return bool(dispatcher.commands.modes or dispatcher.containers.socket)
+
+    def _runs_commands_remotely(self) -> bool:
+        return self._view.has_workers or any(
+            str(connection.body.get("url", "")).lower().startswith(_COMMAND_SCHEMES)
+            for connection in self._view.resources("connection")
+        )
+
+    async def _has_restricted_peer(self) -> bool:
+        """Whether another member may run commands: it would run a job that is created here."""
+        urls = self._peers.urls() if self._config.cluster.raft.peers else []
+        reports = await asyncio.gather(
+            *(fetch_exposure(url, asking(url), local=True) for url in urls)
+        )
+        return any(not report or report.restricted or report.authenticates for report in reports)
+
+
+def error_response(rejection: Rejection) -> Response:
+    """Return a rejection in the API's error envelope."""
+    return failure(rejection.code, rejection.message, [rejection.problem])

@@ -1,0 +1,61 @@
+"""The request guard's policy for servers that call a node on behalf of their own callers."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from typing import Final
+
+from app.client.reaching import reaching
+from app.request_guard.exposure import Exposure, fetch_exposure
+from app.request_guard.rules import Policy, Request
+from engine.core.hosts import is_this_machine
+
+CACHE_S: Final = 5.0
+"""How long a node's report that it authenticates callers is reused."""
+
+
+class FrontendPolicy(Policy):
+    """The policy of the MCP server, and the base of the console's.
+
+    The node sees all calls from such a server as coming from the user who runs it. The server
+    therefore refuses the users whose changes the node would refuse.
+    """
+
+    origin_hint = "call this server from a program, not from a web page"
+    host_hint = "use localhost, or have the proxy send this server's own address as Host"
+
+    def __init__(self, node_url: Callable[[], str]):
+        self._node_url = node_url
+        self._last: Exposure | None = None
+        self._valid_until = 0.0
+
+    def accepts_cross_site(self, request: Request) -> bool:
+        """Accept none."""
+        return False
+
+    async def accepts_host(self, request: Request) -> bool:
+        """Accept none."""
+        return False
+
+    async def accepts_user(self, request: Request) -> bool:
+        """Accept the users that the node accepts."""
+        exposure = await self.exposure()
+        return not exposure.restricted or request.peer_uid() in exposure.trusted_uids
+
+    async def exposure(self) -> Exposure:
+        """Return the node's exposure, or a cautious assumption while the node is down."""
+        if self._last is not None and time.monotonic() < self._valid_until:
+            return self._last
+        url = self._node_url()
+        reported = await fetch_exposure(url, reaching(url), local=False)
+        if reported is not None:
+            self._last = reported
+        elif self._last is None:
+            # Only a node on loopback can run without authentication.
+            is_remote = not is_this_machine(url)
+            self._last = Exposure(authenticates=is_remote, restricted=not is_remote)
+        elif not self._last.authenticates:  # it may be restarting with commands enabled
+            self._last = self._last._replace(restricted=True)
+        self._valid_until = time.monotonic() + (CACHE_S if self._last.authenticates else 0)
+        return self._last

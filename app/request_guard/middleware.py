@@ -1,0 +1,101 @@
+"""ASGI middleware that applies the request guard's rules to HTTP requests and WebSockets."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from functools import partial
+from typing import Any, Final
+from weakref import WeakKeyDictionary
+
+from starlette.datastructures import Headers
+from starlette.responses import PlainTextResponse, Response
+from starlette.types import ASGIApp, Message, Receive, Scope, Send
+
+from app.request_guard.rules import (
+    FRAMING_HEADERS,
+    Policy,
+    Rejection,
+    Request,
+    check_request,
+    check_user,
+)
+from app.request_guard.socket_owner import peer_uid
+
+POLICY_VIOLATION: Final = 1008
+"""The WebSocket close code."""
+
+
+def plain_response(rejection: Rejection) -> Response:
+    """Return a rejection as plain text."""
+    return PlainTextResponse(f"Chronos refused this request: {rejection.message}", rejection.status)
+
+
+class RequestGuard:
+    """Refuses what the rules refuse, and forbids framing.
+
+    It must be outside any middleware that wraps `receive`; otherwise every peer is unidentified.
+    """
+
+    def __init__(
+        self, app: ASGIApp, policy: Policy, render: Callable[[Rejection], Response] = plain_response
+    ):
+        self._app = app
+        self._policy = policy
+        self._render = render
+        self._uids: WeakKeyDictionary[Any, int | None] = WeakKeyDictionary()
+        """The peer's uid for each open connection."""
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Pass the request on, or respond with the reason for refusing it."""
+        if scope["type"] == "lifespan":
+            await self._app(scope, receive, send)
+            return
+        port = (scope.get("server") or (None, None))[1]
+        request = Request(
+            scope.get("method", "WEBSOCKET"),
+            scope["path"],
+            Headers(scope=scope),
+            port,
+            partial(self._peer_uid, receive, port),
+        )
+
+        async def send_unframed(message: Message) -> None:
+            if message["type"] == "http.response.start":
+                message["headers"] = [*message.get("headers", ()), *FRAMING_HEADERS]
+            await send(message)
+
+        rejection = await check_request(request, self._policy)
+        if rejection is not None:
+            await self._render(rejection)(scope, receive, send_unframed)
+        elif scope["type"] == "websocket":
+            await self._app(scope, partial(self._receive_checked, request, receive, send), send)
+        else:
+            await self._app(scope, receive, send_unframed)
+
+    async def _receive_checked(self, request: Request, receive: Receive, send: Send) -> Message:
+        """Check the user for each message: the node may have begun to run commands meanwhile."""
+        message = await receive()
+        if message["type"] == "websocket.receive" and await check_user(request, self._policy):
+            await send({"type": "websocket.close", "code": POLICY_VIOLATION})
+            return {"type": "websocket.disconnect", "code": POLICY_VIOLATION}
+        return message
+
+    def _peer_uid(self, receive: Receive, port: int | None) -> int | None:
+        """Return the uid that opened the connection; it is looked up once per connection.
+
+        `scope["client"]` cannot be used, because uvicorn replaces it with X-Forwarded-For, which
+        any local user can send. ASGI does not expose the socket, so it comes from the uvicorn
+        object to which `receive` is bound.
+        """
+        owner: Any = getattr(receive, "__self__", None)
+        transport = getattr(owner, "transport", None)
+        if transport is None:
+            # Without a port there is no network connection: the call is from this process.
+            return os.geteuid() if port is None else None
+        # The requests of an HTTP connection share `flow`; a WebSocket has only one owner.
+        connection = getattr(owner, "flow", owner)
+        if connection not in self._uids:
+            socket = None if transport.is_closing() else transport.get_extra_info("socket")
+            self._uids[connection] = None if socket is None else peer_uid(socket)
+        return self._uids[connection]

@@ -1,0 +1,104 @@
+"""Finds the user at the other end of a TCP connection within this machine (Linux only)."""
+
+from __future__ import annotations
+
+import ipaddress
+import socket
+import struct
+from pathlib import Path
+from typing import Final, NamedTuple
+
+_NETLINK_SOCK_DIAG: Final = 4
+_SOCK_DIAG_BY_FAMILY: Final = 20
+_NLM_F_REQUEST: Final = 1
+_ANY: Final = 0xFFFFFFFF
+"""As a state mask, every TCP state; as a cookie, no particular socket."""
+_TCP_LISTEN: Final = 10
+_HEADER: Final = struct.Struct("=IHHII")
+"""`struct nlmsghdr`: length, type, flags, sequence number and port ID."""
+_RESPONSE: Final = struct.Struct("=xB62xII")
+"""The state, uid and inode in `struct inet_diag_msg`."""
+
+
+class _Endpoint(NamedTuple):
+    address: bytes
+    """4 bytes for IPv4, including IPv4-mapped addresses, and 16 for IPv6."""
+    port: int
+
+
+class _Entry(NamedTuple):
+    """A socket in the kernel's table."""
+
+    state: int
+    uid: int
+    inode: int
+
+
+def peer_uid(connection: socket.socket) -> int | None:
+    """Return the uid that owns the other end of a connection, or None if it is unknown.
+
+    It is unknown when the peer is on another machine, is in another network namespace, or has
+    already closed its socket.
+    """
+    if connection.family not in (socket.AF_INET, socket.AF_INET6):
+        return None
+    try:
+        peer = _endpoint(*connection.getpeername()[:2])
+        local = _endpoint(*connection.getsockname()[:2])
+        entry = _query_netlink(peer, local)
+        if entry is None and _query_netlink(local, peer) is None:  # sock_diag is unavailable
+            entry = _search_proc(peer, local)
+        # This fails after a reset, when another user's new connection may have reused the port.
+        connection.getpeername()
+    except OSError:
+        return None
+    # A closed socket has no inode and reports uid 0. If no connection matches, sock_diag returns
+    # a listener on the peer's port instead.
+    if entry is None or not entry.inode or entry.state == _TCP_LISTEN:
+        return None
+    return entry.uid
+
+
+def _endpoint(host: str, port: int) -> _Endpoint:
+    address = ipaddress.ip_address(host)
+    return _Endpoint((getattr(address, "ipv4_mapped", None) or address).packed, port)
+
+
+def _query_netlink(source: _Endpoint, destination: _Endpoint) -> _Entry | None:
+    """Look up one socket with sock_diag(7)."""
+    family = socket.AF_INET if len(source.address) == 4 else socket.AF_INET6
+    request = (
+        struct.pack("=BBxxI", family, socket.IPPROTO_TCP, _ANY)
+        + struct.pack(
+            "!HH16s16s", source.port, destination.port, source.address, destination.address
+        )
+        + struct.pack("=III", 0, _ANY, _ANY)
+    )
+    header = _HEADER.pack(_HEADER.size + len(request), _SOCK_DIAG_BY_FAMILY, _NLM_F_REQUEST, 0, 0)
+    try:
+        with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, _NETLINK_SOCK_DIAG) as kernel:
+            kernel.connect((0, 0))  # from now on, only the kernel can send to this socket
+            kernel.send(header + request)
+            response = kernel.recv(4096, socket.MSG_DONTWAIT)
+    except OSError:
+        return None
+    if _HEADER.unpack_from(response)[1] != _SOCK_DIAG_BY_FAMILY:
+        return None
+    return _Entry(*_RESPONSE.unpack_from(response, _HEADER.size))
+
+
+def _search_proc(source: _Endpoint, destination: _Endpoint) -> _Entry | None:
+    """Look up one socket in /proc/net, which lists all of them and is therefore much slower."""
+    for table, prefix in (("tcp", b""), ("tcp6", bytes(10) + b"\xff\xff")):
+        wanted = [_proc_format(endpoint, prefix) for endpoint in (source, destination)]
+        for line in Path("/proc/net", table).read_text("ascii").splitlines():
+            fields = line.split()
+            if fields[1:3] == wanted:
+                return _Entry(int(fields[3], 16), int(fields[7]), int(fields[9]))
+    return None
+
+
+def _proc_format(endpoint: _Endpoint, ipv4_prefix: bytes) -> str:
+    address = ipv4_prefix + endpoint.address if len(endpoint.address) == 4 else endpoint.address
+    words = "".join(f"{word:08X}" for (word,) in struct.iter_unpack("=I", address))
+    return f"{words}:{endpoint.port:04X}"
