@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable
 from typing import Final
 
 from app.client.reaching import reaching
 from app.request_guard.exposure import Exposure, fetch_exposure
 from app.request_guard.rules import Policy, Request
+from engine.core.clock import SystemClock
 from engine.core.hosts import is_this_machine
 
-CACHE_S: Final = 5.0
+CACHE_US: Final = 5_000_000
 """How long a node's report that it authenticates callers is reused."""
 
 
@@ -28,7 +28,8 @@ class FrontendPolicy(Policy):
     def __init__(self, node_url: Callable[[], str]):
         self._node_url = node_url
         self._last: Exposure | None = None
-        self._valid_until = 0.0
+        self._clock = SystemClock()
+        self._valid_until_us = 0
 
     def accepts_cross_site(self, request: Request) -> bool:
         """Accept none."""
@@ -45,7 +46,8 @@ class FrontendPolicy(Policy):
 
     async def exposure(self) -> Exposure:
         """Return the node's exposure, or a cautious assumption while the node is down."""
-        if self._last is not None and time.monotonic() < self._valid_until:
+        now_us = self._clock.monotonic_us()
+        if self._last is not None and now_us < self._valid_until_us:
             return self._last
         url = self._node_url()
         reported = await fetch_exposure(url, reaching(url), local=False)
@@ -57,5 +59,5 @@ class FrontendPolicy(Policy):
             self._last = Exposure(authenticates=is_remote, restricted=not is_remote)
         elif not self._last.authenticates:  # it may be restarting with commands enabled
             self._last = self._last._replace(restricted=True)
-        self._valid_until = time.monotonic() + (CACHE_S if self._last.authenticates else 0)
+        self._valid_until_us = now_us + (CACHE_US if self._last.authenticates else 0)
         return self._last
