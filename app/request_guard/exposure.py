@@ -1,4 +1,4 @@
-"""What a node allows callers without credentials, as reported to consoles and other nodes."""
+"""The exposure of a node to callers without credentials, as reported to consoles and peers."""
 
 from __future__ import annotations
 
