@@ -27,6 +27,7 @@ from app.operate.faults import Order
 from app.operate.hand_over import HandOver
 from app.operate.hold import Hold
 from app.operate.leader_calls import LeaderCalls
+from app.operate.task_monitor import TaskMonitor, task_alarms, task_documents
 from app.regions.health import region_alarms
 from app.scaling.telling import Telling
 from app.status import describe, describe_dispatch, leader_of
@@ -65,6 +66,7 @@ class Control:
     outbox: Outbox
     scheduler: Scheduler
     leadership: Leadership
+    tasks: TaskMonitor
     hold: Hold
     leader_calls: LeaderCalls
     hand_over: HandOver
@@ -89,6 +91,10 @@ class Control:
             is_leader=bool(self.leadership.epoch),
             backfilling=self.feed.filling,
         )
+        failing_tasks = self.tasks.failing_by_node()
+        for node in known["nodes"]:
+            tasks = failing_tasks.get(node["node_id"])
+            node["failing_tasks"] = None if tasks is None else task_documents(tasks)
         return known | {
             "uptime_s": round(self.uptime_s(), 1),
             "version": VERSION,
@@ -105,6 +111,7 @@ class Control:
             "alarms": [
                 *([HELD] if self.hold.is_held else []),
                 *alarms(self.raft, self.history, self.feed.lost, cluster.node_id),
+                *task_alarms(failing_tasks),
                 *clock_alarms(known["nodes"]),
                 *time_alarm(self.clock.now_us(), self.view.now_us),
                 *missing_workers(self.view, self.view.now_us),

@@ -17,6 +17,7 @@ import structlog
 
 from app.peers import asking
 from engine.core.errors import CorruptData
+from engine.core.supervisor import supervised_thread
 from engine.history.store import History
 from engine.history.transfer import SCHEMA
 from engine.state.messages import Committed
@@ -88,7 +89,7 @@ class HistoryFeed:
             if self._filling:
                 return
             self._filling = True
-        threading.Thread(target=self._fill, name="history-backfill", daemon=True).start()
+        supervised_thread("history-backfill", self._fill).start()
 
     def stop(self) -> None:
         """Give up; the next start finds the rest of the hole again."""

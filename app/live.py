@@ -23,6 +23,7 @@ import structlog
 
 from engine.core.clock import rfc3339
 from engine.core.ids import JobId
+from engine.core.supervisor import supervised_thread
 from engine.model.job import Job
 from engine.state.messages import EVENTS, Committed
 from engine.state.messages.executions import AttemptEnded
@@ -118,7 +119,7 @@ class LiveHub:
         self._horizon = Place(0, 0)
         self._overflown = False
         self._stopped = False
-        self._thread = threading.Thread(target=self._run, name="live", daemon=True)
+        self._thread = supervised_thread("live", self._run, is_stopped=lambda: self._stopped)
 
     # ---- writing -----------------------------------------------------------------------------
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import gc
-from collections.abc import AsyncIterator, Coroutine
-from typing import Any, Final
+from collections.abc import AsyncIterator
+from functools import partial
+from typing import Final
 
 import structlog
 from msgspec import structs
@@ -21,10 +22,13 @@ from app.auth.callers import PASSWORD
 from app.config import Config
 from app.current_jobs import CurrentJobs
 from app.descriptors import raise_limit, shared
+from app.notify.fallback import FallbackNotifier
 from app.observe.pulse import LoopBeat, Pulse
 from app.operate.registration import keep_registered
+from app.operate.task_monitor import TaskMonitor
 from app.room_settings import registration
 from engine.core.clock import Clock
+from engine.core.supervisor import Supervisor, spawn
 from engine.core.wrong_clock import WrongClock
 from engine.raft.leadership import Leadership
 from engine.state.messages.cluster import CERTIFICATE_LEVEL, RegisterNode
@@ -40,6 +44,7 @@ class Node:
 
     Attributes:
         failed: set once the node cannot go on.
+        supervisor: runs its background tasks and threads.
     """
 
     def __init__(self, config: Config, machine_clock: Clock):
@@ -48,6 +53,8 @@ class Node:
         self._loop = asyncio.get_running_loop()
         self._tasks: list[asyncio.Task[None]] = []
         self.failed = asyncio.Event()
+        self.supervisor = Supervisor(self._on_fatal)
+        self.supervisor.activate()
         wanted = config.dispatcher.concurrency.max_concurrent_jobs
         share = shared(raise_limit(), wanted)
         if share.targets < wanted:
@@ -68,6 +75,7 @@ class Node:
         self._reaching = reaching = Reaching(base, sending, writing, planning.scheduler)
         work = planning.work(writing.beside | reaching.beside)
         self._leadership = Leadership(base.id, base.store, writing.hold.before(work.run))
+        self._monitor = TaskMonitor(base.id, self.supervisor, base.other_members, base.tokens)
         self._serving = serving = Serving(
             base,
             sending,
@@ -75,6 +83,7 @@ class Node:
             planning,
             reaching,
             leadership=self._leadership,
+            tasks=self._monitor,
             started_us=started_us,
             callers_max=share.callers,
             on_over=self._on_over,
@@ -102,6 +111,7 @@ class Node:
         # What was imported lives as long as the process. Before Raft ticks: a collection of all of
         # it would hold every thread for seconds on a slow machine.
         gc.freeze()
+        self.supervisor.activate()
         base, serving = self._base, self._serving
         try:
             self.history.start()
@@ -109,9 +119,7 @@ class Node:
             base.live.start()
             await asyncio.to_thread(self.raft.start, least=self.history.watermark)
             serving.sandbox.start()
-            self._tasks += [
-                asyncio.create_task(work, name=name) for name, work in self._work().items()
-            ]
+            self._tasks += self._start_tasks()
             serving.start()
             self._pulse.start()
             # Not before: it would export what is there while the state is being read.
@@ -143,25 +151,34 @@ class Node:
             serving.sandbox.stop()
             self.history.stop()
 
-    def _work(self) -> dict[str, Coroutine[Any, Any, None]]:
-        """What every node does, whether it leads or not; leadership first."""
-        base, serving = self._base, self._serving
-        work = {
-            "leadership": self._leadership.run(),
-            "outbox": self._sending.outbox.run(self._is_busy),
-            "register": keep_registered(base.store, self._reached),
-            "keys": base.keyring.keep_up(self._sealed),
-            "uses of keys": serving.callers.last_use.run(base.id, base.store, base.level),
-            "refusals": base.attempts.run(),
-            "audit": base.audit_keeper.run(),
-            "new files": self._writing.new_files.run(),
-            "depots": self._reaching.depots.run(),
-            "search": serving.embedder.run(),
-            "plugins": self._sending.modules.run(),
-        }
+    def _start_tasks(self) -> list[asyncio.Task[None]]:
+        """Start the tasks that every node runs, whether it leads or not; leadership first."""
+        base, serving, sending = self._base, self._serving, self._sending
+        key_usage = serving.callers.last_use
+        fallback = FallbackNotifier(
+            base.view, base.clock, self._monitor.alarms, sending.sender.send
+        )
+        tasks = [
+            spawn("leadership", self._leadership.run, is_urgent=True),
+            spawn("outbox", partial(sending.outbox.run, self._is_busy), is_urgent=True),
+            spawn("registration", partial(keep_registered, base.store, self._reached)),
+            spawn("keyring", partial(base.keyring.keep_up, self._sealed)),
+            spawn("api-key-usage", partial(key_usage.run, base.id, base.store, base.level)),
+            spawn("access-attempts", base.attempts.run),
+            spawn("audit", base.audit_keeper.run),
+            spawn("cold-storage", self._reaching.depots.run),
+            spawn("plugin-modules", sending.modules.run),
+            spawn("fallback-notifier", fallback.run),
+        ]
+        if base.config.cluster.raft.peers:
+            tasks.append(spawn("peer-monitor", self._monitor.run))
+        if base.config.scheduler.watched_folders:
+            tasks.append(spawn("file-triggers", self._writing.new_files.run))
+        if base.config.search.model:
+            tasks.append(spawn("search-embeddings", serving.embedder.run))
         if serving.first_admin is not None:
-            work["first administrator"] = serving.first_admin.run()
-        return work
+            tasks.append(spawn("first-admin", serving.first_admin.run, may_return=True))
+        return tasks
 
     def end_tasks(self) -> None:
         """Propose nothing more."""

@@ -6,7 +6,6 @@ import asyncio
 import logging
 import selectors
 import ssl
-import threading
 from collections.abc import Callable
 from typing import Final
 
@@ -19,6 +18,7 @@ from app.api.main import create_app
 from app.config import Config, split_address
 from app.services import Services
 from app.together.room import FRAME_MAX
+from engine.core.supervisor import critical_thread
 
 log = structlog.get_logger(__name__)
 
@@ -66,7 +66,7 @@ class ApiServer:
                 forwarded_allow_ips=list(config.server.http.trusted_proxies),
             )
         )
-        self._thread = threading.Thread(target=self._run, name="api", daemon=True)
+        self._thread = critical_thread("api", self._run)
 
     def _secured(self, *_: object) -> ssl.SSLContext:
         assert self.tls is not None

@@ -25,6 +25,7 @@ from app.notify.sending import Sender
 from app.observe.runs import RunMetrics
 from app.observe.sources import SourceStates
 from app.operate.faults import Order
+from app.operate.task_monitor import TaskMonitor
 from app.operate.tasks import Wanted, Written
 from app.plugins.gathering import Gathering
 from app.plugins.spreading import Spreading
@@ -167,6 +168,7 @@ class Services:
     dialer: Dialer
     regions: Regions
     node: NodeControl
+    tasks: TaskMonitor
     keyring: Keyring
     vaults: Vaults
     sender: Sender

@@ -275,7 +275,7 @@ def create_app(services: Services) -> FastAPI:
     shown = (
         *(services.run_metrics, targets_shown, services.sources),
         *(subscriptions_shown, backups_shown, services.fleet, regions_shown),
-        services.gathering.costs,
+        *(services.gathering.costs, services.tasks),
     )
     metrics = Metrics(lambda: read_gauges(services), *shown)
     prometheus = services.config.metrics.prometheus

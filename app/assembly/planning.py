@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Coroutine
-from typing import Any
+from collections.abc import Callable
 
 import structlog
 
@@ -22,6 +21,7 @@ from app.operate.spent_jobs import SpentJobs
 from app.operate.trainer import Trainer
 from app.services import NodeControl
 from engine.core.extras import lacks
+from engine.core.supervisor import Work
 from engine.dispatch.guards.keeper import TargetKeeper
 from engine.dispatch.watchdog import Watchdog
 from engine.history.ran_ahead import Past
@@ -32,7 +32,7 @@ from engine.scheduler.time_keeper import TimeKeeper
 
 log = structlog.get_logger(__name__)
 
-Beside = dict[str, Callable[[], Coroutine[Any, Any, None]]]
+Beside = dict[str, Work]
 """What runs beside the scheduler while a node leads, by name."""
 
 
@@ -107,18 +107,18 @@ class Planning:
             "subscriptions": deliveries.run,
             "leases": leases.run,
             "canaries": CanaryKeeper(node, store, base.history, clock).run,
-            "spent jobs": SpentJobs(node, store).run,
+            "finished-jobs": SpentJobs(node, store).run,
             "notifier": notifier.run,
             "mentions": Mentions(
                 node, store, clock, sending.sender, config.notifications.console_url
             ).run,
             "forecaster": forecaster.run,
-            "spending": spending.run,
-            "targets": targets.run,
+            "budgets": spending.run,
+            "target-guards": targets.run,
         }
         if config.notifications.watcher_url:
             watcher = Watcher(config.notifications.watcher_url, lambda: control().ailment() is None)
-            self._beside["watcher"] = watcher.run
+            self._beside["external-watcher"] = watcher.run
         self.subscribers = (analyst, trainer, notifier, event_runs)
         lacking = lacks("analytics")
         if lacking is not None and config.analytics.enabled:

@@ -127,9 +127,9 @@ class Reaching:
         self.beside: Beside = {
             "regions": self.regions.run,
             "fleet": Observer(node, store, self.fleet, self.dialer, baselines).run,
-            "documents of regions": syncing.run,
+            "region-sync": syncing.run,
             **self.gitops.beside,
             "backups": backups.run,
             "experiments": experiments.run,
-            "scalers": self.scalers.run,
+            "autoscalers": self.scalers.run,
         }

@@ -125,6 +125,12 @@ class Replicated:
         """The level of the log that every member reads."""
         return self.view.level(self.members)
 
+    def other_members(self) -> list[tuple[NodeRegistered, str]]:
+        """The other members that have registered, each with the URL of its API."""
+        others = self.config.cluster.raft.peers
+        nodes = (node for node in self.view.nodes() if node.raft_address in others)
+        return [(node, self.peers.url(node)) for node in nodes]
+
     def note_use(self, name: str) -> None:
         """Have the audit report that a secret of this machine was used."""
         self.attempts.note(Noted("use_secret", self.id, target=f"secret/{name}"))

@@ -19,6 +19,7 @@ from app.limits.lending import Lending
 from app.observe.runs import RunMetrics
 from app.operate.embedder import Embedder
 from app.operate.first_admin import FirstAdministrator
+from app.operate.task_monitor import TaskMonitor
 from app.plugins.gathering import Gathering
 from app.scaling.listening import keda_server
 from app.server import ApiServer
@@ -41,6 +42,7 @@ class Serving:
         planning: what a leader decides.
         reaching: what connects the cluster to others.
         leadership: of this node.
+        tasks: reports failing background tasks.
         started_us: when the node started, by its clock's monotonic time.
         callers_max: connections that callers may have.
         on_over: called in any thread if the API ends though nobody stopped it.
@@ -55,6 +57,7 @@ class Serving:
         reaching: Reaching,
         *,
         leadership: Leadership,
+        tasks: TaskMonitor,
         started_us: int,
         callers_max: int,
         on_over: Callable[[], None],
@@ -73,6 +76,7 @@ class Serving:
             outbox=sending.outbox,
             scheduler=planning.scheduler,
             leadership=leadership,
+            tasks=tasks,
             hold=writing.hold,
             leader_calls=base.leader_calls,
             hand_over=base.hand_over,
@@ -139,6 +143,7 @@ class Serving:
             dialer=reaching.dialer,
             regions=reaching.regions,
             node=self.control,
+            tasks=tasks,
             keyring=base.keyring,
             vaults=sending.vaults,
             sender=sending.sender,

@@ -67,6 +67,6 @@ class Writing:
             self.gate.proposer, view, base.clock, sending.opener.secret, sending.outputs.put
         )
         self.beside = {
-            "own events": OwnEvents(base.id, base.store, base.history, events).run,
+            "job-events": OwnEvents(base.id, base.store, base.history, events).run,
             "sources": Sources(reading, base.history).run,
         }

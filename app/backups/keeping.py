@@ -133,7 +133,7 @@ class Backups:
         """Copy until cancelled; no backup waits for another."""
         self._known.clear()
         self._tried.clear()
-        watched = Tended(self._store.view, self._keep)
+        watched = Tended("backup-writer", self._store.view, self._keep)
         try:
             while True:
                 found = self._store.view.resources(BACKUP)

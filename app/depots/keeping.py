@@ -71,6 +71,7 @@ class Depots:
         """Look until cancelled."""
         seen: tuple[object, ...] = ()
         looked_us = 0
+        self._ended.clear()
         try:
             while True:
                 found = self._view.resources(DEPOT)

@@ -67,7 +67,7 @@ class Observer:
         self._dialer = dialer
         self._keeper = keeper
         self._at_once = asyncio.Semaphore(AT_ONCE)
-        self._watched = Tended(store.view, self._watch)
+        self._watched = Tended("fleet-poller", store.view, self._watch)
 
     async def run(self) -> None:
         """Look until cancelled."""

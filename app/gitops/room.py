@@ -73,6 +73,6 @@ class GitOps:
             view, clock, self.planner, forges, offers, config.notifications.console_url
         )
         self.beside: Mapping[str, Callable[[], Coroutine[Any, Any, None]]] = {
-            "repositories": repositories.run,
-            "pull requests": self.pull_plans.run,
+            "git-sync": repositories.run,
+            "pull-requests": self.pull_plans.run,
         }

@@ -181,11 +181,14 @@ def lasting(
             title = f"{name_of(job)} is unusual" if job else "A job is unusual"
             key, at = f"finding:{finding.id}", finding.first_us
             yield Alert(kind, key, at, now, title, finding.evidence, finding.job_id)
-    for text in alarms():
-        # Numbers in it change while it lasts.
-        key = "alarm:" + "".join(mark for mark in text if not mark.isdigit())[:200]
-        title, _, cause = text.partition(": ")
-        yield Alert(AlertKind.ALARM, key, now, now, title, cause or text)
+    yield from (alarm_alert(text, now) for text in alarms())
+
+
+def alarm_alert(text: str, now: Instant) -> Alert:
+    """The alert for an alarm. Its key ignores numbers, which change while an alarm lasts."""
+    key = "alarm:" + "".join(mark for mark in text if not mark.isdigit())[:200]
+    title, _, cause = text.partition(": ")
+    return Alert(AlertKind.ALARM, key, now, now, title, cause or text)
 
 
 def _waiting(view: View, now: Instant) -> Iterator[Alert]:

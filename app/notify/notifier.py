@@ -82,6 +82,7 @@ class Notifier:
         self._spent = spent
         self._heard = Heard(store.view)
         self.take = self._heard.take
+        self._failed_epoch: int | None = None
         self._forget()
 
     def _forget(self) -> None:
@@ -94,17 +95,24 @@ class Notifier:
 
     async def run(self) -> None:
         """Notify until cancelled; what fails is tried again in the next round."""
-        self._forget()
-        with ThreadPoolExecutor(AT_ONCE, "notify") as pool:
-            try:
-                while True:
-                    await asyncio.sleep(PACE_S)
-                    try:
-                        await self._round(pool)
-                    except (ChronosError, ValueError) as error:
-                        log.warning("a round of the notifier failed", error=str(error))
-            finally:
-                pool.shutdown(wait=False, cancel_futures=True)
+        epoch = self._epoch()
+        if epoch != self._failed_epoch:  # a restart must not repeat what was sent but not recorded
+            self._forget()
+        self._failed_epoch = None
+        pool = ThreadPoolExecutor(AT_ONCE, "notify")
+        try:
+            while True:
+                await asyncio.sleep(PACE_S)
+                try:
+                    await self._round(pool)
+                except (ChronosError, ValueError) as error:
+                    log.warning("a round of the notifier failed", error=str(error))
+        except Exception:
+            self._failed_epoch = epoch
+            raise
+        finally:
+            # Waiting for a slow channel here would block the event loop, and the scheduler with it.
+            pool.shutdown(wait=False, cancel_futures=self._failed_epoch is None)
 
     async def _round(self, pool: ThreadPoolExecutor) -> None:
         view, now, epoch = self._store.view, self._clock.now_us(), self._epoch()
@@ -154,24 +162,25 @@ class Notifier:
 
     def _deliver(self, incident: Incident, message: Message) -> None:
         """Send one message, and note how it went; in a thread."""
-        attempts = message.attempts + 1
-        try:
-            self._send(incident, message)
-        except Exception as error:  # also a fault of a channel's library: the message waits
-            now = self._clock.now_us()
-            is_final = isinstance(error, Undelivered) and error.is_final
-            wait_us = min(FIRST_WAIT_US << min(attempts - 1, 10), WAIT_US_MAX)
-            is_final |= now + wait_us - message.made_us > GIVEN_UP_US
-            due_us = None if is_final else now + wait_us
-            reason = str(error) or type(error).__name__
-            done = structs.replace(message, attempts=attempts, due_us=due_us, error=reason[:500])
-        else:
-            now = self._clock.now_us()
-            done = structs.replace(
-                message, attempts=attempts, due_us=None, delivered_us=now, error=""
-            )
-        self._sent[message.id] = done
+        self._sent[message.id] = attempt_delivery(self._send, self._clock, incident, message)
         self._sending.discard(message.id)
+
+
+def attempt_delivery(send: Send, clock: Clock, incident: Incident, message: Message) -> Message:
+    """Send a message once, and return it with the outcome and the time of any retry. Blocks."""
+    attempts = message.attempts + 1
+    try:
+        send(incident, message)
+    except Exception as error:  # also a fault of a channel's library: the message waits
+        now = clock.now_us()
+        is_final = isinstance(error, Undelivered) and error.is_final
+        wait_us = min(FIRST_WAIT_US << min(attempts - 1, 10), WAIT_US_MAX)
+        is_final |= now + wait_us - message.made_us > GIVEN_UP_US
+        due_us = None if is_final else now + wait_us
+        reason = str(error) or type(error).__name__
+        return structs.replace(message, attempts=attempts, due_us=due_us, error=reason[:500])
+    now = clock.now_us()
+    return structs.replace(message, attempts=attempts, due_us=None, delivered_us=now, error="")
 
 
 def _updated(incident: Incident, sent: Mapping[str, Message]) -> Incident:

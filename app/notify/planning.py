@@ -43,7 +43,12 @@ _OF_A_RULE: Final = frozenset(
 
 
 def plan(
-    view: View, rules: Sequence[Rule], alerts: Sequence[Alert], now: Instant
+    view: View,
+    rules: Sequence[Rule],
+    alerts: Sequence[Alert],
+    now: Instant,
+    *,
+    incidents: Iterable[Incident] | None = None,
 ) -> list[Incident]:
     """The incidents that are new or have changed, with the messages to send.
 
@@ -52,8 +57,10 @@ def plan(
         rules: who is told what.
         alerts: those that are new, and all that last.
         now: microseconds UTC.
+        incidents: the existing incidents, if they are not those of `view`.
     """
-    known = {one.key: one for one in view.incidents()}  # the latest of each cause
+    existing = view.incidents() if incidents is None else incidents
+    known = {incident.key: incident for incident in existing}  # the latest of each cause
     causes: dict[str, list[Alert]] = defaultdict(list)
     for alert in _gathered(alerts, known):
         causes[alert.key].append(alert)

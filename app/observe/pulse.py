@@ -15,6 +15,8 @@ from collections.abc import Callable, Mapping
 
 import structlog
 
+from engine.core.supervisor import supervised_thread
+
 log = structlog.get_logger(__name__)
 
 LOOK_S = 5.0
@@ -64,7 +66,7 @@ class Pulse:
         self._last: dict[str, int] = {}
         self._still: dict[str, int] = dict.fromkeys(beats, 0)
         self._stopped = threading.Event()
-        self._thread = threading.Thread(target=self._run, name="pulse", daemon=True)
+        self._thread = supervised_thread("pulse", self._run, is_stopped=self._stopped.is_set)
 
     def start(self) -> None:
         """Begin to watch."""

@@ -16,6 +16,7 @@ from app.operate.delivery import Delivery
 from engine.core.clock import Clock
 from engine.core.containment import contained, describe_error
 from engine.core.errors import ChronosError
+from engine.core.supervisor import spawn
 from engine.history.journal import END, Happened, Place, given_up, happened
 from engine.history.readable import Readable
 from engine.model.resource import CONNECTION, Resource
@@ -124,8 +125,7 @@ class Deliveries:
             wanted[Key(one.key, made, known.turn, False)] = one, known
             if known.again < known.again_upto:
                 wanted[Key(one.key, made, known.turn, True)] = one, known
-        broken = [key for key, (_, task) in self._served.items() if task.done()]
-        self._end({*broken, *(self._served.keys() - wanted.keys())})
+        self._end(self._served.keys() - wanted.keys())
         for key in wanted.keys() - self._served.keys():
             with contained("subscription", key.name) as outcome:
                 self._begin(key, *wanted[key])
@@ -152,8 +152,7 @@ class Deliveries:
             start, turn = Place(known.again, END), f"{turn} again"
             read = partial(self._given_up, one, known.again_upto)
         delivery = Delivery(one, turn, start, read, letters, self._courier, self._store.view)
-        task = asyncio.create_task(delivery.run(), name=f"deliveries of {one.key}")
-        self._served[key] = delivery, task
+        self._served[key] = delivery, spawn("subscription-delivery", delivery.run, item=one.key)
 
     async def _given_up(self, one: Resource, upto: int, after: Place) -> Found:
         if after.entry >= upto and after.position == END:
@@ -166,8 +165,6 @@ class Deliveries:
         for key in [*keys]:
             _, task = self._served.pop(key)
             self._noted.pop(key, None)
-            if task.done() and not task.cancelled():
-                log.error("deliveries ended, and begin again", fault=repr(task.exception()))
             task.cancel()
 
     # ---- what the log knows ----------------------------------------------------------------------

@@ -121,6 +121,9 @@ class Delivery:
                     await self._wait()
         finally:
             self._courier.cancel(self._under_way)
+            # Their results will not arrive, so a restart sends them again under the same ids.
+            self._ready.extendleft(reversed(self._under_way.values()))
+            self._under_way.clear()
 
     async def _wait(self) -> None:
         try:

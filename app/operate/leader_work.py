@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine, Mapping
-from typing import Any
+from collections.abc import Mapping
+from functools import partial
 
+from engine.core.supervisor import Work, spawn
 from engine.dispatch.watchdog import Watchdog
 from engine.dispatch.worker import Worker
 from engine.scheduler.loop import Scheduler
@@ -16,7 +17,7 @@ class LeaderWork:
     """The work of `Leadership`.
 
     Args:
-        scheduler: plans; what it ends with, the work ends with.
+        scheduler: plans; the work ends when it returns, which it does once the epoch is over.
         watchdog: looks after the attempts.
         keeper: looks after the log's time.
         worker: sends them.
@@ -29,7 +30,7 @@ class LeaderWork:
         watchdog: Watchdog,
         keeper: TimeKeeper,
         worker: Worker,
-        beside: Mapping[str, Callable[[], Coroutine[Any, Any, None]]],
+        beside: Mapping[str, Work],
     ):
         self._scheduler = scheduler
         self._watchdog = watchdog
@@ -39,11 +40,13 @@ class LeaderWork:
 
     async def run(self, epoch: int) -> None:
         """Work until cancelled; what waits to be sent then is the next leader's to send."""
-        tasks = [asyncio.create_task(work(), name=name) for name, work in self._beside.items()]
-        tasks.append(asyncio.create_task(self._watchdog.run(epoch), name="watchdog"))
-        tasks.append(asyncio.create_task(self._keeper.run(epoch), name="time keeper"))
+        tasks = [spawn(name, work) for name, work in self._beside.items()]
+        tasks.append(spawn("watchdog", partial(self._watchdog.run, epoch)))
+        tasks.append(spawn("time-keeper", partial(self._keeper.run, epoch)))
         try:
-            await self._scheduler.run(epoch)
+            # A restart keeps the epoch, so attempts in flight stay valid and are not sent again.
+            schedule = partial(self._scheduler.run, epoch)
+            await spawn("scheduler", schedule, may_return=True, is_urgent=True)
         finally:
             self._worker.forget()
             for task in tasks:

@@ -13,6 +13,7 @@ from app.operate.tended import Tended
 from engine.core.containment import contained
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError
+from engine.core.supervisor import spawn
 from engine.history.events import latest_events
 from engine.history.readable import Readable
 from engine.model.kinds.trigger import TriggerSpec
@@ -37,11 +38,13 @@ class Sources:
     def __init__(self, reading: Reading, history: Readable):
         self._reading = reading
         self._history = history
-        self._readers = Tended(reading.view, lambda one: SourceReader(one, reading).run())
+        self._readers = Tended(
+            "source-reader", reading.view, lambda one: SourceReader(one, reading).run()
+        )
 
     async def run(self) -> None:
         """Read until cancelled."""
-        listening = asyncio.create_task(self._listen(), name="silent sources")
+        listening = spawn("silent-sources", self._listen)
         try:
             while True:
                 await self._follow()

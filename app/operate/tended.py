@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Collection, Coroutine, Iterable
+from functools import partial
 from typing import Any, Final
 
+from engine.core.supervisor import spawn
 from engine.model.resource import CONNECTION, Resource
 from engine.state.view import View
 
@@ -19,11 +21,15 @@ class Tended:
     """See the module.
 
     Args:
+        name: of the tasks, for the supervisor.
         view: where connections are known.
         tend: looks after one until it is cancelled.
     """
 
-    def __init__(self, view: View, tend: Callable[[Resource], Coroutine[Any, Any, None]]):
+    def __init__(
+        self, name: str, view: View, tend: Callable[[Resource], Coroutine[Any, Any, None]]
+    ):
+        self._name = name
         self._view = view
         self._tend = tend
         self._tasks: dict[Key, asyncio.Task[None]] = {}
@@ -34,7 +40,8 @@ class Tended:
         gone = self._tasks.keys() - by_key.keys()
         await self._end(gone)
         for key in by_key.keys() - self._tasks.keys():
-            self._tasks[key] = asyncio.create_task(self._tend(by_key[key]), name=f"{key[0]}")
+            resource = by_key[key]
+            self._tasks[key] = spawn(self._name, partial(self._tend, resource), item=resource.key)
         return bool(gone)
 
     async def end(self) -> None:

@@ -82,7 +82,7 @@ class Plugins:
         self.lacking = lacks("plugins") or ""
         """Why no plugin runs here; empty where they do."""
         self._epoch = epoch
-        self._lanes = Lane(folder, "plugins"), Lane(folder, "slow plugins")
+        self._lanes = Lane(folder, "plugin-calls"), Lane(folder, "slow-plugin-calls")
         self._slow: set[str] = set()
         self._hooks: dict[str, tuple[str, ...]] = {}
         self._ready: set[str] = set()

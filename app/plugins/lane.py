@@ -21,6 +21,7 @@ import structlog
 from app.plugins.frames import read_frame, write_frame
 from app.plugins.terms import START_MS, Call, Done
 from engine.core.program import program
+from engine.core.supervisor import supervised_thread
 
 log = structlog.get_logger(__name__)
 
@@ -45,7 +46,7 @@ class Lane:
         self._command = program("app.plugins.running", str(folder))
         self._queue: SimpleQueue[tuple[Call, Then] | None] = SimpleQueue()
         self._process: subprocess.Popen[bytes] | None = None
-        self._thread = threading.Thread(target=self._run, name=name, daemon=True)
+        self._thread = supervised_thread(name, self._run, is_stopped=lambda: self._is_over)
         self._lock = threading.Lock()
         self._is_over = False
         self._encode = msgspec.msgpack.Encoder().encode

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any, Final
 
 import msgspec
@@ -16,6 +17,7 @@ from app.regions.atlas import Atlas
 from app.regions.links import Links
 from engine.core.clock import Clock
 from engine.core.errors import NotReady
+from engine.core.supervisor import spawn
 from engine.federation.members import Member, Membership
 from engine.federation.peer import Beat, Peer
 from engine.federation.register import Ballot, Register
@@ -85,23 +87,23 @@ class Regions:
                 if not name:
                     await asyncio.sleep(LOOK_S)
                     continue
-                self._turns.peer = peer = self._peer(name)
-                task = asyncio.create_task(peer.run(), name="region")
+                task = spawn("region-peer", partial(self._run_peer, name), is_urgent=True)
                 try:
-                    while view.whereabouts.region == name:
-                        await asyncio.wait([task], timeout=LOOK_S)
-                        if task.done():
-                            log.error(
-                                "a fault of ours ended this region's part",
-                                exc_info=task.exception(),
-                            )
-                            break
+                    while view.whereabouts.region == name:  # noqa: ASYNC110  # set in Raft's thread
+                        await asyncio.sleep(LOOK_S)
                 finally:
-                    self._turns.peer = None
                     task.cancel()
                     await asyncio.gather(task, return_exceptions=True)
         finally:
             await self._links.close()
+
+    async def _run_peer(self, name: str) -> None:
+        """Run a new peer, built from the log, so that a restart inherits no half-updated state."""
+        self._turns.peer = peer = self._peer(name)
+        try:
+            await peer.run()
+        finally:
+            self._turns.peer = None
 
     def _peer(self, name: str) -> Peer:
         return Peer(

@@ -103,7 +103,7 @@ class Syncing:
         self._ahead: dict[str, int] = {}
         self._whole_us = clock.monotonic_us()
         self._writing = asyncio.Lock()
-        self._watched = Tended(store.view, self._watch)
+        self._watched = Tended("region-reader", store.view, self._watch)
         store.subscribe(self._edits.take)
 
     async def run(self) -> None:

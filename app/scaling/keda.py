@@ -8,13 +8,11 @@ from __future__ import annotations
 
 import asyncio
 import ssl
-import threading
 from collections.abc import AsyncIterator, Callable
 from functools import partial
 from typing import Any, Final
 
 import grpc
-import structlog
 
 from app.config import split_address
 from app.scaling.deciding import Decider
@@ -22,12 +20,11 @@ from app.scaling.keda_messages import MESSAGES, METHODS, SERVICE
 from engine.core.certificates import Files
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError
+from engine.core.supervisor import critical_thread, spawn
 from engine.guard.access import FULL, Access
 from engine.guard.need import Need
 from engine.model.resource import SCALER, Resource, key_of
 from engine.state.view import View
-
-log = structlog.get_logger(__name__)
 
 METRIC: Final = "workers"
 LOOK_S: Final = 5.0
@@ -80,7 +77,7 @@ class KedaServer:
         self._files = files
         self._loop = asyncio.new_event_loop()
         self._ends = asyncio.Event()
-        self._thread = threading.Thread(target=self._run, name="keda", daemon=True)
+        self._thread = critical_thread("keda", self._run)
 
     def start(self) -> None:
         """Listen; returns at once."""
@@ -94,7 +91,13 @@ class KedaServer:
 
     def _run(self) -> None:
         with asyncio.Runner(loop_factory=lambda: self._loop) as runner:
-            runner.run(self._serve())
+            runner.run(self._serve_until_stopped())
+
+    async def _serve_until_stopped(self) -> None:
+        serving = spawn("keda-server", self._serve)
+        await self._ends.wait()
+        serving.cancel()
+        await asyncio.wait([serving])
 
     async def _serve(self) -> None:
         server = grpc.aio.server(
@@ -110,11 +113,9 @@ class KedaServer:
             else:
                 server.add_secure_port(self._address, _credentials(self._files))
             await server.start()
-        except (OSError, RuntimeError):
-            log.exception("KEDA cannot be served", address=self._address)
-            return
-        await self._ends.wait()
-        await server.stop(GRACE_S)
+            await asyncio.Event().wait()
+        finally:
+            await server.stop(GRACE_S)
 
     def _handlers(self) -> dict[str, grpc.RpcMethodHandler[Any, Any]]:
         acts = {

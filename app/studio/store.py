@@ -23,6 +23,7 @@ from app.studio.capture import Capture
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
+from engine.core.supervisor import supervised_thread
 
 log = structlog.get_logger(__name__)
 
@@ -106,6 +107,9 @@ class CaptureStore:
         self._thread: threading.Thread | None = None
         self._starting = threading.Lock()
         self._is_over = False
+        self._error = ""
+        """Why the writer failed, until it is restarted."""
+        self._batch: list[tuple[Capture, Future[Capture]]] = []
 
     def put(self, capture: Capture) -> Future[Capture]:
         """Keep a capture; the future has it as it was stamped, once it is on the disk.
@@ -115,8 +119,8 @@ class CaptureStore:
         kept: Future[Capture] = Future()
         kept.set_running_or_notify_cancel()  # whoever leaves meanwhile does not take it back
         with self._starting:
-            if self._is_over:
-                kept.set_exception(NotKept("this node stops"))
+            if self._is_over or self._error:
+                kept.set_exception(NotKept(self._error or "this node stops"))
                 return kept
             self._start()
             self._queue.put((capture, kept))
@@ -138,7 +142,9 @@ class CaptureStore:
 
     def _start(self) -> None:
         if self._thread is None:
-            self._thread = threading.Thread(target=self._run, name="captures", daemon=True)
+            self._thread = supervised_thread(
+                "captures", self._run, is_stopped=lambda: self._is_over
+            )
             self._thread.start()
 
     # ---- reading -----------------------------------------------------------------------------
@@ -190,11 +196,12 @@ class CaptureStore:
     # ---- writing, in a thread of its own -------------------------------------------------------
 
     def _run(self) -> None:
+        self._error = ""
         try:
             self._keep_up()
-        except (sqlite3.Error, OSError) as error:
-            log.exception("captures cannot be kept", file=str(self._file))
+        except Exception as error:
             self._refuse_all(str(error))
+            raise
 
     def _keep_up(self) -> None:
         with closing(self._open()) as db:
@@ -202,7 +209,9 @@ class CaptureStore:
             look_us = 0
             for together in self._batches():
                 if together:
+                    self._batch = together
                     at_us = self._write(db, together, at_us)
+                    self._batch = []
                 if self._clock.monotonic_us() >= look_us:
                     self._make_room(db)
                     look_us = self._clock.monotonic_us() + LOOK_US
@@ -276,8 +285,13 @@ class CaptureStore:
         return at_us
 
     def _refuse_all(self, reason: str) -> None:
-        while (item := self._queue.get()) is not None:
-            item[1].set_exception(NotKept(f"it cannot be kept: {reason}"))
+        """Fail the captures that wait, and new ones until the writer is restarted."""
+        with self._starting:
+            self._error = f"it cannot be kept: {reason}"
+            queued = [self._queue.get() for _ in range(self._queue.qsize())]
+        for _, future in (*self._batch, *filter(None, queued)):
+            if not future.done():
+                future.set_exception(NotKept(self._error))
 
     def _make_room(self, db: sqlite3.Connection) -> None:
         limits = self._limits()

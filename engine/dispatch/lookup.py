@@ -5,7 +5,6 @@ from __future__ import annotations
 import ipaddress
 import queue
 import socket
-import threading
 from collections import Counter
 from collections.abc import Callable
 from functools import partial
@@ -13,6 +12,7 @@ from operator import itemgetter
 from typing import Any, Final
 
 from engine.core.clock import SECOND_US, Clock
+from engine.core.supervisor import supervised_thread
 from engine.dispatch.prepared import Place
 from engine.dispatch.reactor import Reactor
 
@@ -49,7 +49,7 @@ class Lookup:
             if self._threads < min(THREADS_MAX, len(self._asked)):
                 self._threads += 1
                 # A daemon: a name server that does not answer must not hold up the exit.
-                threading.Thread(target=self._run, name="lookup", daemon=True).start()
+                supervised_thread("lookup", self._run).start()
             self._questions.put(place)
 
     def prefer(self, place: Place, address: Address) -> None:
@@ -79,7 +79,7 @@ class Lookup:
 def _ask(place: Place) -> tuple[list[Address], str]:
     try:
         found = socket.getaddrinfo(*place, type=socket.SOCK_STREAM)
-    except (OSError, UnicodeError) as error:
+    except Exception as error:  # every question needs an answer, or its host is never asked again
         return [], str(error)
     return _interleaved([(family, address) for family, _, _, _, address in found]), ""
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import threading
 from abc import ABC, abstractmethod
 from collections import deque
 from typing import Final
@@ -11,6 +10,7 @@ from typing import Final
 import structlog
 
 from engine.core.ids import ExecutionId
+from engine.core.supervisor import critical_thread, spawn
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.reactor import Reactor
 from engine.model.execution import AttemptResult
@@ -33,7 +33,7 @@ class Looped(ABC):
         self.is_leaving = False
         """Whether attempts are cancelled because the node stops, and not for their own sake."""
         self._loop = asyncio.new_event_loop()
-        self._thread = threading.Thread(target=self._run, name="dispatch-io", daemon=True)
+        self._thread = critical_thread("dispatch-io", self._run)
         self._thread.start()
 
     @abstractmethod
@@ -93,21 +93,20 @@ class Looped(ABC):
 
     def _run(self) -> None:
         asyncio.set_event_loop(self._loop)
-        tending = self._loop.create_task(self.tend())
+        tending = spawn("connection-cleanup", self.tend, may_return=True, loop=self._loop)
         self._loop.run_forever()
         tending.cancel()
-        self._loop.run_until_complete(self._leave())
+        self._loop.run_until_complete(self._leave(tending))
         self._loop.close()
 
-    async def _leave(self) -> None:
+    async def _leave(self, tending: asyncio.Task[None]) -> None:
         self.is_leaving = True
         running = tuple(self._running.values())
         self._running.clear()
         for task in running:
             task.cancel()
         await self.leave()
-        if running:
-            await asyncio.wait(running, timeout=LEAVE_S)
+        await asyncio.wait((*running, tending), timeout=LEAVE_S)
         others = asyncio.all_tasks() - {asyncio.current_task()}
         for one in others:
             one.cancel()

@@ -144,6 +144,10 @@ class Outbox:
             is_busy: whether attempts wait to be sent, or are about to.
         """
         self._loop = asyncio.get_running_loop()
+        if self._flushing:  # this task failed while it proposed them; the log ignores repeats
+            self._arriving.appendleft((self._flushing, sum(map(bytes_max, self._flushing))))
+            self._flushing = []
+            self._call()
         while True:
             await self._arrived.wait()
             self._take()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import queue
-import threading
 from collections.abc import Callable
 from functools import partial
 from typing import Final
@@ -13,6 +12,7 @@ import structlog
 
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError
+from engine.core.supervisor import supervised_thread
 from engine.dispatch.grants import Token
 from engine.model.connection import Connection
 from engine.model.reach import Reach
@@ -90,7 +90,7 @@ class Tokens:
         if self._threads < min(THREADS_MAX, len(self._asked)):
             self._threads += 1
             # A daemon: a server that does not answer must not hold up the exit.
-            threading.Thread(target=self._run, name="tokens", daemon=True).start()
+            supervised_thread("tokens", self._run).start()
         self._questions.put(wanted)
 
     def _run(self) -> None:

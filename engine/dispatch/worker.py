@@ -20,6 +20,7 @@ from engine.core.clock import Clock
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.ids import ExecutionId, Instant
 from engine.core.registry import UnknownName
+from engine.core.supervisor import supervised_thread
 from engine.dispatch.between import Between, Nothing
 from engine.dispatch.dispatcher import (
     Dispatcher,
@@ -120,7 +121,7 @@ class Worker:
         self._dispatchers: dict[str, Dispatcher] = {}
         self._stopping = threading.Event()
         self._aborting = threading.Event()
-        self._thread = threading.Thread(target=self._run, name="dispatch", daemon=True)
+        self._thread = supervised_thread("dispatch", self._run, is_stopped=self._stopping.is_set)
         self.turns = 0
         """Grows at least once in `IDLE_S` while the thread is well."""
 
@@ -224,8 +225,8 @@ class Worker:
         while not self._aborting.is_set():
             try:
                 self._turn()
-            except Exception:
-                log.exception("dispatch turn failed")
+            except Exception as error:  # no backoff: it would delay the attempts of all jobs
+                report_item_failure("dispatch turn", type(error).__name__, error)
             if self._stopping.is_set() and not self._running:
                 break
         self._reports.hand_over([], len(self._reports))

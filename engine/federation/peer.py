@@ -15,6 +15,7 @@ from typing import Final, Protocol, TypeVar
 from msgspec import field, structs
 
 from engine.core.clock import SECOND_US
+from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.value import Record
 from engine.federation.load import next_load
@@ -285,6 +286,8 @@ class Peer:
                 await self._others.accept(name, register.accepted, register.value)
         except ChronosError as error:
             self.faults[name] = str(error)
+        except Exception as error:  # nothing awaits this task; the next beat starts another
+            report_item_failure("region", name, error)
 
     def _beat(self) -> Beat:
         now = self._clock_us()

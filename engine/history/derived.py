@@ -9,7 +9,6 @@ counted anew from all rows.
 from __future__ import annotations
 
 import contextlib
-import logging
 import threading
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -18,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 import duckdb
 
 from engine.core.clock import Clock
+from engine.core.supervisor import supervised_thread
 from engine.history.rounds import pause_s
 from engine.history.sqlfiles import sql
 
@@ -32,7 +32,6 @@ UNITE_EVERY: Final = 300  # additions, before rows of one key become one again
 ANEW: Final = "anew"
 """In the place of a table's name: all of them are made anew, since older rows were changed."""
 Values = Callable[[duckdb.DuckDBPyConnection, int, int], dict[str, Any]]
-_log = logging.getLogger(__name__)
 
 
 def entries(_: duckdb.DuckDBPyConnection, after: int, upto: int) -> dict[str, Any]:
@@ -132,7 +131,7 @@ class Deriving:
     def start(self) -> None:
         """Keep the tables in the background."""
         self._stop.clear()
-        self._thread = threading.Thread(target=self._run, name="history-derived", daemon=True)
+        self._thread = supervised_thread("history-derived", self._run, is_stopped=self._stop.is_set)
         self._thread.start()
 
     def stop(self) -> None:
@@ -186,10 +185,7 @@ class Deriving:
 
     def _run(self) -> None:
         while not self._stop.wait(pause_s(self._clock.now_us(), self._interval_s)):
-            try:
-                self.run_once()
-            except Exception:  # the next round goes on from its progress
-                _log.exception("what is derived from the history is not up to date; trying again")
+            self.run_once()
 
 
 def _unite(db: duckdb.DuckDBPyConnection, derived: Derived) -> None:

@@ -9,7 +9,6 @@ written again, so nothing is there twice. The layout is a promise to outside rea
 from __future__ import annotations
 
 import contextlib
-import logging
 import os
 import shutil
 import threading
@@ -21,6 +20,7 @@ import orjson
 
 from engine.core.clock import SECOND_US, Clock, to_datetime
 from engine.core.ids import Instant
+from engine.core.supervisor import supervised_thread
 from engine.history.jobs import write_jobs
 from engine.history.renewal import GONE, renew
 from engine.history.retention import Settled, prune
@@ -44,7 +44,6 @@ CLOSED_BYTES_MAX: Final = 512 * 1024 * 1024  # of a closed day, to become one fi
 PROGRESS: Final = "progress.json"
 AGAIN: Final = "export again"
 """A name in the table `derived`: from which entry on older rows were changed."""
-_log = logging.getLogger(__name__)
 
 
 class Exporter:
@@ -75,7 +74,7 @@ class Exporter:
         """Tidy what a crash left, then export in the background."""
         self._index = self._recover()
         self._stop.clear()
-        self._thread = threading.Thread(target=self._run, name="history-export", daemon=True)
+        self._thread = supervised_thread("history-export", self._run, is_stopped=self._stop.is_set)
         self._thread.start()
 
     def stop(self) -> None:
@@ -138,12 +137,9 @@ class Exporter:
         last = False
         while not last:
             last = self._stop.wait(pause_s(self._clock.now_us(), self._interval_s))
-            try:
-                self.run_once()
-                if not last:
-                    self._prune_hourly()
-            except Exception:  # also of the jobs' source; the next round tries again
-                _log.exception("the export of the history failed; trying again")
+            self.run_once()
+            if not last:
+                self._prune_hourly()
 
     def _export(
         self, cursor: duckdb.DuckDBPyConnection, table: Table, after: int, upto: int

@@ -22,6 +22,7 @@ import pyarrow.compute as pc
 
 from engine.core.clock import SECOND_US, Clock
 from engine.core.ids import Instant
+from engine.core.supervisor import supervised_thread
 from engine.history import rows as rowing
 from engine.history import transfer
 from engine.history.amend import amend
@@ -156,7 +157,9 @@ class History:
             self.marks.load(cursor)
         self._taken = self._watermark
         self._stopping = False
-        self._thread = threading.Thread(target=self._run, name="history-writer", daemon=True)
+        self._thread = supervised_thread(
+            "history-writer", self._run, is_stopped=lambda: self._stopping
+        )
         self._thread.start()
         if self._export_every_s:
             interval_s = self._export_every_s

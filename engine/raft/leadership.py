@@ -21,8 +21,6 @@ from engine.state.messages.cluster import ClaimLeadership
 log = structlog.get_logger(__name__)
 
 RETRY_S = 0.1
-FAULT_S = 1.0
-"""Work that failed begins again after so long: each beginning makes attempts lost."""
 Work = Callable[[int], Awaitable[None]]
 
 
@@ -68,10 +66,10 @@ class Leadership:
         while True:
             await self._wanted.wait()
             epoch = await self._claim()
-            if not epoch:
+            if epoch:
+                await self._hold(epoch)
+            else:
                 await asyncio.sleep(RETRY_S)
-            elif not await self._hold(epoch):
-                await asyncio.sleep(FAULT_S)
 
     async def _claim(self) -> int:
         command = ClaimLeadership(node=self._node, nonce=new_request_id())
@@ -84,10 +82,10 @@ class Leadership:
             return 0
         return int(result.value)
 
-    async def _hold(self, epoch: int) -> bool:
-        """Work until leadership is lost; False where the work failed."""
+    async def _hold(self, epoch: int) -> None:
+        """Work until leadership is lost; raises what the work raises."""
         if not self._wanted.is_set() or self._store.view.epoch != epoch:
-            return True
+            return
         self.epoch = epoch
         log.info("leadership taken", epoch=epoch)
         work = asyncio.ensure_future(self._work(epoch))
@@ -98,9 +96,7 @@ class Leadership:
             self.epoch = 0
             lost.cancel()
             work.cancel()
-            outcome = await asyncio.gather(work, return_exceptions=True)
-            faults = [fault for fault in outcome if isinstance(fault, Exception)]
-            for fault in faults:
-                log.error("leader's work failed; it starts again", exc_info=fault)
+            [outcome] = await asyncio.gather(work, return_exceptions=True)
         log.info("leadership laid down", epoch=epoch)
-        return not faults
+        if isinstance(outcome, Exception):
+            raise outcome

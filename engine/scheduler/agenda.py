@@ -92,10 +92,12 @@ class Agenda:
 
     def begin(self, epoch: int) -> None:
         """This node leads from now on; `rebuild` follows once the log has what it recovers."""
+        # After a restart within an epoch, what came due meanwhile is late, not missed.
+        if epoch != self._epoch:
+            self._since, _ = self._watch.look()
         self._epoch = epoch
         self.faults.clear()
         self._policies.forget()
-        self._since, _ = self._watch.look()
 
     def rebuild(self) -> None:
         """Start over from the state."""

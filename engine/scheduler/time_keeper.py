@@ -85,8 +85,6 @@ class TimeKeeper:
                 await self.look(epoch)
             except ChronosError as error:
                 log.warning("the time could not be set right, tried again", error=str(error))
-            except Exception:  # the history may be closed, or mended; the next look tries again
-                log.exception("the time could not be set right, tried again")
             await asyncio.sleep(LOOK_S)
 
     async def look(self, epoch: int) -> None:

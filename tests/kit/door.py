@@ -35,6 +35,7 @@ from app.observe.runs import RunMetrics
 from app.observe.sources import SourceStates
 from app.operate.opener import Opener
 from app.operate.reporter import Reporter
+from app.operate.task_monitor import TaskMonitor
 from app.plugins.calling import Plugins
 from app.plugins.gathering import Gathering
 from app.plugins.spreading import Spreading
@@ -49,6 +50,7 @@ from app.workbench.search.meanings import Meanings
 from engine.core.clock import Clock, SystemClock
 from engine.core.errors import NotReady
 from engine.core.ids import Instant, sent_under
+from engine.core.supervisor import Supervisor
 from engine.core.version import LEVEL, VERSION
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.resolver import Resolver
@@ -203,6 +205,7 @@ class Door:
                 load=lambda: 0,
             ),
             node=self,
+            tasks=TaskMonitor("chronos-1", Supervisor()),
             keyring=self.keyring,
             vaults=self.vaults,
             sender=Sender(self.store.view, self.keyring),

@@ -20,6 +20,7 @@ from app.operate.leader_work import LeaderWork
 from app.operate.registration import keep_registered
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
+from engine.core.supervisor import Supervisor
 from engine.core.version import LEVEL, VERSION
 from engine.dispatch.outbox import Outbox
 from engine.dispatch.secrets import no_secrets
@@ -122,6 +123,18 @@ class Feed(HistoryFeed):
         return False
 
 
+class StrictSupervisor(Supervisor):
+    """Fails the run when a task fails, so that a restart cannot hide a bug."""
+
+    def __init__(self, world: World):
+        super().__init__(now=world.loop.time)
+        self._world = world
+
+    def _report(self, task: Any, error: BaseException, delay_s_max: float) -> float:
+        self._world.fails(error)
+        return super()._report(task, error, delay_s_max)
+
+
 class SimNode:
     """See the module."""
 
@@ -144,6 +157,7 @@ class SimNode:
             level=LEVEL,
         )
         self._tasks: dict[asyncio.Task[Any], None] = {}
+        self._supervisor = StrictSupervisor(world)
         self.gaps = 0
         self._life = 0
         self._flushing = False
@@ -213,6 +227,7 @@ class SimNode:
             lambda committed: self._world.referee.hears(self, committed),
         ):
             self.replica.subscribe(sink)
+        self._supervisor.activate()
         for task in (
             self.outbox.run(lambda: self.worker.queued > 0),
             self.leadership.run(),

@@ -34,6 +34,7 @@ OPEN_PATHS: Final = frozenset(
             "/internal/fleet",
             "/internal/regions",
             "/internal/scalers",
+            "/internal/tasks",
             "/internal/plugins",
             "/internal/plugins/modules",
             "/internal/faults",

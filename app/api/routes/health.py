@@ -12,6 +12,7 @@ from app.api.routing import operation_name
 from app.api.schemas.cluster import Alive, Health
 from app.api.schemas.envelope import Envelope, documents
 from app.health import time_alarm
+from app.operate.task_monitor import task_alarms
 from engine.core.clock import rfc3339
 from engine.core.errors import Problem
 
@@ -20,20 +21,30 @@ router = APIRouter(tags=["health"], generate_unique_id_function=operation_name)
 
 @router.get("/health", responses=documents(200, Envelope[Health], 503))
 async def health(request: Request) -> Response:
-    """Say whether this node can serve: it knows a leader and follows the log."""
+    """Say whether this node can serve: it knows a leader and follows the log.
+
+    A failing background task sets `degraded`. It changes neither the HTTP status nor `status`,
+    because the node restarts the task itself and can still serve.
+    """
     services = node_services(request)
     node_id = services.config.cluster.node_id
     ailment = services.node.ailment()
     if ailment is not None:
         problem = Problem("node", ailment.reason, ailment.hint)
         return failure(ailment.code, "this node cannot serve now", [problem], status=503)
+    failing = services.tasks.failing()
     return answer(
         {
             "status": "healthy",
+            "degraded": bool(failing),
+            "failing_tasks": [task.name for task in failing],
             "timestamp": rfc3339(services.clock.now_us()),
             "leader": services.node.leader(),
             "node_id": node_id,
-            "alarms": [*time_alarm(services.clock.now_us(), services.view.now_us)],
+            "alarms": [
+                *time_alarm(services.clock.now_us(), services.view.now_us),
+                *task_alarms({node_id: failing}),
+            ],
         }
     )
 

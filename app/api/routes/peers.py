@@ -15,6 +15,7 @@ from app.api.body import body_of, read_object
 from app.api.deps import node_services
 from app.api.problems import Refusal, answer, invalid, not_found
 from app.operate.faults import Order
+from app.operate.task_monitor import task_documents
 from app.plugins.terms import MODULE_BYTES_MAX
 from app.studio.studio import Question
 from engine.core.errors import Problem
@@ -86,6 +87,12 @@ async def sources(request: Request) -> Response:
 async def fleet(request: Request) -> Response:
     """How the clusters of the fleet do that this node looks at; never passed on to another."""
     return answer(await node_services(request).node.fleet_states(forward=False))
+
+
+@router.get("/tasks", dependencies=[Depends(confirm_peer)])
+async def tasks(request: Request) -> Response:
+    """The failing background tasks of this node."""
+    return answer(task_documents(node_services(request).tasks.failing()))
 
 
 @router.get("/plugins", dependencies=[Depends(confirm_peer)])

@@ -56,6 +56,9 @@ class ClusterStatus(Shape):
         "cluster's time, where this node knows it; `clock_agrees`: whether that is near enough "
         "to lead. `version`: the version that the node reported when it last started; null if it "
         "has never joined."
+        " `failing_tasks`: its failing background tasks, each with `name`, `state`, "
+        "`restarts`, `error` and `failing_items`; null if the node is unreachable or runs an older "
+        "release."
     )
     history: HistoryStatus = Field(description="How far the history follows the log.")
     uptime_s: float = 0.0
@@ -122,9 +125,11 @@ class SetBack(Shape):
 
 
 class Health(Shape):
-    """A node that can serve; `alarms` say where schedules wait all the same."""
+    """A node that can serve; `alarms` describe what needs attention all the same."""
 
     status: Literal["healthy"]
+    degraded: bool = Field(False, description="Whether a background task of this node is failing.")
+    failing_tasks: list[str] = Field([], description="The names of those tasks.")
     timestamp: str
     leader: str | None
     node_id: str

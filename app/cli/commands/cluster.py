@@ -14,7 +14,7 @@ app = typer.Typer(help="The nodes, their leader and their log.", no_args_is_help
 
 COLUMNS: Final = (
     *("node_id", "role", "connected", "address", "http_address"),
-    *("lag", "clock", "version"),
+    *("lag", "clock", "version", "tasks"),
 )
 _SHOWN: Final[tuple[str, ...]] = (
     *("node_id", "leader", "term", "jobs_total", "running"),
@@ -38,7 +38,7 @@ def status(context: typer.Context, output: Form = Output.TABLE) -> None:
     if "dispatch" in data:  # a node of an earlier release does not say
         plain["dispatch"] = _dispatch_words(data["dispatch"])
     plain["history"] = data["history"]["fault"] or _history_words(data["history"])
-    nodes = [node | {"clock": _clock(node)} for node in data["nodes"]]
+    nodes = [node | {"clock": _clock(node), "tasks": _tasks(node)} for node in data["nodes"]]
     show(data, output, [*fields(plain), *_alarms(data), "", *rows(nodes, COLUMNS)])
 
 
@@ -46,6 +46,14 @@ def _clock(node: dict[str, Any]) -> str:
     """How far a node's clock is from the cluster's time."""
     offset_us = node.get("clock_offset_us")
     return "" if offset_us is None else f"{offset_us / 1e6:+z.3f} s"
+
+
+def _tasks(node: dict[str, Any]) -> str:
+    """A node's failing background tasks; empty if they are unknown."""
+    tasks = node.get("failing_tasks")
+    if tasks is None:
+        return ""
+    return f"failing: {', '.join(task['name'] for task in tasks)}" if tasks else "ok"
 
 
 def _history_words(history: dict[str, Any]) -> str:

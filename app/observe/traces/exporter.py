@@ -21,6 +21,7 @@ from app.observe.traces.senders import SpanSender, Unsent, resource_of, sender_o
 from app.settings.traces import TracesSettings
 from engine.core.clock import SECOND_US, Clock
 from engine.core.extras import explain
+from engine.core.supervisor import supervised_thread
 from engine.model.redaction import redacted_url
 from engine.state.view import View
 
@@ -73,7 +74,7 @@ class TraceExporter:
         self._clock = clock
         self._is_busy = is_busy
         self._stopping = threading.Event()
-        self._thread = threading.Thread(target=self._run, name="traces", daemon=True)
+        self._thread = supervised_thread("traces", self._run, is_stopped=self._stopping.is_set)
         self._batch: tuple[Any, int] | None = None
         self._waits_s = 0.0
         self._failing_since_us: int | None = None
@@ -128,13 +129,15 @@ class TraceExporter:
             self._give_up(missing or str(error))
             return
         made = Batches(resource_of(self._settings, self._destination.project, self._node))
-        while not self._stopping.wait(self._waits_s or (0.0 if self._has_more else PACE_S)):
-            self._turn(made, sender)
-        while self._has_more or self._batch:
-            self._turn(made, sender)
-            if self._waits_s:
-                break
-        sender.close()
+        try:
+            while not self._stopping.wait(self._waits_s or (0.0 if self._has_more else PACE_S)):
+                self._turn(made, sender)
+            while self._has_more or self._batch:
+                self._turn(made, sender)
+                if self._waits_s:
+                    break
+        finally:
+            sender.close()
 
     @property
     def _has_more(self) -> bool:

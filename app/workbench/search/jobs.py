@@ -19,6 +19,7 @@ from app.workbench.search.meanings import Meanings
 from app.workbench.search.rhythm import NIGHTLY, rhythm_of, span_of
 from engine.core.containment import contained
 from engine.core.ids import JobId
+from engine.core.supervisor import supervised_thread
 from engine.guard.places import Places
 from engine.model.job import Job
 from engine.model.redaction import redacted_url
@@ -152,7 +153,7 @@ class Jobs:
         with self._lock:
             self._follow()
             if not self.is_whole and (self._reading is None or not self._reading.is_alive()):
-                self._reading = Thread(target=self.read, name="search", daemon=True)
+                self._reading = supervised_thread("search-index", self.read)
                 self._reading.start()
             yield self._table
 

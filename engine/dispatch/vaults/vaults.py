@@ -18,6 +18,7 @@ import structlog
 
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError
+from engine.core.supervisor import critical_thread, spawn
 from engine.dispatch.grants import Own
 from engine.dispatch.hiding import without_values
 from engine.dispatch.secrets import Awaited, Secret
@@ -171,9 +172,7 @@ class Vaults:
         """The loop, which is there once somebody needs it; under the lock."""
         if self._loop is None:
             self._loop = loop = asyncio.new_event_loop()
-            self._thread = threading.Thread(
-                target=self._run, args=(loop,), name="vaults", daemon=True
-            )
+            self._thread = critical_thread("vaults", partial(self._run, loop))
             self._thread.start()
         return self._loop
 
@@ -182,14 +181,12 @@ class Vaults:
     def _run(self, loop: asyncio.AbstractEventLoop) -> None:
         asyncio.set_event_loop(loop)
         loop.set_default_executor(ThreadPoolExecutor(THREADS_MAX, "vaults"))
-        self._start(self._look_after(), loop)
+        self._tasks.add(spawn("vault-logins", self._look_after, loop=loop))
         loop.run_forever()
         loop.close()
 
-    def _start(
-        self, work: Coroutine[Any, Any, None], loop: asyncio.AbstractEventLoop | None = None
-    ) -> None:
-        task = (loop or asyncio.get_running_loop()).create_task(work)
+    def _start(self, work: Coroutine[Any, Any, None]) -> None:
+        task = asyncio.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 

@@ -16,6 +16,7 @@ from pathlib import Path
 
 from engine.core.aside import set_aside
 from engine.core.lasting import Lasting
+from engine.core.supervisor import critical_thread
 from engine.raft.cluster_time import ClusterTime
 from engine.raft.pysync.config import RaftConfig
 from engine.raft.pysync.hold import Hold
@@ -174,7 +175,7 @@ class RaftNode:
             self._take_replica(self._begun_anew(damage))
             self._stopped = False
             self._replica.load(0)
-        self._thread = threading.Thread(target=self._run, name="raft", daemon=True)
+        self._thread = critical_thread("raft", self._run)
         self._thread.start()
 
     def propose(self, raw: bytes, done: Done, *, timeout: float = PROPOSE_TIMEOUT_S) -> None:

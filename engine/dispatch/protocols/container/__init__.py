@@ -14,6 +14,7 @@ import structlog
 from msgspec import structs
 
 from engine.core.clock import Clock
+from engine.core.supervisor import spawn
 from engine.dispatch.carrier import Carrier
 from engine.dispatch.dispatcher import (
     Answered,
@@ -131,7 +132,7 @@ class _Client:
         self._engine = engine
         self._run = run
         self._sending: set[asyncio.Task[Any]] = set()
-        self._tidying = asyncio.create_task(self._tidy())
+        self._tidying = spawn("container-cleanup", self._tidy)
 
     @property
     def is_open(self) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -11,6 +12,7 @@ from app.studio import store as stores
 from app.studio.capture import Capture
 from app.studio.store import CaptureStore, Limits
 from engine.core.clock import SystemClock
+from tests.kit.cluster import wait_for
 
 
 class Bench:
@@ -77,3 +79,17 @@ def test_a_damaged_file_is_set_aside(bench: Bench) -> None:
     (later,) = bench.put("a", b"2")
     assert bench.ids("a") == [later]
     assert file.with_suffix(".damaged").exists()
+
+
+def test_captures_are_refused_while_the_writer_fails_and_stored_after_that(bench: Bench) -> None:
+    bench.folder.write_text("a file is in the way")
+    with pytest.raises(stores.NotKept):
+        bench.put("a", b"1")
+    bench.folder.unlink()
+
+    def stored() -> list[int]:
+        with suppress(stores.NotKept):
+            return bench.put("a", b"2")
+        return []
+
+    assert wait_for(stored) == bench.ids("a")

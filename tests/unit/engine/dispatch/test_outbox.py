@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
-from engine.dispatch.outbox import BATCH_BYTES_MAX, BATCH_MAX, Batches, bytes_max
+import asyncio
+
+from engine.core.clock import SystemClock
+from engine.core.supervisor import spawn
+from engine.dispatch.outbox import BATCH_BYTES_MAX, BATCH_MAX, Batches, Outbox, bytes_max
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.raft.pysync.node import COMMAND_BYTES_MAX
+from engine.raft.replica import Replica
 from engine.state.entry import Entry, encode
 from engine.state.messages.executions import RecordExecutions
+from tests.kit.door import LogStore
 
 
 def result(text: str) -> AttemptResult:
@@ -58,3 +64,25 @@ def test_an_entry_of_the_worst_results_is_accepted_by_the_log() -> None:
 def test_a_result_that_is_too_long_for_company_goes_alone() -> None:
     long = result("x" * BATCH_BYTES_MAX)
     assert sizes([result("ok"), long, result("ok"), result("ok")]) == [1, 1, 2]
+
+
+async def test_a_restart_proposes_the_results_that_were_in_hand(monkeypatch) -> None:
+    store = LogStore(Replica(watermark=lambda: 1 << 60, on_gap=lambda *_: None), SystemClock())
+    propose, proposed, errors = store.propose, asyncio.Queue(), [RecursionError()]
+
+    async def fail_once(command, **options):
+        proposed.put_nowait(command.results)
+        if errors:
+            raise errors.pop()
+        return await propose(command, **options)
+
+    monkeypatch.setattr(store, "propose", fail_once)
+    outbox = Outbox("n1", store)
+    task = spawn("outbox", lambda: outbox.run(lambda: False))
+    while outbox._loop is None:  # noqa: ASYNC110
+        await asyncio.sleep(0)
+    outbox.put([result("ok")])
+    async with asyncio.timeout(30):
+        assert await proposed.get() == await proposed.get() == (result("ok"),)
+    task.cancel()
+    await asyncio.wait([task])

@@ -111,6 +111,20 @@ async def test_time_that_passed_is_late_and_never_missed() -> None:
         assert (it.skipped, len(it.scheduler.steps)) == (0, 0)
 
 
+async def test_a_restart_within_an_epoch_neither_skips_nor_repeats_fires() -> None:
+    it = Led("ignore")
+    for fires in (60, 120):
+        work = asyncio.create_task(it.scheduler.run(it.store.view.epoch))
+        await asyncio.sleep(0)
+        if fires == 60:
+            it.clock.pass_(60 * SECOND)
+        await it.until(lambda fires=fires: len(it.fired) + it.skipped == fires)
+        work.cancel()
+        await asyncio.wait([work])
+        it.clock.pass_(60 * SECOND)
+    assert it.fired == [START + SECOND * number for number in range(1, 121)]
+
+
 async def test_a_clock_that_is_set_back_repeats_nothing() -> None:
     async with led("execute_all") as it:
         it.clock.pass_(30 * SECOND)

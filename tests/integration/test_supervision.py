@@ -1,0 +1,278 @@
+"""Every background task of a real node is supervised, and survives an error."""
+
+import asyncio
+import gc
+import json
+import threading
+import time
+from collections import Counter
+from contextlib import AsyncExitStack, asynccontextmanager
+from datetime import datetime, timedelta
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from itertools import pairwise
+
+import httpx
+import pytest
+from prometheus_client.parser import text_string_to_metric_families
+from structlog.testing import CapturingLogger
+
+from app.config import load_config
+from app.node import Node
+from app.notify import fallback, notifier
+from app.observe import pulse
+from app.operate import task_monitor
+from app.operate.spent_jobs import SpentJobs
+from engine.core import supervisor
+from engine.core.clock import SystemClock
+from engine.core.containment import contained
+from tests.kit.cluster import PATIENCE_S, Target, free_ports, job
+from tests.kit.injection import InjectedError, fail_task, fail_thread, traceable_threads
+
+pytestmark = pytest.mark.slow
+
+CRITICAL_THREADS = {"raft", "api"}
+"""A restart is unsafe, so their failure stops the node."""
+UNSUPERVISED_THREADS = ("asyncio_", "AnyIO worker thread", "notify_", "Thread-")
+"""Pools, whose errors reach the caller that waits for them, and this test's own servers."""
+UNSUPERVISED_TASKS = {"Hold.before.<locals>.released", "Event.wait"}
+"""The two halves of `Leadership`'s wait, whose errors it raises."""
+
+
+class Webhook(ThreadingHTTPServer):
+    """A notification channel that records the incidents it receives."""
+
+    def __init__(self):
+        messages = self.messages = []
+
+        class Handler(BaseHTTPRequestHandler):
+            def do_POST(self):
+                messages.append(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
+                self.send_response(204)
+                self.end_headers()
+
+            def log_message(self, *_):
+                pass
+
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.url = f"http://127.0.0.1:{self.server_port}"
+
+    def titles(self, news):
+        return [sent["title"] for sent in self.messages if sent["event"] == f"incident.{news}"]
+
+
+@pytest.fixture
+def webhook():
+    with Webhook() as server:
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+@pytest.fixture
+def target():
+    server = Target()
+    yield server
+    server.close()
+
+
+@pytest.fixture(autouse=True)
+def quick_alarms(monkeypatch):
+    """Alarms are sent without delay, and last until the test lets the tasks recover."""
+    monkeypatch.setattr(supervisor, "STABLE_S", 3600)
+    monkeypatch.setattr(supervisor, "RECURRENCE_S", 0)
+    monkeypatch.setattr(notifier, "LOOK_US", 0)
+    monkeypatch.setattr(fallback, "GRACE_US", 3600_000_000)
+    monkeypatch.setattr(fallback, "PACE_S", 0.2)
+    monkeypatch.setattr(task_monitor, "POLL_S", 0.3)
+    monkeypatch.setattr(pulse, "LOOK_S", 0.5)
+    monkeypatch.setattr(pulse, "LOOKS_MAX", 10_000)  # it would end the test process
+    yield
+    gc.unfreeze()
+
+
+async def until(condition, what):
+    """The first true result of `condition`, which may be a coroutine function."""
+    deadline = time.monotonic() + PATIENCE_S
+    while time.monotonic() < deadline:
+        result = condition()
+        if result := await result if asyncio.iscoroutine(result) else result:
+            return result
+        await asyncio.sleep(0.02)
+    raise AssertionError(f"timed out: {what() if callable(what) else what}")
+
+
+@asynccontextmanager
+async def running_node(folder, name, raft_port, peer_ports=(), **sections):
+    """A node in this process, and a client of its API."""
+    http = f"127.0.0.1:{free_ports(1)[0]}"
+    raft = {"address": f"127.0.0.1:{raft_port}", "peers": [f"127.0.0.1:{p}" for p in peer_ports]}
+    settings = {
+        "cluster": {"node_id": name, "data_dir": str(folder / name), "raft": raft},
+        "server": {"http": {"address": http}},
+    }
+    (folder / name).mkdir()
+    node = Node(load_config(None, settings | sections), SystemClock())
+    async with node.running(), httpx.AsyncClient(base_url=f"http://{http}", timeout=60) as client:
+        yield node, client
+
+
+async def get(client, path):
+    return (await client.get(path)).raise_for_status().json()["data"]
+
+
+async def create(client, kind, **document):
+    async def is_created():
+        try:
+            response = await client.post(f"/api/v1/{kind}", json=document)
+        except httpx.ConnectError:
+            return False
+        assert response.is_success or response.status_code == 503, response.text
+        return response.is_success
+
+    await until(is_created, f"{kind} is created")
+
+
+def task_names(node):
+    return {task.name for task in node.supervisor.statuses()}
+
+
+def title(name, node="n1"):
+    return f"background task {name} failed on {node}"
+
+
+async def inject_error(node, name):
+    """Make a task or thread fail, and wait until it runs again."""
+    threads = [thread for thread in threading.enumerate() if thread.name == name]
+    restarts = node.supervisor.restarts()[name]
+    if threads:
+        fail_thread(threads[0])
+
+    def has_restarted():
+        if not threads and node.supervisor.restarts()[name] == restarts:
+            for task in asyncio.all_tasks():
+                if task.get_name() == name:
+                    fail_task(task)
+        states = {task.name: task.state for task in node.supervisor.statuses()}
+        return states.get(name) == "recovering"
+
+    await until(has_restarted, f"{name} is restarted")
+
+
+def unsupervised(node):
+    """The tasks and threads of this process that the node's supervisor does not know."""
+    names = task_names(node)
+    found = {
+        task
+        for task in asyncio.all_tasks()
+        if task.get_name().removeprefix("supervisor of ") not in names
+        and task.get_coro().__qualname__ not in UNSUPERVISED_TASKS
+    }
+    return found | {
+        thread
+        for thread in threading.enumerate()
+        if thread.name not in names and not thread.name.startswith(UNSUPERVISED_THREADS)
+    }
+
+
+async def test_every_task_is_logged_alarmed_and_restarted(tmp_path, monkeypatch, webhook, target):
+    log = CapturingLogger()
+    monkeypatch.setattr(supervisor, "log", log)
+    foreign = {*asyncio.all_tasks(), *threading.enumerate()}
+    watched = {"watched_folders": [str(tmp_path)]}
+    async with AsyncExitStack() as stack:
+        with traceable_threads():
+            started = running_node(tmp_path, "n1", *free_ports(1), scheduler=watched)
+            node, client = await stack.enter_async_context(started)
+        await create(client, "channels", name="ops", address=webhook.url)
+        await create(client, "subscriptions", name="crm", url=target.url, event_types=["none"])
+        await until(lambda: "subscription-delivery" in task_names(node), "the leader's tasks run")
+        assert (await get(client, "/health"))["degraded"] is False
+
+        # First, because it starts the leader's other tasks anew.
+        await inject_error(node, "leadership")
+        await until(lambda: "subscription-delivery" in task_names(node), "the leader's tasks run")
+        epoch = (await get(client, "/api/v1/cluster/status"))["epoch"]
+        await create(client, "jobs", **job("steady", target.url))
+        await until(lambda: target.arrivals, "the job fires")
+
+        strays = unsupervised(node) - foreign
+        names = task_names(node) - CRITICAL_THREADS
+        assert names > {"scheduler", "notifier", "budgets", "file-triggers", "history-writer"}
+        # A restarted task replaces its child tasks, so those may need a second error.
+        while healthy := names - {t.name for t in node.supervisor.statuses() if t.is_failing}:
+            await inject_error(node, min(healthy))
+        assert not strays & unsupervised(node), "start them with engine.core.supervisor"
+
+        logged = {call.kwargs["task"]: call.kwargs["exc_info"] for call in log.calls}
+        assert {name: type(error) for name, error in logged.items()} == dict.fromkeys(
+            names, InjectedError
+        )
+        health = await client.get("/health")
+        assert health.status_code == 200
+        assert health.json()["data"]["degraded"] is True
+        assert set(health.json()["data"]["failing_tasks"]) == names
+        assert "confidential" not in health.text
+        assert "crm" not in health.text
+        restarted = {
+            sample.labels["task"]
+            for family in text_string_to_metric_families((await client.get("/metrics")).text)
+            for sample in family.samples
+            if sample.name == "chronos_service_restarts_total" and sample.value
+        }
+        assert restarted == names
+
+        titles = set(map(title, names))
+        await until(lambda: titles <= {*webhook.titles("opened")}, lambda: webhook.messages)
+        monkeypatch.setattr(supervisor, "STABLE_S", 0)
+        await until(lambda: titles <= {*webhook.titles("resolved")}, lambda: webhook.messages)
+        assert max(Counter(sent["message_id"] for sent in webhook.messages).values()) == 1
+        assert (await get(client, "/health"))["degraded"] is False
+        assert (await get(client, "/api/v1/cluster/status"))["epoch"] == epoch
+
+        runs = (await get(client, "/api/v1/executions?limit=1000"))["executions"]
+        assert "success" in {run["status"] for run in runs}
+        assert {arrival.attempt for arrival in target.arrivals} == {"1"}
+        fires = sorted(datetime.fromisoformat(sent.scheduled) for sent in target.arrivals)
+        assert {later - earlier for earlier, later in pairwise(fires)} == {timedelta(seconds=1)}
+
+
+async def test_alarms_of_a_follower_and_of_the_notifier_are_sent(tmp_path, monkeypatch, webhook):
+    ports = free_ports(2)
+    async with (
+        running_node(tmp_path, "n1", ports[0], ports[1:]) as first,
+        running_node(tmp_path, "n2", ports[1], ports[:1]) as second,
+    ):
+        await create(first[1], "channels", name="ops", address=webhook.url)
+        pair = [first, second]
+        await until(lambda: any("notifier" in task_names(node) for node, _ in pair), "a leader")
+        (follower, _), (leader, client) = sorted(pair, key=lambda n: "notifier" in task_names(n[0]))
+
+        def fail_always(*_):
+            raise InjectedError
+
+        async def fail_one_item(_self):
+            with contained("job", "tenant-job"):
+                raise InjectedError
+
+        follower.supervisor.activate()
+        broken = supervisor.spawn("broken", fail_always)
+        monkeypatch.setattr(SpentJobs, "look", fail_one_item)
+        item_title = f"background task finished-jobs cannot process some items on {leader.id}"
+        titles = {title("broken", follower.id), item_title}
+        await until(lambda: titles <= {*webhook.titles("opened")}, lambda: webhook.messages)
+        nodes = (await get(client, "/api/v1/cluster/status"))["nodes"]
+        assert [[task["name"] for task in node["failing_tasks"]] for node in nodes] == [
+            ["finished-jobs"],
+            ["broken"],
+        ]
+        assert "tenant-job" not in json.dumps([nodes, webhook.messages])
+        broken.cancel()
+        await until(lambda: title("broken", follower.id) in webhook.titles("resolved"), "resolved")
+
+        with monkeypatch.context() as patch:
+            patch.setattr(notifier.Notifier, "_round", fail_always)
+            monkeypatch.setattr(fallback, "GRACE_US", 0)
+            await until(lambda: title("notifier", leader.id) in webhook.titles("opened"), "opened")
+        monkeypatch.setattr(supervisor, "STABLE_S", 0)
+        await until(lambda: title("notifier", leader.id) in webhook.titles("resolved"), "resolved")
+        assert webhook.titles("opened").count(item_title) == 1

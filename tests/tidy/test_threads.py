@@ -1,0 +1,26 @@
+"""A node's threads are supervised, including those that only some configurations start."""
+
+import re
+from pathlib import Path
+
+ROOT = Path(__file__).parents[2]
+OTHER_PROGRAMS = ("app/cli/", "app/console/", "app/sdk/")
+UNSUPERVISED = {
+    "engine/core/supervisor.py": "creates the supervised threads",
+    "engine/raft/pysync/names.py": "resolves one host name",
+    "app/operate/burden.py": "waits for one child process",
+    "app/plugins/calling.py": "runs a list of callbacks once",
+    "app/operate/worker_main.py": "runs in a child process",
+    "app/plugins/running.py": "runs in a child process",
+    "app/plugins/sandbox.py": "runs in a child process",
+}
+
+
+def test_threads_are_started_through_the_supervisor():
+    starters = {
+        path.relative_to(ROOT).as_posix()
+        for package in ("engine", "app")
+        for path in (ROOT / package).rglob("*.py")
+        if re.search(r"\bThread\(", path.read_text())
+    }
+    assert {path for path in starters if not path.startswith(OTHER_PROGRAMS)} == set(UNSUPERVISED)
