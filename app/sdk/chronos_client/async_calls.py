@@ -3026,7 +3026,11 @@ class AsyncCalls(AsyncAsking):
         self.workflows = AsyncWorkflows(asks)
 
     async def health(self) -> types.Health:
-        """Say whether this node can serve: it knows a leader and follows the log."""
+        """Say whether this node can serve: it knows a leader and follows the log.
+
+        A failing background task sets `degraded`. It changes neither the HTTP status nor `status`,
+        because the node restarts the task itself and can still serve.
+        """
         found: types.Health = await self._asks("GET", "/health")
         return found
 

@@ -2974,7 +2974,11 @@ class Calls(Asking):
         self.workflows = Workflows(asks)
 
     def health(self) -> types.Health:
-        """Say whether this node can serve: it knows a leader and follows the log."""
+        """Say whether this node can serve: it knows a leader and follows the log.
+
+        A failing background task sets `degraded`. It changes neither the HTTP status nor `status`,
+        because the node restarts the task itself and can still serve.
+        """
         found: types.Health = self._asks("GET", "/health")
         return found
 

@@ -1549,7 +1549,9 @@ class ClusterStatus(TypedDict):
     """This node first. `clock_offset_us`: how far a node's clock is ahead of the cluster's
     time, where this node knows it; `clock_agrees`: whether that is near enough to lead.
     `version`: the version that the node reported when it last started; null if it has never
-    joined.
+    joined. `failing_tasks`: its failing background tasks, each with `name`, `state`,
+    `restarts`, `error` and `failing_items`; null if the node is unreachable or runs an older
+    release.
     """
     history: HistoryStatus
     """How far the history follows the log."""
@@ -3170,9 +3172,13 @@ class GrpcPatch(TypedDict):
 
 
 class Health(TypedDict):
-    """A node that can serve; `alarms` say where schedules wait all the same."""
+    """A node that can serve; `alarms` describe what needs attention all the same."""
 
     status: Literal["healthy"]
+    degraded: NotRequired[bool]
+    """Whether a background task of this node is failing."""
+    failing_tasks: NotRequired[list[str]]
+    """The names of those tasks."""
     timestamp: str
     leader: str | None
     node_id: str

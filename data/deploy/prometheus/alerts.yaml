@@ -85,6 +85,13 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value }} alarms"
           description: "chronosctl cluster status, or the page Cluster, says what to look at."
 
+      - alert: ChronosTaskRestarting
+        expr: increase(chronos_service_restarts_total[15m]) > 2
+        labels: {severity: warning}
+        annotations:
+          summary: "The background task {{ $labels.task }} keeps failing on {{ $labels.instance }}"
+          description: "The log of that node has the traceback."
+
       - alert: ChronosClockOff
         expr: chronos_clock_offset_seconds > 0.5 or chronos_clock_offset_seconds < -0.5
         for: 2m
