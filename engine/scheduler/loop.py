@@ -97,14 +97,23 @@ class Scheduler:
         self._arrived.clear()
         try:
             self._agenda.begin(epoch)
-            result = await self._store.propose(RecoverExecutions(epoch=epoch), actor=self._node)
-            if not accepted(result):
+            if not await self._recover(epoch):
                 return
             self._agenda.rebuild()
             while await self._tick(epoch):
                 pass
         finally:
             self._loop = None
+
+    async def _recover(self, epoch: int) -> bool:
+        """Have the attempts of earlier epochs tried again; False: fenced."""
+        command = RecoverExecutions(epoch=epoch)
+        while True:
+            try:
+                return accepted(await self._store.propose(command, actor=self._node))
+            except ChronosError as error:  # usual during an election, and no reason for an alarm
+                log.warning("recovery of attempts not confirmed; retrying", error=str(error))
+                await asyncio.sleep(RETRY_S)
 
     async def _tick(self, epoch: int) -> bool:
         """Propose what is due now and sleep until the next due instant; False: fenced."""

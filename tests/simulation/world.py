@@ -101,9 +101,10 @@ class World:
             try:
                 self.loop.run_until_complete(self._story())
             finally:
-                for task in asyncio.all_tasks(self.loop):
-                    task.cancel()
-                self.loop.run_until_complete(asyncio.sleep(0))
+                while tasks := asyncio.all_tasks(self.loop):  # nested tasks end one after another
+                    for task in tasks:
+                        task.cancel()
+                    self.loop.run_until_complete(asyncio.sleep(0))
                 self.loop.close()
 
     def _raised(self, _loop: object, context: dict[str, Any]) -> None:

@@ -68,21 +68,21 @@ def test_a_result_that_is_too_long_for_company_goes_alone() -> None:
 
 async def test_a_restart_proposes_the_results_that_were_in_hand(monkeypatch) -> None:
     store = LogStore(Replica(watermark=lambda: 1 << 60, on_gap=lambda *_: None), SystemClock())
-    propose, proposed, errors = store.propose, asyncio.Queue(), [RecursionError()]
+    outbox = Outbox("n1", store)
+    propose, proposed, errors = outbox._propose, asyncio.Queue(), [RecursionError()]
 
-    async def fail_once(command, **options):
-        proposed.put_nowait(command.results)
+    async def fail_once(batch):
+        proposed.put_nowait(batch)
         if errors:
             raise errors.pop()
-        return await propose(command, **options)
+        return await propose(batch)
 
-    monkeypatch.setattr(store, "propose", fail_once)
-    outbox = Outbox("n1", store)
+    monkeypatch.setattr(outbox, "_propose", fail_once)
     task = spawn("outbox", lambda: outbox.run(lambda: False))
     while outbox._loop is None:  # noqa: ASYNC110
         await asyncio.sleep(0)
     outbox.put([result("ok")])
     async with asyncio.timeout(30):
-        assert await proposed.get() == await proposed.get() == (result("ok"),)
+        assert await proposed.get() == await proposed.get() == [result("ok")]
     task.cancel()
     await asyncio.wait([task])
