@@ -1,4 +1,4 @@
-"""A node of the latest release, as its callers see it: today's, without what came since."""
+"""Makes a current node look like one of the first release (2aa6b26) to its callers."""
 
 from __future__ import annotations
 
@@ -9,9 +9,8 @@ from typing import Any, Final
 from starlette.responses import JSONResponse
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from tests.kit.cluster import ROOT
+from tests.kit.releases import recorded
 
-RELEASED: Final = ROOT / "tests" / "data" / "released" / "openapi.json"
 _PART: Final = re.compile(r"\\{\w+\\}")
 
 
@@ -20,7 +19,7 @@ class Older:
 
     def __init__(self, app: ASGIApp):
         self.app = app
-        document = json.loads(RELEASED.read_text(encoding="utf-8"))
+        document = recorded("2aa6b26", "openapi")
         self.schemas = document["components"]["schemas"]
         paths = sorted(document["paths"].items(), key=lambda one: -len(one[0]))
         self.paths = [(re.compile(_PART.sub(".+", re.escape(path))), how) for path, how in paths]

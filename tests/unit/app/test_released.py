@@ -1,84 +1,162 @@
-"""What was released goes on: programs, scripts, settings, queries and dashboards written for it."""
+"""The current code is compatible with the recorded interface of every release."""
 
-from __future__ import annotations
-
+import ast
 import json
 from copy import deepcopy
-from typing import Any
+from functools import cache
 
+import msgspec
 import pytest
 
-from app.cli.serve import openapi_text
 from app.config import load_config
 from tests.kit.cluster import ROOT
-from tests.kit.promises import broken, broken_api
-from tests.kit.surface import SURFACES
+from tests.kit.compatibility import ACCEPTS, RETURNS, breaking_api_changes, breaking_changes
+from tests.kit.interface import PARTS
+from tests.kit.interface.log import describe_type
+from tests.kit.interface.python import EXTENSION_IMPORTS
+from tests.kit.releases import FOLDER, recorded
 
-RELEASED = ROOT / "tests" / "data" / "released"
+RECORDINGS = sorted((path.parent.name, path.stem) for path in FOLDER.glob("*/*.json"))
 
-CORRECTED: dict[str, str] = {
-    "chronosctl import crontab > options > --url-template > required was True and is False": (
-        "whoever gives it gets the same; --direct does without"
-    ),
-    "GET /api/v1/jobs > limit has another default": "who knows no pages sees up to 1,000 jobs",
-    **dict.fromkeys(
-        (
-            "POST /api/v1/jobs > body.dispatch.type is needed",
-            "POST /api/v1/jobs/batch > body.jobs[].dispatch.type is needed",
-            "PUT /api/v1/jobs/{ref} > body.dispatch.type is needed",
-        ),
-        "it always was, and the document did not say so",
-    ),
+INTENDED = {
+    "2aa6b26": {
+        # Callers that do not page now see up to 1,000 jobs.
+        "GET /api/v1/jobs > limit has another default",
+        # The default changed from ["200-299"] to [], which means the same.
+        "POST /api/v1/jobs > body.webhook.success_codes has another default",
+        "POST /api/v1/jobs/batch > body.jobs[].webhook.success_codes has another default",
+        "PUT /api/v1/jobs/{ref} > body.webhook.success_codes has another default",
+        # The field has a default now, so the document no longer lists it as required.
+        "POST /api/v1/templates > 201.data.variables.*.type may now be absent",
+        "GET /api/v1/templates/{category}/{name} > 200.data.variables.*.type may now be absent",
+        # It always was required, and the document did not say so.
+        "POST /api/v1/jobs > body.dispatch.type is now required",
+        "POST /api/v1/jobs/batch > body.jobs[].dispatch.type is now required",
+        "PUT /api/v1/jobs/{ref} > body.dispatch.type is now required",
+    },
+    "300809ae": {
+        # The default is still the node's own version.
+        "GET /api/v1/fleet/order > version has another default",
+    },
 }
-"""What differs on purpose, and why that breaks nobody."""
+"""Differences that break no program, each with the reason."""
 
 
-def released(name: str) -> Any:
-    return json.loads((RELEASED / f"{name}.json").read_text(encoding="utf-8"))
+@cache
+def current(part):
+    if part == "openapi":  # slow to generate, and another test keeps this copy current
+        return json.loads((ROOT / "docs" / "reference" / "openapi.json").read_text())
+    return PARTS[part]()
 
 
-@pytest.mark.parametrize("name", SURFACES)
-def test_what_was_released_is_still_there(name: str) -> None:
-    assert [one for one in broken(released(name), SURFACES[name]()) if one not in CORRECTED] == []
+def changes(part, old, new):
+    return list((breaking_api_changes if part == "openapi" else breaking_changes)(old, new))
 
 
-def test_programs_written_against_the_released_api_find_it_unchanged() -> None:
-    found = broken_api(released("openapi"), json.loads(openapi_text()))
-    assert [one for one in found if one not in CORRECTED] == []
+@pytest.mark.parametrize(("release", "part"), RECORDINGS)
+def test_the_released_interface_still_works(release, part):
+    found = changes(part, recorded(release, part), current(part))
+    assert [change for change in found if change not in INTENDED.get(release, ())] == []
 
 
-@pytest.mark.parametrize("name", SURFACES)
-def test_a_part_that_is_taken_away_is_noticed(name: str) -> None:
-    old = released(name)
+def test_every_part_of_the_interface_has_a_recording():
+    assert {part for _, part in RECORDINGS} == set(PARTS)
+
+
+def test_the_example_package_imports_only_public_names():
+    imported = {
+        (node.module, alias.name)
+        for path in (ROOT / "data" / "plugins" / "python").rglob("*.py")
+        for node in ast.walk(ast.parse(path.read_text()))
+        if isinstance(node, ast.ImportFrom)
+        and node.module.startswith(("analytics", "app", "engine"))
+        for alias in node.names
+    }
+    public = {
+        (module, name) for module, names in EXTENSION_IMPORTS.items() for name in names.split()
+    }
+    assert imported - public == set()
+
+
+@pytest.mark.parametrize(("release", "part"), [key for key in RECORDINGS if key[1] != "openapi"])
+def test_a_removal_is_noticed(release, part):
+    old = recorded(release, part)
+    new = dict(old)
+    removed, _ = new.popitem()
+    assert changes(part, old, new) == [f"{removed} is gone"]
+
+
+GONE = object()
+SCHEMAS = ("components", "schemas")
+EDITS = [
+    ("openapi", ("paths", "/api/v1/missed"), GONE, "GET /api/v1/missed is gone"),
+    ("openapi", ("paths", "/api/v1/jobs", "get", "parameters"), [], "jobs > tag is gone"),
+    ("openapi", (*SCHEMAS, "Job", "properties", "next_run"), GONE, "data.next_run is gone"),
+    ("openapi", (*SCHEMAS, "Job", "properties", "version", "type"), "string", "can now be string"),
+    ("openapi", (*SCHEMAS, "Job", "required"), [], "data.id may now be absent"),
+    ("openapi", (*SCHEMAS, "JobDocument", "required"), ["tags"], "body.tags is now required"),
+    ("commands", ("chronosctl job list", "options", "-o"), GONE, "-o is gone"),
+    ("commands", ("chronosctl job list", "options", "-o", "default"), "json", "was 'table'"),
+    ("commands", ("chronosctl job list", "options", "-o", "choices", "yaml"), GONE, "yaml is gone"),
+    ("commands", ("chronosctl job list", "arguments"), [{"required": True}], "0 is now required"),
+    ("settings", ("scheduler.tick_interval", "default"), "2s", "was '1s' and is '2s'"),
+    ("settings", ("auth.type", ACCEPTS, "enum"), ["none"], "no longer accepts api_key"),
+    ("metrics", ("chronos_executions", "labels"), ["job_id"], "labels was"),
+    ("tables", ("executions", "status"), "INTEGER", "status was 'VARCHAR'"),
+    ("routes", ("GET /api/v3/checks", "tag", "required"), True, "tag is now required"),
+    ("tools", ("list_jobs", ACCEPTS, "required"), ["x"], ".x is now required"),
+    ("tools", ("list_jobs", RETURNS, "properties", "notice"), GONE, ".notice is gone"),
+    ("kinds", ("semaphore", ACCEPTS, "properties", "permits", "default"), 9, "another default"),
+    ("kinds", ("semaphore", ACCEPTS, "properties", "permits", "maximum"), 1, "stricter maximum"),
+    ("extensions", ("engine.model.kinds", "kind", "name", "position"), 1, "position was 0"),
+    ("extensions", ("engine.model.kinds", "kind", "x"), {"required": True}, "x is now required"),
+]
+
+
+@pytest.mark.parametrize(("part", "path", "value", "message"), EDITS, ids=[e[3] for e in EDITS])
+def test_a_breaking_edit_is_noticed(part, path, value, message):
+    old, new = recorded("300809ae", part), recorded("300809ae", part)
+    parent = new
+    for key in path[:-1]:
+        parent = parent[key]
+    if value is GONE:
+        del parent[path[-1]]
+    else:
+        parent[path[-1]] = value
+    assert any(message in change for change in changes(part, old, new))
+
+
+def test_every_alternative_of_a_schema_is_compared():
+    options = [{"type": "object", "properties": {name: {}}} for name in ("topic", "queue")]
+    old = {ACCEPTS: {"oneOf": options}}
     new = deepcopy(old)
-    gone = list(new)[-1]
-    del new[gone]
-    assert list(broken(old, new)) == [f"{gone} is gone"]
+    new[ACCEPTS]["oneOf"].reverse()
+    assert changes("kinds", old, new) == []
+    new[ACCEPTS]["oneOf"].pop()
+    assert changes("kinds", old, new) == [f"{ACCEPTS}.topic is gone"]
 
 
-def test_a_changed_api_is_noticed() -> None:
-    old = released("openapi")
-    new = deepcopy(old)
-    jobs = new["paths"]["/api/v1/jobs"]
-    del new["paths"]["/api/v1/missed"]
-    jobs["get"]["parameters"] = [one for one in jobs["get"]["parameters"] if one["name"] != "tag"]
-    shapes = new["components"]["schemas"]
-    del shapes["Job"]["properties"]["next_run"]
-    shapes["JobDocument"]["required"].append("timezone")
-    shapes["Job"]["properties"]["version"] = {"type": "string"}
-    found = set(broken_api(old, new))
-    assert {
-        "GET /api/v1/missed is gone",
-        "GET /api/v1/jobs > tag is gone",
-        "GET /api/v1/jobs > 200.data.jobs[].next_run is gone",
-        "GET /api/v1/jobs > 200.data.jobs[].version can be string",
-        "POST /api/v1/jobs > body.timezone is needed",
-    } <= found
+@pytest.mark.parametrize(
+    ("fields", "expected"),
+    [
+        ([("a", int), ("b", int, 0), ("c", str, "")], []),
+        ([("a", int), ("renamed", int, msgspec.field(name="b", default=0))], []),
+        ([("a", int)], ["array > b is gone"]),
+        ([("a", str), ("b", int, 0)], ["array > a > int is gone"]),
+        ([("a", int), ("b", int, 1)], ["array > b > default was 0 and is 1"]),
+        ([("a", int), ("b", int)], ["array > b > default is gone", "array > b is now required"]),
+        ([("a", int), ("c", int, 0), ("b", int, 0)], ["array > b > position was 1 and is 2"]),
+    ],
+)
+def test_a_change_to_a_wire_format_is_noticed(fields, expected):
+    old = msgspec.defstruct("Old", [("a", int), ("b", int, 0)], array_like=True)
+    new = msgspec.defstruct("New", fields, array_like=True)
+    assert changes("log", describe_type(old), describe_type(new)) == expected
 
 
-def test_each_released_variable_sets_its_setting(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_each_released_variable_sets_its_setting(monkeypatch):
     by_default = load_config().model_dump()
-    for setting in released("settings").values():
+    for setting in recorded("2aa6b26", "settings").values():
         default = setting["default"]
         if isinstance(default, list):
             default = json.dumps(default) if setting["environment"].endswith("KEYS") else ""

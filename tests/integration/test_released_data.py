@@ -1,0 +1,129 @@
+"""The data directory and the backup that each release wrote still open, with nothing lost.
+
+The node's clock is ten years ahead, so the tests behave the same as the recordings age. The node
+starts held, and its targets are changed to a server of the test before it may run anything.
+"""
+
+import json
+import tarfile
+from contextlib import contextmanager
+
+import pytest
+from typer.testing import CliRunner
+
+from app.cli.serve import app as chronos
+from tests.kit.cluster import Node, free_ports, target, wait_for
+from tests.kit.releases import FOLDER, recorded
+
+RELEASES = sorted(path.parent.name for path in FOLDER.glob("*/data"))
+VOLATILE = {"total", "next_run", "last_used_at", "through", "last_at", "messages"}
+"""Fields that change with the clock or while a node runs."""
+
+
+class RestoredNode:
+    def __init__(self, node, expected):
+        self.node, self.expected = node, expected
+
+    def call(self, method, path, body=None):
+        """Every call also checks that the recorded API key is still valid."""
+        headers = {"Authorization": f"Bearer {self.expected['key']}"}
+        return self.node.request(method, f"/api/v1/{path}", json=body, headers=headers)
+
+
+@contextmanager
+def restored_node(folder, release, source):
+    expected = recorded(release, "data/expected")
+    data_dir = folder / "n1"
+    result = CliRunner().invoke(chronos, ["restore", str(source), "--data-dir", str(data_dir)])
+    assert result.exit_code == 0, result.output
+    (data_dir / "secrets.key").write_text(expected["secrets.key"])
+    (data_dir / "secrets.key").chmod(0o600)
+    config = folder / "settings.yaml"
+    config.write_text("{auth: {type: api_key}, analytics: {enabled: false}}")
+    http, raft = (f"127.0.0.1:{port}" for port in free_ports(2))
+    flags = ("--held", "--config", str(config))
+    node = Node("n1", data_dir, http, raft, program=("tests.kit.future_node",), flags=flags)
+    try:
+        wait_for(node.start().healthy, what="the node is healthy")
+        restored = RestoredNode(node, expected)
+        wait_for(lambda: restored.call("GET", "cluster/status")["is_leader"])
+        wait_for(lambda: restored.call("GET", "cluster/status")["history"]["lag_entries"] == 0)
+        yield restored
+    finally:
+        node.stop()
+
+
+@pytest.fixture(
+    scope="module",
+    params=[(release, source) for release in RELEASES for source in ("node", "backup")],
+    ids="-".join,
+)
+def restored(request, tmp_path_factory):
+    release, name = request.param
+    folder = tmp_path_factory.mktemp("released")
+    source = FOLDER / release / "data" / f"{name}.tar.gz"
+    if name == "backup":  # a continuous backup is a folder
+        with tarfile.open(source) as archive:
+            source = folder / "backup"
+            archive.extractall(source, filter="data")
+    with restored_node(folder, release, source) as node:
+        yield node
+
+
+def losses(old, new, path):
+    """Lists the recorded values that the current response lacks. It may have additional ones."""
+    if isinstance(old, dict) and isinstance(new, dict):
+        for key in old.keys() - VOLATILE:
+            yield from losses(old[key], new.get(key, "(absent)"), f"{path} > {key}")
+    elif isinstance(old, list) and isinstance(new, list):
+        for item in old:
+            candidates = (list(losses(item, other, path)) for other in new)
+            yield from min(candidates, key=len, default=[f"{path} lacks {item!r}"])
+    elif old != new:
+        yield f"{path} was {old!r} and is {new!r}"
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_the_data_uses_every_resource_kind_of_its_release(release):
+    responses = recorded(release, "data/expected")["responses"]
+    plurals = [kind["plural"] for kind in recorded(release, "kinds").values()]
+    assert [plural for plural in plurals if not responses.get(plural, {}).get(plural)] == []
+
+
+def test_a_lost_item_or_a_changed_field_is_noticed():
+    old = {"jobs": [{"name": "a", "version": 2}], "runs": [{"id": 1}]}
+    new = {"jobs": [{"name": "b", "version": 1}, {"name": "a", "version": 1}], "runs": []}
+    assert sorted(losses(old, new, "x")) == [
+        "x > jobs > version was 2 and is 1",
+        "x > runs lacks {'id': 1}",
+    ]
+
+
+def test_everything_that_the_release_returned_is_still_returned(restored):
+    found = [
+        loss
+        for path, response in restored.expected["responses"].items()
+        for loss in losses(response, restored.call("GET", path), path)
+    ]
+    assert found == []
+
+
+def test_a_user_can_still_log_in(restored):
+    login = {"user": "operator", "password": restored.expected["password"]}
+    assert restored.node.request("POST", "/api/v1/auth/login", json=login)["user"] == "operator"
+
+
+def test_the_node_runs_a_job_with_its_stored_secret(restored):
+    expected = restored.expected
+    with target() as server:
+        documents = [
+            json.loads(text.replace(expected["target"], server.url))
+            for text in map(json.dumps, expected["documents"])
+            if expected["target"] in text
+        ]
+        restored.call("POST", "apply", {"documents": documents})
+        restored.call("POST", "cluster/release", {"from_now": True})
+        restored.call("POST", "jobs/default%2Freport/trigger")
+        path = "/report?token=recorded-secret"
+        wait_for(lambda: any(arrival.path == path for arrival in server.arrivals), what=path)
+        restored.node.stop()  # before its targets disappear

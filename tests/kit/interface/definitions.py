@@ -1,0 +1,29 @@
+"""SQL tables and functions, and resource kinds."""
+
+from engine.history.gate import TABLE_FUNCTIONS
+from engine.history.schema import DAY, JOBS, STEPS, STORED
+from engine.model.kinds import KINDS
+from tests.kit.compatibility import ACCEPTS
+
+
+def sql_tables():
+    columns = {table.name: (*table.columns, DAY) for table in STORED}
+    columns |= {table.name: table.columns for table in (JOBS, STEPS)}
+    return {name: {column.name: column.type for column in columns[name]} for name in columns}
+
+
+def sql_functions():
+    """The table functions that the sandbox allows. All other functions are DuckDB's own."""
+    return {name: {} for name in sorted(TABLE_FUNCTIONS)}
+
+
+def resource_kinds():
+    return {
+        name: {
+            "plural": kind.plural,
+            "global": kind.is_global,
+            "identity": kind.identity,
+            ACCEPTS: kind.spec.model_json_schema(),
+        }
+        for name, kind in KINDS.items()
+    }

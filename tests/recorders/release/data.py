@@ -1,0 +1,159 @@
+"""Records a data directory and a backup, written by a node of the code in the current directory.
+
+`python -m tests.recorders.release.data FOLDER` is run by the release recorder.
+"""
+
+import json
+import shutil
+import subprocess
+import sys
+import tarfile
+import tempfile
+import time
+from pathlib import Path
+
+import yaml
+
+from tests.kit.cluster import Node, free_ports, target, wait_for
+from tests.kit.modules import plugin
+from tests.recorders.release.json_lines import to_lines
+
+BACKUP_FOLDER = Path("/var/tmp/chronos-backup")
+"""The log stores this path, so it is the same on every machine."""
+ADMIN_KEY = "recorded-administrator-key"
+PASSWORD = "recorded password 1"
+SETTINGS = {
+    "auth": {"type": "api_key", "keys": [{"name": "recorder", "key": ADMIN_KEY}]},
+    "analytics": {"enabled": False},
+}
+PATHS = (
+    *("jobs", "jobs/default%2Freport/versions", "workflows", "calendars", "pauses", "queries/runs"),
+    *("incidents", "executions?limit=1000", "audit?limit=1000"),
+)
+"""Responses to record, besides those for resources and workflow runs."""
+
+
+class Recording:
+    def __init__(self, folder, target_url):
+        http, raft = (f"127.0.0.1:{port}" for port in free_ports(2))
+        self.config = folder / "settings.yaml"
+        self.node = Node("n1", folder / "n1", http, raft, flags=("--config", str(self.config)))
+        self.target_url = target_url
+
+    def call(self, method, path, body=None, **options):
+        headers = {"Authorization": f"Bearer {ADMIN_KEY}"} | options.pop("headers", {})
+        return self.node.request(method, f"/api/v1/{path}", json=body, headers=headers, **options)
+
+    def start(self, snapshot_interval):
+        raft = {"snapshot_interval": snapshot_interval}
+        cluster = {"backup_folders": [str(BACKUP_FOLDER)], "raft": raft}
+        self.config.write_text(json.dumps(SETTINGS | {"cluster": cluster}))
+        wait_for(self.node.start().healthy, what="the node is healthy")
+
+    def create_resources(self):
+        wasm = {"Content-Type": "application/wasm"}
+        module = self.call("POST", "plugins/-/modules", content=plugin(), headers=wasm)["module"]
+        next_month = time.strftime('"%FT%TZ"', time.gmtime(time.time() + 30 * 86_400))
+        text = Path(__file__).with_name("documents.yaml").read_text()
+        text = text.replace("TARGET", self.target_url).replace("MODULE", module)
+        self.documents = yaml.safe_load(text.replace("NEXT_MONTH", next_month))
+        self.call("POST", "apply", {"documents": self.documents})
+        self.call("PUT", "users/operator/-/password", {"password": PASSWORD})
+        self.key = self.call("POST", "keys", {"name": "deploy", "roles": ["admin"]})["secret"]
+        self.call("POST", "calendars", {"name": "office", "dates": ["2026-12-24"]})
+        self.call("POST", "queries", {"name": "runs", "sql": "SELECT count(*) FROM executions"})
+        self.call("POST", "pauses", {"scope": "tag:stage:retired", "note": "Until further notice."})
+
+    def run_jobs(self):
+        for job in ("default%2Freport", "billing%2Finvoice", "default%2Ffailing"):
+            run = self.call("POST", f"jobs/{job}/trigger")["id"]
+            wait_for(lambda run=run: self.call("GET", f"executions/{run}").get("completed_at"))
+        self.call("POST", "comments", {"about": f"run/{run}", "text": "This one is expected."})
+        wait_for(lambda: self.call("GET", "jobs/default%2Ffrequent")["last_run"])
+        self.call("POST", "jobs/default%2Ffrequent/disable")
+
+    def run_workflow(self, *, approve):
+        run = self.call("POST", "workflows/default%2Fpublish/trigger")["id"]
+        path = f"workflows/default%2Fpublish/runs/{run}"
+        wait_for(lambda: '"waiting"' in json.dumps(self.call("GET", path)), what="an approval")
+        if approve:
+            self.call("POST", f"{path}/nodes/review/approve", {"note": "Fine."})
+            wait_for(lambda: self.call("GET", path)["status"] == "success")
+        return path
+
+    def wait_for_backup(self, since=""):
+        """Wait until the backup reaches beyond `since`. New entries are added once a minute."""
+        path = "backups/nightly/-/status"
+        wait_for(lambda: (self.call("GET", path)["through"] or "") > since, what="the backup")
+
+    def responses(self, *more_paths):
+        wait_for(lambda: self.call("GET", "cluster/status")["history"]["lag_entries"] == 0)
+        plurals = [kind["plural"] for kind in self.call("GET", "kinds")["kinds"]]
+        return {path: self.call("GET", path) for path in (*plurals, *PATHS, *more_paths)}
+
+
+def record(output):
+    BACKUP_FOLDER.mkdir()
+    with tempfile.TemporaryDirectory() as folder, target() as server:
+        recording = Recording(Path(folder), server.url)
+        try:
+            _write(recording, output)
+        finally:
+            recording.node.stop()
+            shutil.rmtree(BACKUP_FOLDER)
+
+
+def _write(recording, output):
+    node = recording.node
+    recording.start(snapshot_interval="1s")
+    recording.create_resources()
+    recording.run_jobs()
+    finished = recording.run_workflow(approve=True)
+    wait_for((node.data_dir / "raft" / "raft.snapshot").exists, what="a snapshot")
+    node.stop()
+
+    recording.start(snapshot_interval="24h")
+    recording.call("POST", "backups", {"name": "nightly", "place": str(BACKUP_FOLDER)})
+    recording.wait_for_backup()
+    # What follows is only in the log tail, both of the data directory and of the backup.
+    recording.call("PATCH", "jobs/default%2Freport", {"description": "Edited after the snapshot."})
+    recording.call("POST", "semaphores", {"name": "after-snapshot", "permits": 1})
+    waiting = recording.run_workflow(approve=False)
+    responses = recording.responses(finished, waiting)
+    marker = recording.call("POST", "semaphores", {"name": "last-entry"})
+    recording.wait_for_backup(since=marker["created_at"][:19])
+    node.kill()
+
+    (node.data_dir / "node.log").unlink()
+    shutil.rmtree(node.data_dir / "plugins" / "compiled", ignore_errors=True)  # machine code
+    archive = node.data_dir.with_name("node.tar.gz")
+    command = [
+        sys.executable,
+        "-m",
+        "app.cli.serve",
+        "backup",
+        archive,
+        "--data-dir",
+        node.data_dir,
+    ]
+    subprocess.run(command, check=True)
+    shutil.copyfile(archive, output / "node.tar.gz")
+    with tarfile.open(output / "backup.tar.gz", "w:gz") as tar:
+        tar.add(BACKUP_FOLDER, ".", filter=_without_owner)
+    expected = {
+        "secrets.key": (node.data_dir / "secrets.key").read_text(),
+        "key": recording.key,
+        "password": PASSWORD,
+        "target": recording.target_url,
+        "documents": recording.documents,
+        "responses": responses,
+    }
+    (output / "expected.json").write_text(to_lines(expected, depth=2) + "\n")
+
+
+def _without_owner(member):
+    return member.replace(uid=0, gid=0, uname="", gname="", deep=False)
+
+
+if __name__ == "__main__":
+    record(Path(sys.argv[1]))
