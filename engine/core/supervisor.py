@@ -41,7 +41,7 @@ State = Literal["running", "recovering", "restarting"]
 
 
 class UnexpectedExitError(Exception):
-    """A loop that should run until it is stopped ended by itself."""
+    """A loop returned although it should run until it is stopped."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -190,7 +190,7 @@ def spawn(
         name: see the module's description.
         work: must be safe to call again after it failed at any point.
         item: the resource that this task serves, if there is one task per resource.
-        may_return: whether `work` ends by itself. Otherwise returning counts as a failure.
+        may_return: whether `work` is finite. Otherwise returning counts as a failure.
         is_urgent: whether jobs cannot run without it, which limits the backoff.
         loop: needed only if the calling thread's event loop is not running yet.
     """
@@ -235,7 +235,7 @@ def supervised_thread(
         name: see the module's description.
         work: must be safe to call again after it failed at any point.
         is_stopped: whether the owner has asked `work` to end. Returning before that counts as a
-            failure. None if `work` ends by itself.
+            failure. None if `work` is finite.
     """
     supervisor = _current.get()
     stopped = is_stopped or (lambda: False)
