@@ -73,7 +73,7 @@ def _job_list_report(url, folder):
 
 
 def _modules(program, report):
-    """Chronos' own modules by name, and the modules of libraries by library."""
+    """Chronos' own modules, the libraries, and the number of modules of each library."""
     own, libraries = Counter(), Counter()
     for name in report["modules"]:
         package = name.partition(".")[0]
@@ -81,7 +81,11 @@ def _modules(program, report):
             own[name] += 1
         else:
             libraries[package] += 1
-    return {f"{program}: own modules": own, f"{program}: library modules": libraries}
+    return {
+        f"{program}: own modules": own,
+        f"{program}: libraries": Counter(libraries.keys()),
+        f"{program}: library modules": libraries,
+    }
 
 
 def calls_per_fire(counted):
@@ -123,6 +127,8 @@ def _burst(counted, server, size, due):
     """
     schedule = time.strftime("%S %M %H * * *", time.gmtime(due))
     jobs = [job(f"burst-{size}-{n}", server.url, schedule=schedule) for n in range(size)]
+    # With one job that does not fire, late work for creating the jobs is no multiple of `size`.
+    jobs.append(job(f"burst-{size}-spare", server.url, schedule=schedule, enabled=False))
     runs = len(server.arrivals) + size
     counted.node.request("POST", "/api/v1/jobs/batch", json={"jobs": jobs})
     wait_for(counted.is_idle, what="the jobs are stored")

@@ -14,16 +14,18 @@ from tests.budgets.counts import DETAILS, measure, per_fire
 BUDGETS = {
     "calls per fire": 196,
     "empty node: own modules": 1119,
+    "empty node: libraries": 52,
     "empty node: library modules": 955,
     "chronosctl job list: own modules": 156,
+    "chronosctl job list: libraries": 23,
     "chronosctl job list: library modules": 289,
 }
 """Lower a budget when you save work. Raise one only for work that every user needs."""
 
 TOLERANCES = {
     "calls per fire": 0.02,  # a few calls depend on timing, so budget the highest of several runs
-    "empty node: library modules": 0.01,  # libraries import backports on some Python versions
-    "chronosctl job list: library modules": 0.01,
+    "empty node: library modules": 0.05,  # the locked version of SciPy depends on Python's
+    "chronosctl job list: library modules": 0.01,  # libraries may import backports
 }
 
 
