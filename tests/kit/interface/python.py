@@ -9,6 +9,7 @@ from typing import NotRequired, get_origin, get_type_hints, is_typeddict
 
 from pydantic import BaseModel
 
+import chronos_client
 from engine.core import registry
 
 EXTENSION_IMPORTS = {
@@ -63,10 +64,17 @@ def entry_point_groups():
 
 
 def sdk():
-    """The package `chronos_client`. Its generated calls appear as methods of the two clients."""
+    """The package `chronos_client`. Generated calls appear as users write them: `Client().jobs`."""
     hidden = ("chronos_client.calls", "chronos_client.async_calls")
     modules = ["chronos_client", *_submodules("chronos_client")]
-    return {name: _module(name) for name in modules if name not in hidden}
+    described = {name: _module(name) for name in modules if name not in hidden}
+    for client in (chronos_client.Client(), chronos_client.AsyncClient()):
+        described[f"{type(client).__name__}()"] = {
+            name: _members(type(group))
+            for name, group in vars(client).items()
+            if not name.startswith("_")
+        }
+    return described
 
 
 def internal_client():

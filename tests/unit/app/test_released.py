@@ -108,6 +108,8 @@ EDITS = [
     ("tools", ("list_jobs", RETURNS, "properties", "notice"), GONE, ".notice is gone"),
     ("kinds", ("semaphore", ACCEPTS, "properties", "permits", "default"), 9, "another default"),
     ("kinds", ("semaphore", ACCEPTS, "properties", "permits", "maximum"), 1, "stricter maximum"),
+    ("sdk", ("Client()", "jobs", "trigger()"), GONE, "jobs > trigger() is gone"),
+    ("sdk", ("AsyncClient()", "jobs", "trigger()", "is async"), False, "is async was True"),
     ("extensions", ("engine.model.kinds", "kind", "name", "position"), 1, "position was 0"),
     ("extensions", ("engine.model.kinds", "kind", "x"), {"required": True}, "x is now required"),
 ]
