@@ -26,7 +26,7 @@ class LocalSecrets:
 
     def __init__(self, names: Collection[str], folders: Sequence[Path]):
         self._names = frozenset(names)
-        self._folders = [folder.resolve() for folder in folders]
+        self._folders = [Path(os.path.realpath(folder)) for folder in folders]
 
     def open(self, name: str) -> str:
         """The value of `env:NAME` or `file:/path`.
@@ -46,7 +46,11 @@ class LocalSecrets:
         return value
 
     def _file(self, path: Path) -> str:
-        found = path.resolve()  # a link may lead elsewhere
+        try:
+            found = path.resolve()  # a link may lead elsewhere
+        except (RuntimeError, ValueError) as error:
+            reason = "its path contains a symlink loop or a NUL character"
+            raise ChronosError(f"{str(path)!r} cannot be read: {reason}") from error
         if not any(found.is_relative_to(folder) for folder in self._folders):
             raise ChronosError(f"dispatcher.secrets.files of this node has no folder of {path}")
         try:

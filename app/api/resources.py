@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections import defaultdict
 
+import structlog
+
 from app.api.problems import not_found
 from app.operate.new_files import may_appear
 from app.services import Services
@@ -13,6 +15,8 @@ from engine.model.kinds import KINDS, Kind
 from engine.model.kinds.bin import BinSpec
 from engine.model.resource import Resource, as_written
 from engine.state.rules.resources import NAMED_BY_JOBS
+
+log = structlog.get_logger(__name__)
 
 
 def find_resource(services: Services, kind: Kind, ref: str) -> Resource:
@@ -32,6 +36,16 @@ def shown_resource(
 ) -> Document:
     """A resource as the public sees it, with what no document says; `users` as of `users_of`."""
     document = kind.document(resource) | {"used_by": users.get(resource.key, [])}
+    try:
+        _add_derived_fields(services, kind, resource, document)
+    except Exception:  # one resource must not break the list, and must remain deletable
+        log.exception("derived fields of a resource were omitted", resource=resource.key)
+    return document
+
+
+def _add_derived_fields(
+    services: Services, kind: Kind, resource: Resource, document: Document
+) -> None:
     if kind.name == "key":
         document["last_used_at"] = rfc3339(services.callers.last_use_of(resource.key))
     elif kind.name == "user":
@@ -41,7 +55,6 @@ def shown_resource(
     elif kind.name == "trigger":
         files, folders = document["files"], services.config.scheduler.watched_folders
         document["unwatched"] = bool(files) and not may_appear(files, folders)
-    return document
 
 
 def planned_change(services: Services, document: Document) -> Document:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -24,7 +25,7 @@ class Places:
     def __init__(self, node: str, open_connection: OpenConnection, allowed: Sequence[Path]):
         self._node = node
         self._open_connection = open_connection
-        self._allowed = [one.resolve() for one in allowed]
+        self._allowed = [Path(os.path.realpath(folder)) for folder in allowed]
 
     async def find(self, spec: Placed) -> Place:
         """Where something is.
@@ -46,7 +47,10 @@ class Places:
 
     def _permitted(self, folder: str) -> str:
         """A folder of this machine, if its node may write there."""
-        path = Path(folder).resolve()
+        try:
+            path = Path(folder).resolve()
+        except (RuntimeError, ValueError) as error:  # a symlink loop, or a NUL character
+            raise ChronosError(f"{self._node} cannot resolve {folder!r}: {error}") from error
         if not any(path.is_relative_to(one) for one in self._allowed):
             reason = f"{self._node} may not write to {path}"
             raise ChronosError(f"{reason}: name it in cluster.backup_folders")

@@ -7,6 +7,7 @@ and so starts a thing once; so does one that is there when a node starts.
 from __future__ import annotations
 
 import asyncio
+import errno
 import os
 from collections.abc import Iterable, Iterator, Sequence
 from glob import has_magic, iglob
@@ -18,7 +19,7 @@ import structlog
 
 from app.gate.events import Events
 from engine.core.clock import rfc3339
-from engine.core.containment import contained, report_item_failure
+from engine.core.containment import contained, report_item_failure, report_item_success
 from engine.core.errors import ChronosError
 from engine.model.event import OWN, Event
 from engine.model.resource import Resource
@@ -34,10 +35,25 @@ TYPE: Final = f"{OWN}file.appeared"
 
 def may_appear(pattern: str, folders: Iterable[Path]) -> bool:
     """Whether files of a pattern can lie in a folder that may be watched."""
-    fixed = takewhile(lambda part: not has_magic(part), Path(pattern).parts)
-    place = Path(*fixed).resolve()
-    known = [folder.resolve() for folder in folders]
-    return any(place.is_relative_to(one) or one.is_relative_to(place) for one in known)
+    prefix = Path(*takewhile(lambda part: not has_magic(part), Path(pattern).parts))
+    if "\0" in pattern or _has_symlink_loop(prefix):
+        return False
+    target = _real_path(prefix)
+    watched = map(_real_path, folders)
+    return any(target.is_relative_to(folder) or folder.is_relative_to(target) for folder in watched)
+
+
+def _has_symlink_loop(path: Path) -> bool:
+    try:
+        path.stat()
+    except OSError as error:
+        return error.errno == errno.ELOOP
+    return False
+
+
+def _real_path(path: str | Path) -> Path:
+    """Like `Path.resolve`, but without an error for a symlink loop."""
+    return Path(os.path.realpath(path))
 
 
 class _File(NamedTuple):
@@ -58,11 +74,13 @@ class NewFiles:
 
     def __init__(self, node: str, folders: Sequence[Path], view: View, events: Events):
         self._node = node
-        self._folders = [folder.resolve() for folder in folders]
+        self._folders = [_real_path(folder) for folder in folders]
         self._view = view
         self._events = events
         self._seen: dict[str, dict[_File, bool]] = {}
         """By trigger, the files of the last look, and whether each was reported."""
+        self._rejected: set[str] = set()
+        """The paths that raised an alarm, which resolves once they are gone."""
 
     async def run(self) -> None:
         """Look again and again, until cancelled."""
@@ -81,6 +99,11 @@ class NewFiles:
                     await self._poll(trigger)
                 except ChronosError as error:  # no leader, or too many events are queued
                     log.warning("new files not reported", trigger=trigger.key, error=str(error))
+        if self._rejected:
+            present = {file.path for files in self._seen.values() for file in files}
+            for path in self._rejected - present:
+                report_item_success("file", path)
+            self._rejected &= present
 
     async def _poll(self, trigger: Resource) -> None:
         before = self._seen.get(trigger.key, {})
@@ -99,6 +122,7 @@ class NewFiles:
     async def _reject(self, trigger: Resource, file: _File, error: Exception) -> None:
         """Report a file that cannot become an event, and list it among the trigger's events."""
         report_item_failure("file", file.path, error)
+        self._rejected.add(file.path)
         printable = os.fsencode(file.path).decode(errors="backslashreplace")
         event = self._event(_File(printable, file.size, modified_ns=0))
         await self._events.leave(trigger, [event], f"the file was skipped: {error}")
@@ -120,8 +144,7 @@ class NewFiles:
     def _matching(self, pattern: str) -> Iterator[Path]:
         """The paths that fit, as far as they lie in a folder that may be watched."""
         for text in iglob(pattern):
-            # Unlike `Path.resolve`, this does not raise an error for a symlink loop.
-            target = Path(os.path.realpath(text))
+            target = _real_path(text)
             if any(target.is_relative_to(folder) for folder in self._folders):
                 yield Path(text)
 

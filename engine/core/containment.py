@@ -133,6 +133,11 @@ def report_item_failure(kind: str, name: str, error: BaseException) -> None:
     item_failures.get().record_failure(kind, name, error)
 
 
+def report_item_success(kind: str, name: str) -> None:
+    """Let the alarm for an item resolve, because it was processed or no longer exists."""
+    item_failures.get().record_success(kind, name)
+
+
 def describe_error(error: BaseException) -> str:
     """An unexpected error as a short text that can be stored as the reason for a failure.
 

@@ -35,7 +35,8 @@ def started_by(console: Console, job: dict[str, Any]) -> None:
 def unwatched(trigger: dict[str, Any]) -> None:
     """Say that a trigger gets no event, since no node may look for its files."""
     folder = trigger["files"].rpartition("/")[0]
-    text = f"No file starts it: the settings of this node do not let it watch {plain(folder)}."
+    text = f"No file starts it: the settings of this node do not let it watch {plain(folder)}"
+    text += ", or that path is invalid, for example because of a symlink loop."
     st.warning(f"{text} `scheduler: {{watched_folders: [...]}}`", icon=":material/folder_off:")
 
 

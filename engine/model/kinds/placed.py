@@ -31,6 +31,8 @@ class Placed(Spec):
     @field_validator("place")
     @classmethod
     def _is_within(cls, place: str) -> str:
+        if "\0" in place:
+            raise ValueError("contains a NUL character, which no path can contain")
         if ".." in place.split("/"):
             raise ValueError("leaves its folder; leave out ..")
         return place.rstrip("/")

@@ -188,6 +188,8 @@ class TriggerSpec(Connected, Spec):
     @field_validator("files")
     @classmethod
     def _is_path(cls, text: str) -> str:
+        if "\0" in text:
+            raise ValueError("contains a NUL character, which no path can contain")
         if text and (not text.startswith("/") or "**" in text or ".." in text.split("/")):
             raise ValueError("is a whole path without .. and **, such as /data/in/*.csv")
         return text

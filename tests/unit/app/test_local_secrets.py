@@ -31,3 +31,10 @@ def test_only_what_is_listed_is_read(tmp_path: Path, monkeypatch: pytest.MonkeyP
     }.items():
         with pytest.raises(ChronosError, match=said):
             local.open(name)
+
+
+def test_a_symlink_loop_is_an_ordinary_error(tmp_path):
+    loop = tmp_path / "loop"
+    loop.symlink_to("loop")
+    with pytest.raises(ChronosError, match="symlink loop"):
+        LocalSecrets([], [tmp_path, loop]).open(f"file:{loop}/token")

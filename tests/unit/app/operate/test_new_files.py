@@ -9,7 +9,9 @@ from typing import Any
 
 import pytest
 
+from app.config import load_config
 from app.operate.new_files import NewFiles, may_appear
+from engine.core.containment import RECOVERY_S, ItemFailures, item_failures
 from tests.kit.door import Door, open_door
 
 
@@ -119,3 +121,44 @@ async def test_a_symlink_loop_does_not_hide_other_files(tmp_path: Path) -> None:
         for _ in range(2):
             await watcher.look()
         assert [json.loads(text)["subject"] for text in taken(door)] == ["good.csv"]
+
+
+async def test_a_symlink_loop_marks_only_its_own_trigger(tmp_path):
+    (tmp_path / "loop").symlink_to("loop")
+    config = load_config(None, {"scheduler": {"watched_folders": [str(tmp_path)]}})
+    async with open_door(tmp_path / "node", config) as (door, client):
+        await watching(door, client, tmp_path / "loop" / "*.csv")
+        trigger = {"name": "u", "job": "import", "files": f"{tmp_path}/*.csv"}
+        assert (await client.post("/api/v1/triggers", json=trigger)).is_success
+        listed = (await client.get("/api/v1/triggers")).json()["data"]["triggers"]
+        assert {item["name"]: item["unwatched"] for item in listed} == {"t": True, "u": False}
+        assert (await client.delete("/api/v1/triggers/t")).is_success
+        invalid = {"files": "/in/a\0b/*.txt"}
+        assert (await client.patch("/api/v1/triggers/u", json=invalid)).status_code == 400
+    assert not may_appear(invalid["files"], [Path("/in")])
+
+
+async def test_a_failing_derived_field_breaks_neither_list_nor_deletion(tmp_path, monkeypatch):
+    async with open_door(tmp_path / "node") as (door, client):
+        await watching(door, client, tmp_path / "*.csv")
+        monkeypatch.setattr("app.api.resources.may_appear", lambda *_: 1 / 0)
+        assert (await client.get("/api/v1/triggers")).json()["data"]["total"] == 1
+        assert (await client.delete("/api/v1/triggers/t")).is_success
+
+
+async def test_the_alarm_for_a_file_name_resolves_once_the_file_is_gone(tmp_path):
+    now = 0.0
+    failures = ItemFailures("files", lambda: now)
+    async with open_door(tmp_path / "node") as (door, client):
+        item_failures.set(failures)
+        watcher = await watching(door, client, tmp_path / "*.csv")
+        file = tmp_path / os.fsdecode(b"\xff.csv")
+        file.write_text("1")
+        for _ in range(3):
+            await watcher.look()
+        now += 2 * RECOVERY_S
+        assert len(failures.current()) == 1
+        file.unlink()
+        await watcher.look()
+        now += 2 * RECOVERY_S
+        assert not failures.current()
