@@ -25,6 +25,7 @@ from app.operate.worker_process import WorkerProcess
 from app.plugins.book import modules_of
 from app.plugins.files import ModuleFiles
 from engine.core.clock import SECOND_US, Clock
+from engine.core.containment import describe_error, report_item_failure, report_item_success
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, NotReady
 from engine.core.ids import Instant
@@ -154,23 +155,29 @@ class Backups:
         tried_us = self._tried.get(one.name, 0)
         if now - tried_us < AGAIN_US and archived.asked_us <= tried_us:
             return
-        spec = BackupSpec.model_construct(None, **one.body)
-        wants_state = (
-            self._known.get(one.name) != one.version
-            or archived.asked_us > archived.point_us
-            or now - archived.point_us >= parse_duration(spec.every)
-        )
-        if not wants_state and now - archived.through_us < FOLLOW_US:
-            return
         try:
+            spec = BackupSpec.model_construct(None, **one.body)
+            wants_state = (
+                self._known.get(one.name) != one.version
+                or archived.asked_us > archived.point_us
+                or now - archived.point_us >= parse_duration(spec.every)
+            )
+            if not wants_state and now - archived.through_us < FOLLOW_US:
+                return
             archived = await self._add(one, spec, archived, wants_state=wants_state)
             self._known[one.name] = one.version
             self._tried.pop(one.name, None)
-        except (ChronosError, OSError, duckdb.Error) as error:
-            log.warning("no backup was made", backup=one.name, error=str(error))
+            report_item_success("backup", one.name)
+        except Exception as error:
+            if isinstance(error, ChronosError | OSError | duckdb.Error):
+                log.warning("no backup was made", backup=one.name, error=str(error))
+                reason = str(error) or type(error).__name__
+            else:
+                report_item_failure("backup", one.name, error)
+                reason = describe_error(error)
             self._tried[one.name] = now
             self._known.pop(one.name, None)
-            archived = structs.replace(archived, fault=str(error) or type(error).__name__)
+            archived = structs.replace(archived, fault=reason)
         command = NoteBackup(epoch=self._epoch(), backup=one.name, archived=archived)
         try:
             is_noted = accepted(await self._store.propose(command, actor=self._node))

@@ -16,7 +16,7 @@ from app.backups.places import Places
 from app.backups.storage import Storage
 from app.depots.depot import Depot
 from engine.core.clock import SECOND_US, Clock
-from engine.core.containment import describe_error, report_item_failure
+from engine.core.containment import describe_error, report_item_failure, report_item_success
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, NotReady
 from engine.dispatch.secrets import OpenConnection
@@ -97,6 +97,7 @@ class Depots:
             try:
                 await self._tend(one)
                 faults.pop(one.name, None)
+                report_item_success("cold storage", one.name)
             except (ChronosError, OSError, duckdb.Error, msgspec.MsgspecError) as error:
                 log.warning("attempts do not move", depot=one.name, error=str(error))
                 faults[one.name] = str(error) or type(error).__name__

@@ -76,13 +76,22 @@ class Repositories:
         while True:
             for one in self._store.view.resources(REPOSITORY):
                 try:
-                    if one.body.get("enabled", True) and (why := await self.is_due(one)):
-                        await self.look(one, is_forced=why != "time")
+                    if one.body.get("enabled", True):
+                        await self._sync_if_due(one)
                 except (NotReady, OutcomeUnknown) as error:
                     log.warning("sync status not recorded", repository=one.name, error=str(error))
                 except Exception as error:
                     report_item_failure("repository", one.name, error)
             await asyncio.sleep(LOOK_S)
+
+    async def _sync_if_due(self, repository: Resource) -> None:
+        try:
+            reason = await self.is_due(repository)
+        except Exception as error:
+            await self._record_failure(repository, self._store.view.synced(repository.name), error)
+            return
+        if reason:
+            await self.look(repository, is_forced=reason != "time")
 
     async def is_due(self, one: Resource) -> str:
         """Why to look at a repository now; "" where there is no reason."""
@@ -108,12 +117,15 @@ class Repositories:
         try:
             await self.sync(one, synced, is_forced=is_forced)
         except Exception as error:
-            if not isinstance(error, ChronosError | OSError):
-                report_item_failure("repository", one.name, error)
-            fault = words(error)
-            log.warning("repository not synced", repository=one.name, error=fault)
-            if fault != synced.fault:
-                await self._note(one, synced.tried, fault=fault)
+            await self._record_failure(one, synced, error)
+
+    async def _record_failure(self, repository: Resource, synced: Synced, error: Exception) -> None:
+        if not isinstance(error, ChronosError | OSError):
+            report_item_failure("repository", repository.name, error)
+        message = words(error)
+        log.warning("repository not synced", repository=repository.name, error=message)
+        if message != synced.fault:
+            await self._note(repository, synced.tried, fault=message)
 
     async def sync(self, one: Resource, synced: Synced, *, is_forced: bool) -> None:
         """Bring the cluster to the latest commit.

@@ -203,7 +203,7 @@ class Deliveries:
         for key, (delivery, _) in self._served.items():
             if key.name != name or key.turn != known.turn:
                 continue
-            fault = fault or delivery.fault
+            fault = fault or delivery.loop_error or delivery.fault
             if key.is_again:
                 # What is left of an entry is sent again by the next leader.
                 again = delivery.done.entry - (delivery.done.position != END)

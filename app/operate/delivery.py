@@ -102,6 +102,8 @@ class Delivery:
         self.lost: list[Undelivered] = []
         """Events that were given up, and that the log has to know."""
         self.fault = ""
+        self.loop_error = ""
+        """The unexpected error that ended `run`, until a restart completes a round."""
         self.over = 0
         """So many events are over."""
 
@@ -117,8 +119,12 @@ class Delivery:
                 self._news.clear()
                 is_behind = len(self._line) < AHEAD and await self._read_on()
                 self._send()
+                self.loop_error = ""
                 if not is_behind:
                     await self._wait()
+        except Exception as error:
+            self.loop_error = describe_error(error)
+            raise
         finally:
             self._courier.cancel(self._under_way)
             # Their results will not arrive, so a restart sends them again under the same ids.

@@ -174,3 +174,18 @@ async def test_a_folder_that_the_node_may_not_have_is_refused(tmp_path: Path) ->
     async with copying(tmp_path, place="/srv/elsewhere") as node:
         found = await node.look()
         assert "cluster.backup_folders" in found["fault"]
+
+
+async def test_a_symlink_loop_shows_in_the_status(tmp_path):
+    (tmp_path / "loop").symlink_to("loop")
+    async with copying(tmp_path, place=str(tmp_path / "loop")) as node:
+        status = await node.look()
+    assert status["state"] == "failing"
+    assert "loop" in status["fault"]
+
+
+async def test_an_unexpected_error_shows_in_the_status(tmp_path, monkeypatch):
+    monkeypatch.setattr("app.backups.keeping._make_empty", lambda _: 1 / 0)
+    async with copying(tmp_path, place=str(tmp_path / "backup")) as node:
+        status = await node.look()
+    assert (status["state"], status["fault"]) == ("failing", "ZeroDivisionError: division by zero")

@@ -216,3 +216,13 @@ async def test_an_event_that_cannot_be_sent_does_not_block_later_ones(
         await send(client, (1, {}), (2, {}), (3, {}))
         assert [event["id"] for event in await came_to(program, "/shop", 1)] == ["3"]
     assert [name[-1] for _, name in injector.reported] == ["1", "2"]
+
+
+async def test_an_unexpected_error_shows_in_the_status_until_it_ends(program, tmp_path):
+    async with open_door(tmp_path) as (door, client), leading(door):
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(delivery.Delivery, "_read_on", lambda _: 1 / 0)
+            await subscribe(client, "crm", program.url)
+            failing = await status(client, "crm", lambda shown: shown["state"] == "failing")
+            assert failing["fault"] == "ZeroDivisionError: division by zero"
+        await status(client, "crm", lambda shown: not shown["fault"])
