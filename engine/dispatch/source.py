@@ -133,9 +133,7 @@ def event_in(came: Came, protocol: str, topic: str, now: str) -> Event:
     for read in (_written, _data, _text):
         with suppress(InvalidDocument, ValueError, TypeError, RecursionError):
             said = read(came, BINDINGS.get(protocol, KAFKA))
-            event = event_of(said, identity=place, now=came.time or now, source=source, type_=TYPE)
-            orjson.dumps(event)
-            return event
+            return event_of(said, identity=place, now=came.time or now, source=source, type_=TYPE)
     raise AssertionError("a text is data in any case")
 
 

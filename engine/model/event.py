@@ -13,6 +13,7 @@ from typing import Any, Final, TypeAlias
 from urllib.parse import unquote
 
 import msgspec
+import orjson
 
 from engine.core.errors import InvalidDocument, Problem
 
@@ -20,6 +21,9 @@ Event: TypeAlias = dict[str, Any]
 
 EVENT_BYTES_MAX: Final = 1 << 20
 """The specification asks for 64 KiB; a push to a Git server may have more."""
+DEPTH_MAX: Final = 250
+"""Levels of arrays and objects, including the event's own. orjson encodes 254, and API responses
+wrap an event in four."""
 AT_ONCE_MAX: Final = 1_000
 TEXT_MAX: Final = 1_000
 STRUCTURED: Final = "application/cloudevents+json"
@@ -39,6 +43,11 @@ HOPS_MAX: Final = 25
 """As often somebody may send on what they were given; then it is a circle."""
 DATA: Final = ("data", "data_base64")
 _TEXTS: Final = ("id", "source", "type", "subject", "time")
+TOO_DEEP: Final = Problem(
+    "data",
+    f"is nested too deeply: an event has at most {DEPTH_MAX} levels of arrays and objects",
+    "flatten it, or send it as a string",
+)
 
 
 def is_wanted(type_: str, wanted: Sequence[str]) -> bool:
@@ -76,7 +85,7 @@ def event_of(
         type_: likewise.
 
     Raises:
-        InvalidDocument: an attribute is no text, or too long.
+        InvalidDocument: an attribute is no text or too long, or the event cannot be stored.
     """
     usual = {"specversion": "1.0", "id": identity, "source": source, "type": type_, "time": now}
     event = usual | {name: value for name, value in said.items() if value is not None}
@@ -89,9 +98,35 @@ def event_of(
     ]
     if not event["id"]:
         problems.append(Problem("id", "is empty"))
+    if problem := _encoding_problem(event):
+        problems.append(problem)
     if problems:
         raise InvalidDocument(problems)
     return event
+
+
+def _encoding_problem(event: Event) -> Problem | None:
+    """Why an event cannot be stored as JSON, or None if it can."""
+    try:
+        text = orjson.dumps(event)
+    except orjson.JSONEncodeError as error:
+        if _is_too_deep(event):
+            return TOO_DEEP
+        return Problem("data", f"cannot be stored as JSON: {error}", "send that value as a string")
+    may_be_too_deep = text.count(b"[") + text.count(b"{") > DEPTH_MAX
+    return TOO_DEEP if may_be_too_deep and _is_too_deep(event) else None
+
+
+def _is_too_deep(event: Event) -> bool:
+    level: list[Any] = [event]
+    for _ in range(DEPTH_MAX):
+        level = [
+            child
+            for parent in level
+            for child in (parent.values() if isinstance(parent, dict) else parent)
+            if isinstance(child, dict | list)
+        ]
+    return bool(level)
 
 
 def binary_event(headers: Mapping[str, str], kind: str, body: bytes) -> Event:
@@ -124,7 +159,7 @@ def data_of(kind: str, body: bytes) -> dict[str, Any]:
         if kind.startswith("text/") or kind.endswith(("/xml", "+xml", "/yaml", "urlencoded")):
             return {"data": text}
     except RecursionError:
-        raise InvalidDocument([Problem("body", "is nested too deeply", "send less")]) from None
+        raise InvalidDocument([TOO_DEEP]) from None
     except (ValueError, msgspec.DecodeError):
         if is_json and kind:
             raise InvalidDocument([Problem("body", f"is not {kind}")]) from None

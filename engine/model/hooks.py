@@ -10,7 +10,7 @@ import msgspec
 
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
-from engine.model.event import Event
+from engine.model.event import TOO_DEEP, Event
 from engine.model.signatures import SCHEMES, Hook, equal
 
 
@@ -98,7 +98,7 @@ def hook_event(name: SenderName, hook: Hook) -> Event | None:
     except msgspec.DecodeError:
         raise InvalidDocument([Problem("body", "is not JSON", "have it sent as JSON")]) from None
     except RecursionError:
-        raise InvalidDocument([Problem("body", "is nested too deeply", "send less")]) from None
+        raise InvalidDocument([TOO_DEEP]) from None
     identity, kind = SENDERS[name].event(hook, data)
     event: Event = {"source": name, "type": kind, "data": data}
     return event | {"id": identity} if identity else event

@@ -231,3 +231,18 @@ async def test_the_end_of_a_job_starts_another_also_under_the_next_leader(
     assert answer.json()["data"]["events"] == [], "the run is none of its namespace"
     answer = await shop.get("/api/v1/triggers/all/-/events")
     assert [one["id"] for one in answer.json()["data"]["events"]] == ["e1"]
+
+
+@pytest.mark.parametrize("headers", [{}, {"ce-specversion": "1.0"}], ids=["plain", "binary"])
+async def test_the_nesting_of_an_event_is_limited(shop, headers):
+    async def post(arrays):
+        body = f'{{"id": 1, "total": 1, "path": {"[" * arrays}{"]" * arrays}}}'
+        return await shop.post("/api/v1/events?type=order.paid", content=body, headers=headers)
+
+    for arrays in (249, 253, 600):
+        response = await post(arrays)
+        assert response.status_code == 400
+        assert "at most 250 levels" in response.text
+    assert (await post(5000)).status_code == 400
+    assert (await post(248)).status_code == 202
+    assert (await shop.get("/api/v1/triggers/paid/-/events")).json()["data"]["total"] == 1
