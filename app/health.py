@@ -88,6 +88,12 @@ def alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterato
         yield f"damaged, set aside, and fetched anew from the other nodes: {path}"
     if history.over:
         yield f"the history answers nothing until this node starts again: {history.over}"
+    elif history.keeps_failing:
+        # The text identifies the incident, so it omits the error, which may vary between retries.
+        yield (
+            f"{node_id} cannot write its history and keeps retrying: check its disk, and see "
+            "history.fault in its cluster status for the error"
+        )
     if lost:
         yield f"the history lacks the entries {lost}, and no other node has them: restore a backup"
 

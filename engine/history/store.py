@@ -48,6 +48,8 @@ GROUP_ROWS_MAX: Final = 20_000  # when behind, larger groups cost less a row
 EMPTY_US: Final = SECOND_US
 """So long entries without rows, as claims are, wait for some that have any."""
 RETRY_S: Final = 1.0
+ALARM_FAILURES: Final = 10
+"""This many consecutive failed writes raise an alarm."""
 PATIENCE_S: Final = 5.0
 QUEUE_LOUD: Final = 100_000
 KEEP_ALL: Final = Retention()
@@ -131,6 +133,7 @@ class History:
         self._in_doubt = False
         self._groups = 0
         self._fault = ""
+        self._failures = 0
         self._loud = False
         self._export_every_s = export_every_s
         self._exporter: Exporter | None = None
@@ -264,6 +267,11 @@ class History:
         return self._fault
 
     @property
+    def keeps_failing(self) -> bool:
+        """Whether so many consecutive writes failed that the error is not transient."""
+        return self._failures >= ALARM_FAILURES
+
+    @property
     def job_changes(self) -> int:
         """How many changes of jobs became durable since the start; a new number, a new export."""
         return self._job_changes
@@ -306,6 +314,7 @@ class History:
             self._write(group)
         except Exception as error:  # nothing may end the writer: the lag would grow unseen
             self._fault = str(error) or type(error).__name__
+            self._failures += 1
             _log.exception(
                 "%s: entries %d to %d are not in the history yet; trying again",
                 self._node,
@@ -313,7 +322,7 @@ class History:
                 group[-1].index,
             )
             return False
-        self._fault = ""
+        self._fault, self._failures = "", 0
         return True
 
     def _count(self, cursor: duckdb.DuckDBPyConnection) -> None:
