@@ -7,14 +7,14 @@ from typing import Annotated, Any, Final
 
 import typer
 
-from app.cli.output import Form, Output, fields, rows, show, write
+from app.cli.output import Form, Output, columns_of, fields, rows, show, write
 from app.cli.session import connected, refuse
 
 app = typer.Typer(help="The nodes, their leader and their log.", no_args_is_help=True)
 
 COLUMNS: Final = (
     *("node_id", "role", "connected", "address", "http_address"),
-    *("lag", "clock", "version", "tasks"),
+    *("lag", "clock", "version"),
 )
 _SHOWN: Final[tuple[str, ...]] = (
     *("node_id", "leader", "term", "jobs_total", "running"),
@@ -38,8 +38,10 @@ def status(context: typer.Context, output: Form = Output.TABLE) -> None:
     if "dispatch" in data:  # a node of an earlier release does not say
         plain["dispatch"] = _dispatch_words(data["dispatch"])
     plain["history"] = data["history"]["fault"] or _history_words(data["history"])
-    nodes = [node | {"clock": _clock(node), "tasks": _tasks(node)} for node in data["nodes"]]
-    show(data, output, [*fields(plain), *_alarms(data), "", *rows(nodes, COLUMNS)])
+    nodes = [node | {"clock": _clock(node)} for node in data["nodes"]]
+    # The last column is added separately, because `rows` truncates long cells.
+    table = columns_of([*zip(rows(nodes, COLUMNS), ["TASKS", *map(_tasks, nodes)], strict=True)])
+    show(data, output, [*fields(plain), *_alarms(data), "", *table])
 
 
 def _clock(node: dict[str, Any]) -> str:
@@ -49,10 +51,10 @@ def _clock(node: dict[str, Any]) -> str:
 
 
 def _tasks(node: dict[str, Any]) -> str:
-    """A node's failing background tasks; empty if they are unknown."""
+    """A node's failing background tasks, or `-` if they are unknown."""
     tasks = node.get("failing_tasks")
     if tasks is None:
-        return ""
+        return "-"
     return f"failing: {', '.join(task['name'] for task in tasks)}" if tasks else "ok"
 
 

@@ -201,7 +201,8 @@ def test_the_status_of_a_cluster_tells_what_is_alarming(
         },
     }
     ahead = {"node_id": "chronos-2", "clock_offset_us": 90_000_000, "clock_agrees": False}
-    ahead["failing_tasks"] = [{"name": "budgets"}, {"name": "notifier"}]
+    tasks = ["backup-writer", "budgets", "history-export", "notifier", "subscription-delivery"]
+    ahead["failing_tasks"] = [{"name": name} for name in tasks]
     whole = door.status() | alarms
     whole["nodes"] = [*whole["nodes"], ahead | {"version": "0.1.0"}]
     monkeypatch.setattr(door, "status", lambda: whole)
@@ -210,7 +211,7 @@ def test_the_status_of_a_cluster_tells_what_is_alarming(
     assert "cannot be planned, the others go on: job_1: ZeroDivisionError" in told
     assert "the time was set by +90 s while this node led, at 2026-11-27T15:00:00Z" in told
     assert "+90.000 s  0.1.0" in told
-    assert "failing: budgets, notifier" in told
+    assert f"failing: {', '.join(tasks)}" in told
     assert "10 of 10 places taken, 3 wait, one of them for 4.5 s" in told
 
 
