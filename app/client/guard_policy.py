@@ -23,7 +23,7 @@ class FrontendPolicy(Policy):
     """
 
     origin_hint = "call this server from a program, not from a web page"
-    host_hint = "use localhost, or have the proxy send this server's own address as Host"
+    host_hint = "use localhost"
 
     def __init__(self, node_url: Callable[[], str]):
         self._node_url = node_url

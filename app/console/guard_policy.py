@@ -26,6 +26,7 @@ class ConsolePolicy(FrontendPolicy):
 
     origin_hint = f"add the origin to {_SETTING}"
     host_hint = f"use localhost, or add the URL's origin to {_SETTING}"
+    proxy_hint = "add the public origin there, or have the proxy send X-Forwarded-For"
 
     def __init__(self) -> None:
         super().__init__(lambda: client_environment()[0])

@@ -70,12 +70,14 @@ class Policy(ABC):
         allowed_origins: other origins whose pages may send requests; `*` means all.
         origin_hint: what to configure when an origin is refused.
         host_hint: what to configure when a host name is refused.
+        proxy_hint: how to set up a reverse proxy whose host name is refused.
     """
 
     own_origins: Collection[str] = ()
     allowed_origins: Collection[str] = ()
     origin_hint: str
     host_hint: str
+    proxy_hint = "send this server's own address as Host and the public name as X-Forwarded-Host"
 
     @abstractmethod
     def accepts_cross_site(self, request: Request) -> bool:
@@ -115,11 +117,16 @@ def _check_origin(request: Request, policy: Policy) -> Rejection | None:
         if not is_cross_site(request.headers) or policy.accepts_cross_site(request):
             return None
         reason = "is missing from a request that a page of another origin caused"
+        hint = "enter the URL in the browser's address bar, or call it from a program"
     elif is_listed(origin, policy.allowed_origins) or _is_own(origin, request.headers, policy):
         return None
+    elif origin == "null":
+        reason = "is 'null', which browsers send for local files, sandboxed frames and redirects"
+        hint = "send the request directly from a page served over HTTP or HTTPS, or from a program"
     else:
+        hint = policy.origin_hint
         reason = f"{origin[:_QUOTED_MAX]!r} is neither this server's own nor an allowed origin"
-    return Rejection(Problem("Origin", reason, policy.origin_hint))
+    return Rejection(Problem("Origin", reason, hint))
 
 
 def is_listed(origin: str | None, allowed: Collection[str]) -> bool:
@@ -180,7 +187,8 @@ async def _check_host(request: Request, policy: Policy) -> Rejection | None:
     if not is_public_name(name) or await policy.accepts_host(request):
         return None
     reason = f"{name[:_QUOTED_MAX]!r} is not a name of this machine"
-    return Rejection(Problem("Host", reason, policy.host_hint))
+    hint = f"{policy.host_hint}; behind a reverse proxy, {policy.proxy_hint}"
+    return Rejection(Problem("Host", reason, hint))
 
 
 def split_host(host: str) -> tuple[str, str]:

@@ -63,7 +63,8 @@ async def test_foreign_origins_are_refused_on_every_kind_of_route(tmp_path, auth
                 headers = {"Origin": origin, "X-API-Key": KEY, "Content-Type": "text/plain"}
                 response = await client.post(path, content=JOB, headers=headers)
                 assert response.status_code == 403, (origin, path)
-                assert "server.http.cors_origins" in response.json()["error"]["message"]
+                message = response.json()["error"]["message"]
+                assert ("server.http.cors_origins" in message) == (origin != "null")
         assert not client.door.store.view.jobs()
 
 
@@ -186,3 +187,10 @@ async def test_other_members_of_the_cluster_count(tmp_path, call_as, peer):
 def test_an_unknown_trusted_user_is_a_configuration_error():
     with pytest.raises(InvalidDocument, match="is not a user of this machine"):
         load_config(None, {"auth": {"trusted_users": ["no-such-user"]}})
+
+
+async def test_a_refused_proxy_is_given_a_setup_that_works(tmp_path):
+    async with api(tmp_path) as client:
+        assert "X-Forwarded-Host" in (await client.get(JOBS, headers={"Host": "cron.test"})).text
+        proxied = {"origin": "https://cron.test", "x_forwarded_host": "cron.test"}
+        assert not await is_refused(client, host="127.0.0.1:8080", **proxied)
