@@ -68,7 +68,7 @@ class ApiPolicy(Policy):
             return True
         if _WORKER_PROTOCOL.fullmatch(f"{request.method} {request.path}"):
             # Otherwise a worker that another user runs would lock itself out by registering.
-            return not self._runs_commands_itself() or self._config.auth.trusts_everyone
+            return not self._config.dispatcher.runs_commands or self._config.auth.trusts_everyone
         return not (await self.exposure(local=False)).restricted
 
     def is_open_to_any_user(self, request: Request) -> bool:
@@ -87,15 +87,11 @@ class ApiPolicy(Policy):
         if self._authenticates:
             return Exposure(authenticates=True, restricted=False)
         restricted = not self._config.auth.trusts_everyone and (
-            self._runs_commands_itself()
+            self._config.dispatcher.runs_commands
             or self._runs_commands_remotely()
             or (not local and await self._has_restricted_peer())
         )
         return Exposure(restricted=restricted, trusted_uids=self._trusted_uids)
-
-    def _runs_commands_itself(self) -> bool:
-        dispatcher = self._config.dispatcher
-        return bool(dispatcher.commands.modes or dispatcher.containers.socket)
 
     def _runs_commands_remotely(self) -> bool:
         return self._view.has_workers or any(

@@ -46,8 +46,7 @@ class Sending:
         config, view = base.config, base.view
         alone = not config.cluster.raft.peers
         told = config.notifications
-        runs_commands = config.dispatcher.commands.modes or config.dispatcher.containers.socket
-        if runs_commands and config.auth.type == "none":
+        if config.dispatcher.runs_commands and config.auth.type == "none":
             if config.auth.trusts_everyone:
                 log.warning("every local user can run commands, as auth.trusted_users contains *")
             if not alone and not config.cluster.raft.secret:

@@ -225,6 +225,11 @@ class DispatcherSettings(Section):
     http: HttpDispatchSettings = HttpDispatchSettings()
     concurrency: ConcurrencySettings = ConcurrencySettings()
 
+    @property
+    def runs_commands(self) -> bool:
+        """Whether jobs can run commands or containers on this node's machine."""
+        return bool(self.commands.modes or self.containers.socket)
+
 
 class PrometheusSettings(Section):
     """The scrape endpoint."""
