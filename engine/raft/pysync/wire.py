@@ -218,6 +218,15 @@ class Server(pysyncobj.tcp_server.TcpServer):  # type: ignore[misc]  # untyped l
         self._spare: int | None = os.open(os.devnull, os.O_RDONLY | os.O_CLOEXEC)
         super().__init__(*args, **kwargs)
 
+    def bind(self) -> None:
+        """Listens. The library retries a failure with a new socket and would leak this one."""
+        try:
+            super().bind()
+        except OSError:
+            if self._TcpServer__socket is not None:
+                self._TcpServer__socket.close()
+            raise
+
     def unbind(self) -> None:
         """Closes the listener."""
         super().unbind()

@@ -283,3 +283,12 @@ def test_a_restarted_member_is_heard_again(tmp_path: Path) -> None:
 
 def test_addresses_are_written_as_python_writes_them() -> None:
     assert socket.inet_ntop(socket.AF_INET, bytes([127, 0, 0, 1])) == "127.0.0.1"
+
+
+def test_a_listener_whose_port_is_taken_closes_its_socket() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        server = wire.Server(None, *taken.getsockname(), onNewConnection=None)
+        with pytest.raises(OSError, match="in use"):
+            server.bind()
+    assert server._TcpServer__socket.fileno() == -1
+    server.unbind()
