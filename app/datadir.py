@@ -218,12 +218,34 @@ def placed(data_dir: Path, *, replace: bool) -> Iterator[Path]:
     shutil.rmtree(old)
 
 
+def unpack(archive: Path, folder: Path) -> None:
+    """Write the files of a `.tar.gz` archive below a folder, as regular files.
+
+    `TarFile.extractall` is safe only with a filter, which Python before 3.11.4 (Debian 12) lacks.
+
+    Raises:
+        ValueError: a name in the archive points outside the folder.
+    """
+    with tarfile.open(archive, "r:gz") as tar:
+        for member in tar:
+            name = Path(member.name)
+            if name.is_absolute() or ".." in name.parts:
+                raise ValueError(f"{member.name!r} points outside the archive")
+            if (source := tar.extractfile(member)) is None:
+                continue
+            path = folder / name
+            path.parent.mkdir(parents=True, exist_ok=True)
+            with source, path.open("wb") as file:
+                shutil.copyfileobj(source, file)
+            path.chmod(member.mode & 0o755 | 0o600)
+            os.utime(path, (member.mtime, member.mtime))
+
+
 def _extract(archive: Path, folder: Path) -> dict[str, Any]:
     if not archive.is_file():
         raise CorruptData(f"there is no file {archive}")
     try:
-        with tarfile.open(archive, "r:gz") as tar:
-            tar.extractall(folder, filter="data")
+        unpack(archive, folder)
         manifest: dict[str, Any] = json.loads((folder / MANIFEST).read_text(encoding="utf-8"))
         files = dict(manifest["files"])
     except (tarfile.TarError, zlib.error, EOFError, OSError, ValueError, KeyError) as error:

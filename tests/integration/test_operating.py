@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import signal
 import stat
+import tarfile
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -12,6 +13,7 @@ import pytest
 
 from app.datadir import OTHERS, back_up, held, restore
 from app.observe import logs
+from engine.core.errors import CorruptData
 from tests.kit.cluster import Node, free_ports, wait_for
 
 
@@ -58,6 +60,19 @@ def test_a_backup_is_private_and_so_is_what_comes_from_an_open_one(tmp_path: Pat
     assert stat.S_IMODE(archive.stat().st_mode) == 0o600
     restore(archive, tmp_path / "new", replace=False)
     assert open_to_others(tmp_path / "new") == []
+
+
+@pytest.mark.parametrize("name", ["../outside", "{folder}/outside", "link"])
+def test_a_backup_cannot_write_outside_the_data_directory(tmp_path: Path, name: str) -> None:
+    member = tarfile.TarInfo(name.format(folder=tmp_path))
+    if name == "link":
+        member.type, member.linkname = tarfile.SYMTYPE, str(tmp_path)
+    with tarfile.open(tmp_path / "b.tar.gz", "w:gz") as archive:
+        archive.addfile(member)
+        archive.addfile(tarfile.TarInfo("link/outside"))
+    with pytest.raises(CorruptData):
+        restore(tmp_path / "b.tar.gz", tmp_path / "new", replace=False)
+    assert not list(tmp_path.rglob("outside"))
 
 
 def test_files_of_others_in_the_same_folder_stay_as_they_are(tmp_path: Path) -> None:

@@ -5,13 +5,13 @@ starts held, and its targets are changed to a server of the test before it may r
 """
 
 import json
-import tarfile
 from contextlib import contextmanager
 
 import pytest
 from typer.testing import CliRunner
 
 from app.cli.serve import app as chronos
+from app.datadir import unpack
 from tests.kit.cluster import Node, free_ports, target, wait_for
 from tests.kit.releases import FOLDER, recorded
 
@@ -63,9 +63,8 @@ def restored(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("released")
     source = FOLDER / release / "data" / f"{name}.tar.gz"
     if name == "backup":  # a continuous backup is a folder
-        with tarfile.open(source) as archive:
-            source = folder / "backup"
-            archive.extractall(source, filter="data")
+        unpack(source, folder / "backup")
+        source = folder / "backup"
     with restored_node(folder, release, source) as node:
         yield node
 
