@@ -59,7 +59,10 @@ def check(words: list[str]) -> None:
     name, *rest = words
     command, context = PROGRAMS[Path(name).name], None
     while True:
-        context = command.make_context(name, rest, parent=context)
+        try:
+            context = command.make_context(name, rest, parent=context)
+        except typer.Exit:  # an option such as --version has done its work
+            return
         if not hasattr(command, "resolve_command"):
             return
         name, command, rest = command.resolve_command(

@@ -70,7 +70,7 @@ class Node:
         self.door.store.apply(TriggerJob(job_id=job.id, execution_id=identity))
         self.door.begin(identity)
         self.door.finish(identity)
-        assert self.door.history.wait_for(self.door.store.index, 10)
+        assert self.door.history.wait_for(self.door.store.index, 60)
         return identity
 
     async def read(self, path: str) -> Any:

@@ -62,7 +62,7 @@ class Pages:
 
     def _app(self, name: str, part: str = "render", args: tuple[Any, ...] = ()) -> AppTest:
         given = {"name": name, "part": part, "args": args, "client": self.client, "went": self.went}
-        return AppTest.from_function(_script, kwargs=given)
+        return AppTest.from_function(_script, kwargs=given, default_timeout=30)
 
     def leave(self, at: AppTest) -> AppTest:
         """Another page is shown in the same session."""

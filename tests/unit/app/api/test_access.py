@@ -154,7 +154,7 @@ async def plant(door: Door, client: httpx.AsyncClient, place: str, canary: str) 
         jobs_total=1,
     )
     door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(incident,)))
-    door.history.wait_for(door.store.view.applied_index, 5)
+    assert door.history.wait_for(door.store.view.applied_index, 60)
     return {
         "job": job["id"],
         "run": run["id"],

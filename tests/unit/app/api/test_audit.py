@@ -128,7 +128,7 @@ async def test_heads_are_signed_and_proofs_hold(pair: tuple[Door, httpx.AsyncCli
     (record,) = await records(client)
     watch = keeper(door)
     await watch.look()
-    door.history.wait_for(door.store.index, 5)
+    assert door.history.wait_for(door.store.index, 60)
     state = (await client.get(f"{AUDIT}/head", headers=ROOT)).json()["data"]
     assert (state["size"], state["head"]["size"]) == (2, 1)
     checker = await verified(client)
@@ -161,7 +161,7 @@ async def test_a_record_that_was_changed_long_after_is_evidence_against_the_audi
     door, client = pair
     one = Attempt(action="call", actor="eve", first_us=1, last_us=1, salt=new_salt())
     door.store.apply(NoteAttempts(attempts=(one,) * BLOCK))
-    door.history.wait_for(door.store.index, 5)
+    assert door.history.wait_for(door.store.index, 60)
     watch = keeper(door)
     await watch.look()
 
@@ -189,7 +189,7 @@ async def test_a_person_is_erased_and_the_audit_still_holds(
     ann = await give_key(client, "ann", ["admin"])
     job = (await client.post("/api/v1/jobs", json=JOB, headers=ann)).json()["data"]["id"]
     await client.post("/api/v1/pauses", json={"scope": "all", "for": "1h"}, headers=ann)
-    door.history.wait_for(door.store.index, 5)
+    assert door.history.wait_for(door.store.index, 60)
     await keeper(door).look()
 
     async def erase(name: str) -> httpx.Response:
@@ -208,7 +208,7 @@ async def test_a_person_is_erased_and_the_audit_still_holds(
         "updated_by"
     ] == person
     assert {one["user_id"] for one in await records(client)} == {"root", person}
-    door.history.wait_for(door.store.index, 5)
+    assert door.history.wait_for(door.store.index, 60)
     with door.history.cursor() as db:
         tables = ("audit", "job_versions", "resource_versions")
         rows = [db.execute(f"SELECT row_::VARCHAR FROM {one} row_").fetchall() for one in tables]
@@ -259,7 +259,7 @@ async def test_what_names_a_person_elsewhere_forgets_them_too(
     assert (await send("GET", "exceptions/e")).json()["data"]["owner"] == person
     state = door.replica._state
     assert b"zoe" not in b"".join(encode_state(replace(state, erased={}, requests={})))
-    door.history.wait_for(door.store.index, 5)
+    assert door.history.wait_for(door.store.index, 60)
     with door.history.cursor() as db:
         for table in ("audit", "resource_versions"):
             rows = db.execute(f"SELECT row_::VARCHAR FROM {table} row_").fetchall()

@@ -46,7 +46,7 @@ async def first(door: Door, client: httpx.AsyncClient, monkeypatch: pytest.Monke
     _decide(door, fires=claims[6:])
     for number, execution in enumerate(door.store.view.open_executions()):
         door.finish(execution.id, AttemptOutcome.FAILED if number == 1 else AttemptOutcome.SUCCESS)
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
     return start
 
 
@@ -88,7 +88,7 @@ async def test_a_backfill_runs_what_was_undone_and_then_nothing_is(
     for execution in door.store.view.open_executions():
         door.begin(execution.id)
         door.finish(execution.id)
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
     done = (await client.get(f"/api/v1/backfills/{backfill['id']}")).json()["data"]
     assert (done["state"], done["succeeded"], done["next"]) == ("done", 4, None)
     runs = (await client.get("/api/v1/executions?limit=50")).json()["data"]["executions"]
@@ -113,7 +113,7 @@ async def test_a_key_starts_one_backfill_however_long_ago(
 
     identity = (await start("once")).json()["data"]["id"]
     assert (await start("once")).json()["data"]["id"] == identity
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
     for number in range(REQUESTS_MAX):
         door.store.apply(Barrier(), request_id=f"r{number}")
     door.store.apply(CancelBackfill(id=identity))

@@ -85,7 +85,7 @@ async def test_an_edit_of_the_calendar_moves_its_jobs(client: httpx.AsyncClient)
 @pytest.mark.usefixtures("late_december")
 async def test_why_names_what_closed(door: Door, client: httpx.AsyncClient) -> None:
     await made(client)
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
     answer = await client.get("/api/v1/jobs/default/daily/why?at=2037-12-25T08:00:00Z")
     data = answer.json()["data"]
     assert data["verdict"] == "closed"

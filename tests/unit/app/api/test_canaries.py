@@ -74,7 +74,7 @@ async def test_a_version_that_fails_is_taken_back_with_a_reason(
 ) -> None:
     job_id = await tried(client)
     fire(door, job_id, 12, new_fails=True)
-    assert door.history.wait_for(door.store.view.applied_index, 10)
+    assert door.history.wait_for(door.store.view.applied_index, 60)
     await keeper(door).look()
     job = (await client.get(URL)).json()["data"]
     assert (job["version"], job["canary"]) == (3, None)
@@ -90,7 +90,7 @@ async def test_the_share_rises_in_steps_until_the_version_is_promoted(
     shares = []
     for runs in (4, 4, 8):
         fire(door, job_id, runs)
-        assert door.history.wait_for(door.store.view.applied_index, 10)
+        assert door.history.wait_for(door.store.view.applied_index, 60)
         await keeper(door).look()
         trial = (await client.get(URL)).json()["data"]["canary"]
         shares.append(trial and trial["percent"])

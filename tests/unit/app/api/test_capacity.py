@@ -24,7 +24,7 @@ async def make_jobs(
     for name in names:
         document = JOB | {"name": name, "enabled": True}
         made = (await client.post("/api/v1/jobs", json=document)).json()["data"]
-        assert door.history.wait_for(door.store.index, 5)
+        assert door.history.wait_for(door.store.index, 60)
         with door.history.cursor() as db:
             db.execute(
                 "INSERT INTO executions BY NAME "

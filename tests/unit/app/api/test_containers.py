@@ -36,7 +36,7 @@ async def test_who_uses_an_engine_reaches_no_machine_by_it(tmp_path: Path) -> No
         run = (await client.post(path, headers=operator)).json()["data"]["id"]
         door.begin(run)
         door.finish(run)
-        door.history.wait_for(door.store.view.applied_index, 5)
+        assert door.history.wait_for(door.store.view.applied_index, 60)
         path = f"/api/v1/executions/{run}/replay"
         for options, status in ((folders, 403), ({"command": "date"}, 200)):
             change = {"change": {"options": options}}

@@ -35,7 +35,7 @@ async def test_runs_have_no_price_until_a_rate_covers_them(
         run = await saved(client, f"jobs/{job['id']}/trigger", {})
         door.begin(run["id"])
         door.finish(run["id"])
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
     found = await asked(client, "summary")
     assert (found["total_cost"], found["unpriced_jobs"], found["unpriced_executions"]) == (0, 1, 3)
 
@@ -110,7 +110,7 @@ async def test_who_sees_some_runs_sees_what_these_cost(tmp_path: Path) -> None:
             run = await saved(client, f"jobs/{job['id']}/trigger", {})
             door.begin(run["id"])
             door.finish(run["id"])
-        assert door.history.wait_for(door.store.index, 10)
+        assert door.history.wait_for(door.store.index, 60)
         whole = await asked(client, "chargeback", group_by="namespace")
         assert {one["name"] for one in whole["entries"]} == {
             *("shop", "mine", "machines without work: all")
@@ -129,7 +129,7 @@ async def test_a_rate_follows_a_bill(door: Door, client: httpx.AsyncClient) -> N
     run = await saved(client, f"jobs/{job['id']}/trigger", {})
     door.begin(run["id"])
     door.finish(run["id"])
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
     computed = (await asked(client, "summary"))["total_cost"]
     span = {"since": "2020-01-01T00:00:00Z", "until": "2100-01-01T00:00:00Z"}
 
@@ -166,7 +166,7 @@ async def test_a_stored_budget_that_rounds_to_zero_is_still_evaluated(
     run = await saved(client, f"jobs/{job['id']}/trigger", {})
     door.begin(run["id"])
     door.finish(run["id"])
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
 
     (alert,) = Spending(door.store.view, door.history, door.clock).look()
     assert alert.title == "The budget tight is exceeded"

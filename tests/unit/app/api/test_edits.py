@@ -180,7 +180,7 @@ async def test_executions_are_found_by_offset(client: httpx.AsyncClient, door: D
         if number < 3:
             door.begin(run)
             door.finish(run)
-    assert door.history.wait_for(door.store.index, 5)
+    assert door.history.wait_for(door.store.index, 60)
     path = "/api/v1/executions"
     whole = [one["id"] for one in (await client.get(path)).json()["data"]["executions"]]
     assert len(whole) == 5

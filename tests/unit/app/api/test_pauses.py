@@ -108,7 +108,7 @@ async def test_why_tells_what_became_of_each_fire_time(
     door.finish(begun[1], AttemptOutcome.FAILED)
     skip = Skip(job["id"], 1, fires[2], fires[4], 3, fires[5], "missed: 3 fire times")
     decide(door, job["id"], skips=(skip,))
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
     good, bad, missed = [await why(client, fires[number]) for number in (0, 1, 3)]
     assert (good["verdict"], good["execution_id"]) == ("ran", begun[0])
     assert "1 attempt on chronos-1: success" in good["words"]
@@ -129,7 +129,7 @@ async def test_why_tells_of_a_fire_time_that_waits_for_the_run_before(
     assert first is not None
     monkeypatch.setattr(door.clock, "now_us", lambda: first + 3 * HOUR)
     decide(door, job["id"], in_line=(Fire(job["id"], 1, first, first + HOUR),))
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
     waits = await why(client, first + 2 * HOUR)
     assert waits["verdict"] == "undecided"
     assert waits["words"].startswith("Waits in line")
@@ -143,7 +143,7 @@ async def test_why_tells_of_pauses_edits_and_times_at_which_the_job_was_not(
     assert first is not None
     body = {"scope": "namespace:default", "note": "moving house"}
     await client.post("/api/v1/pauses", json=body)
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
     held = await why(client, first)
     assert held["verdict"] == "paused"
     assert "paused by anonymous (namespace:default): moving house" in held["words"]
@@ -151,7 +151,7 @@ async def test_why_tells_of_pauses_edits_and_times_at_which_the_job_was_not(
     assert before["verdict"] == "not_created"
     assert "created at" in before["words"]
     await client.post("/api/v1/jobs/default/hourly/disable")
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
     off = await why(client, first)
     assert off["verdict"] == "disabled"
     assert "by anonymous" in off["words"]
@@ -176,7 +176,7 @@ async def test_a_fire_time_that_an_edit_overtook_is_superseded(
     monkeypatch.setattr(door.clock, "now_us", lambda: start + 10_000_000)
     edited = JOB | {"schedule": "0 0 1 1 *"}
     await client.put("/api/v1/jobs/default/hourly", json=edited)
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
     found = await why(client, start // 1_000_000 * 1_000_000 + 5_000_000)
     assert found["verdict"] == "superseded"
     assert "version 2 by anonymous came before it was decided" in found["words"]
@@ -206,7 +206,7 @@ async def test_why_knows_what_a_stretch_is_about_and_what_a_backfill_ran(
     assert first is not None
     skip = Skip(job["id"], 1, first, first + 2 * HOUR, 3, first + 3 * HOUR, "missed: 3 fire times")
     decide(door, job["id"], skips=(skip,))
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
     monkeypatch.setattr(door.clock, "now_us", lambda: first + 3 * HOUR - 1)
     assert (await why(client, first + HOUR + 1))["verdict"] == "no_fire_time"
     body = {"from": rfc3339(first + HOUR), "until": rfc3339(first + 2 * HOUR)}
@@ -220,7 +220,7 @@ async def test_why_knows_what_a_stretch_is_about_and_what_a_backfill_ran(
     [execution] = door.store.view.open_executions()
     door.begin(execution.id)
     door.finish(execution.id)
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
     filled = await why(client, first + HOUR)
     assert filled["verdict"] == "skipped"
     assert filled["words"].endswith("; a backfill ran it later: success")

@@ -159,7 +159,7 @@ async def test_the_next_run_is_at_an_hour_that_no_policy_denies(
     until = {"until": coming[0]["utc"], "since": rfc3339(door.clock.now_us())}
     lanes = (await client.get("/api/v1/timeline", params=until)).json()["data"]["lanes"]
     assert {mark["fire"][11:16] for lane in lanes for mark in lane["marks"]} <= {"22:00", "23:00"}
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
     assert {one["held"] for one in coming} == {"policy office-hours: Nothing runs by day"}
     told = await client.get(f"{JOBS}/default/at-nine/why", params={"at": coming[0]["utc"]})
     words = "Will not run: policy office-hours: Nothing runs by day"

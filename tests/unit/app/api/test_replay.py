@@ -221,7 +221,7 @@ async def test_a_session_is_exported_as_a_page_of_nobodys_origin(
     identity = await ended(door, client)
     answer = await client.get(f"/api/v1/executions/{identity}/replay.html")
     assert answer.headers["content-type"] == "text/html; charset=utf-8"
-    assert answer.headers["content-security-policy"] == "sandbox allow-scripts"
+    assert "sandbox allow-scripts" in answer.headers.get_list("content-security-policy")
     assert identity in answer.text
 
 

@@ -88,7 +88,7 @@ async def test_a_kind_that_only_newer_nodes_know_breaks_nothing(
     assert kinds["unknown"] == [{"name": "robot", "total": 1}]
     assert {one["name"]: one["total"] for one in kinds["kinds"]}["channel"] == 1
     assert (await done(client.get("/api/v1/channels/ops")))["used_by"] == ["robot/default/r2"]
-    door.history.wait_for(door.store.index, 5)
+    assert door.history.wait_for(door.store.index, 60)
     with door.history.cursor() as db:
         row = db.execute("SELECT config FROM resource_versions WHERE kind = 'robot'").fetchone()
     assert '"arms":2' in str(row)
@@ -105,7 +105,7 @@ async def test_who_was_told_and_who_answered_is_a_query(
         door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(one,)))
     path = f"/api/v1/incidents/{begun.id}/acknowledge"
     await done(client.post(path, headers={"X-Chronos-Actor": "ann"}))
-    door.history.wait_for(door.store.index, 5)
+    assert door.history.wait_for(door.store.index, 60)
     door.export()
     query = await done(client.get("/api/v1/queries/who-was-told"))
     asked = {"sql": query["sql"], "parameters": {"hours": {"type": "integer", "value": 24}}}

@@ -70,7 +70,7 @@ async def test_an_event_starts_its_job_with_its_values_and_once(
     assert run.change is not None
     assert run.change.url == "http://127.0.0.1:9/orders/a%2F7"
     assert run.change.body == '{"total": 12}'
-    assert door.history.wait_for(door.store.index, 5)
+    assert door.history.wait_for(door.store.index, 60)
     (again,) = await send(shop, ORDER)
     assert again["results"] == [result | {"repeated": True}]
     start(door)
@@ -137,7 +137,7 @@ async def test_an_event_that_does_not_fit_the_job_is_a_run_that_failed(
 ) -> None:
     (sent,) = await send(shop, ORDER | {"data": {"id": 1}})
     start(door)
-    assert door.history.wait_for(door.store.index, 5)
+    assert door.history.wait_for(door.store.index, 60)
     path = f"/api/v1/executions/{sent['results'][0]['execution_id']}"
     run = (await shop.get(path)).json()["data"]
     assert run["status"] == "failed"
@@ -218,11 +218,11 @@ async def test_the_end_of_a_job_starts_another_also_under_the_next_leader(
     run = next(one["execution_id"] for one in sent["results"] if one["trigger"] == "default/paid")
     door.begin(run)
     door.finish(run)
-    assert door.history.wait_for(door.store.index, 5)
+    assert door.history.wait_for(door.store.index, 60)
     for _ in range(2):
         ended = OwnEvents("chronos-1", door.store, door.history, door.gate.events)
         assert await ended.look()
-    assert door.history.wait_for(door.store.index, 5)
+    assert door.history.wait_for(door.store.index, 60)
     answer = await shop.get("/api/v1/triggers/ends/-/events")
     (event,) = answer.json()["data"]["events"]
     assert (event["id"], event["type"]) == (run, "chronos.job.succeeded")

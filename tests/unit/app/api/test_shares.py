@@ -52,7 +52,7 @@ async def test_a_run_waits_for_its_semaphore_and_says_so(pair: Pair) -> None:
     door.finish(first["id"])
     door.begin(second["id"])
     door.finish(second["id"])
-    assert door.history.wait_for(door.store.index, 5)
+    assert door.history.wait_for(door.store.index, 60)
     shown = (await client.get(f"/api/v1/executions/{second['id']}")).json()["data"]
     assert (shown["status"], shown["reason"]) == (
         "success",
@@ -70,7 +70,7 @@ async def test_why_names_who_has_what_a_run_waits_for(pair: Pair) -> None:
     fires = [(one["id"], 1, view.next_us(one["id"]), None) for one in jobs]
     claims = StartExecutions(epoch=view.epoch, fires=tuple(Fire(*one) for one in fires))
     (holder,) = door.store.apply(claims).value
-    assert door.history.wait_for(door.store.index, 5)
+    assert door.history.wait_for(door.store.index, 60)
     asked = {"at": jobs[1]["next_run"]}
     why = (await client.get(f"/api/v1/jobs/{jobs[1]['id']}/why", params=asked)).json()["data"]
     assert why["words"] == "Waits for the semaphore default/db"

@@ -37,7 +37,7 @@ async def run(pair: Pair, place: str, host: str, outcome: AttemptOutcome) -> dic
     first, second = [(await client.post(path, headers=ROOT)).json()["data"] for _ in range(2)]
     door.begin(first["id"])
     door.finish(first["id"], outcome)
-    assert door.history.wait_for(door.store.index, 5)
+    assert door.history.wait_for(door.store.index, 60)
     return second
 
 

@@ -281,7 +281,7 @@ async def test_a_run_is_planned_by_how_long_its_steps_took(
     leader.finish()
     await said(client.post(f"/api/v1/workflows/{made['id']}/runs/{run['id']}/nodes/sign/approve"))
     leader.finish()
-    door.history.wait_for(door.store.view.applied_index, 5)
+    assert door.history.wait_for(door.store.view.applied_index, 60)
     known = await said(client.post(path, json=document, params={"by": "03:30"}))
     assert known["unknown"] == []
     assert known["steps"]["extract"]["usual_ms"] is not None

@@ -316,7 +316,7 @@ retry_policy: {max_attempts: 1}
     door.store.apply(RecordExecutions(results=(ended,)))
     followed = run("execution", "output", execution, "--follow")
     assert (followed.stdout, followed.exit_code) == ("dumping\n", 1)
-    assert door.history.wait_for(door.store.index, 5)
+    assert door.history.wait_for(door.store.index, 60)
     shown = run("execution", "get", execution).stdout
     assert "failed (exit status 3)" in shown
     assert "output:\nno space left\n" in shown

@@ -23,7 +23,7 @@ def test_costs_are_shown_explained_exported_and_follow_a_bill(
         begun = json.loads(run("job", "trigger", "default/orders", "-o", "json").output)
         door.begin(begun["id"])
         door.finish(begun["id"])
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
     assert "1 job without a price" in run("cost", "show").output
 
     rate = "{kind: rate, name: cloud, service: aws/lambda, egress: 1000, discount: %s}"

@@ -44,7 +44,7 @@ def test_a_workflow_is_applied_run_repaired_and_approved(
     again = run("workflow", "restart", "nightly", broke).output.split()[0]
     leader.finish()
     assert leader.called == ["publish"]
-    door.history.wait_for(door.store.view.applied_index, 5)
+    assert door.history.wait_for(door.store.view.applied_index, 60)
     runs = json.loads(run("workflow", "runs", "nightly", "--output", "json").output)
     assert [(one["id"], one["status"]) for one in runs] == [(again, "success"), (broke, "failed")]
     assert run("delete", "workflow", "nightly").exit_code == 0

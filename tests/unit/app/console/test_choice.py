@@ -24,7 +24,7 @@ def _script() -> None:
 
 
 def opened(**params: str) -> AppTest:
-    at = AppTest.from_function(_script)
+    at = AppTest.from_function(_script, default_timeout=30)
     for name, value in params.items():
         at.query_params[name] = value
     return at.run(timeout=30)

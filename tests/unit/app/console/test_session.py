@@ -31,7 +31,7 @@ def _script() -> None:
     ],
 )
 def test_a_viewer_chooses_a_clock_and_the_address_keeps_it(chosen: str | None, shown: str) -> None:
-    at = AppTest.from_function(_script)
+    at = AppTest.from_function(_script, default_timeout=30)
     if chosen:
         at.query_params["zone"] = chosen
     at.run(timeout=30)
@@ -55,7 +55,7 @@ def test_a_viewer_chooses_a_clock_and_the_address_keeps_it(chosen: str | None, s
     ],
 )
 def test_each_row_stands_in_its_own_jobs_zone_and_names_it(chosen: str, shown: list[str]) -> None:
-    at = AppTest.from_function(_script)
+    at = AppTest.from_function(_script, default_timeout=30)
     at.query_params["zone"] = chosen
     at.run(timeout=120)
     assert [text.value for text in at.text[1:]] == shown

@@ -172,7 +172,8 @@ async def test_the_next_leader_goes_on_and_the_past_can_be_had_again(
             run("exe_1")
             begun = door.store.index
             came = await came_to(program, "/ends", 2)
-            assert [one["type"] for one in came] == ["chronos.run.started", "chronos.job.succeeded"]
+            # Without a key, events are delivered concurrently and may arrive in any order.
+            assert {one["type"] for one in came} == {"chronos.run.started", "chronos.job.succeeded"}
             assert {one["data"]["job"] for one in came} == {"load"}
             key = "subscription/default/ends"
             await until(lambda: door.store.view.delivered(key).entry >= begun)

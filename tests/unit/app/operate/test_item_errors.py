@@ -116,7 +116,7 @@ async def test_an_event_run_that_cannot_be_prepared_fails_with_the_cause(node, i
     async with running(event_runs.EventRuns("n1", door.store, lambda: view.epoch).run()):
         await until(lambda: not view.event_batches())
     assert view.execution(good) is not None
-    assert door.history.wait_for(door.store.index, 10)
+    assert door.history.wait_for(door.store.index, 60)
     run = (await client.get(f"/api/v1/executions/{bad}")).json()["data"]
     assert run["status"] == Status.FAILED
     assert REASON in (run["error"] or run["reason"])

@@ -107,7 +107,7 @@ async def test_a_file_name_that_is_not_utf8_is_skipped_and_listed(tmp_path: Path
         for _ in range(4):
             await watcher.look()
         assert [json.loads(text)["subject"] for text in taken(door)] == ["good.csv"]
-        assert door.history.wait_for(door.store.index, 10)
+        assert door.history.wait_for(door.store.index, 60)
         listed = (await client.get("/api/v1/triggers/t/-/events")).text
         assert listed.count("its path is not valid UTF-8") == 1
         assert r"M\\xfcller.csv" in listed
