@@ -1,4 +1,4 @@
-"""What holds for all tests: nothing here fails for being slow."""
+"""Settings for all tests. No test may fail because the machine is slow."""
 
 from __future__ import annotations
 
@@ -11,22 +11,45 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from tests.kit.cluster import Node
+from tests.kit.console import Console
 from tests.kit.forks import Forks
+
+pytest_plugins = ["tests.kit.suites"]
 
 NODE = ("app.process", "app.observe.logs", "app.cli.cluster", "app.cli.console")
 """What `chronos serve` imports."""
+CONSOLE = ("streamlit.web.cli", "uvicorn", "httpx", "pandas", "pyarrow", "plotly.graph_objects")
+"""The libraries that take most of a console's start-up."""
 
-settings.register_profile("patient", deadline=None, suppress_health_check=[HealthCheck.too_slow])
-settings.load_profile("patient")
+# Property tests draw the same examples in every run, unless `--hypothesis-profile=random` is given.
+settings.register_profile("random", deadline=None, suppress_health_check=[HealthCheck.too_slow])
+settings.register_profile("seeded", settings.get_profile("random"), derandomize=True)
+settings.load_profile("seeded")
 
 # With Python's 5, some connections of a burst are not accepted for 30 s on a busy machine.
 socketserver.TCPServer.request_queue_size = 1024
 
 
-def pytest_collection_finish() -> None:
-    """Look no more for garbage in what was imported: with it each search takes some 0.3 s."""
-    gc.collect()
-    gc.freeze()
+def pytest_configure(config):
+    """Give each parallel worker a session of its own, and with it an equal share of the CPU.
+
+    Linux shares the CPU between sessions first. Within one session, the low-priority processes of
+    a node (reports, analysis) would starve for as long as any other worker is busy.
+    """
+    if hasattr(config, "workerinput"):
+        os.setsid()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection():
+    """Keep the garbage collector away from what is imported: one pass over it takes 0.3 s."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.collect()
+        gc.freeze()
+        gc.enable()
 
 
 def pytest_xdist_auto_num_workers() -> int:
@@ -36,8 +59,19 @@ def pytest_xdist_auto_num_workers() -> int:
 
 @pytest.fixture(scope="session", autouse=True)
 def forks() -> Iterator[None]:
-    """Nodes start without importing anew what they are made of."""
-    Node.forks = Forks(*NODE)
+    """Start nodes and consoles as forks of a process that has already imported their modules."""
+    Node.forks, Console.forks = Forks(*NODE), Forks(*CONSOLE, servers=1)
     yield
     Node.forks.close()
-    Node.forks = None
+    Console.forks.close()
+    Node.forks = Console.forks = None
+
+
+@pytest.fixture(scope="module", autouse=True)
+def background_analytics(request: pytest.FixtureRequest) -> None:
+    """Turn anomaly detection and training off, except in modules marked `analytics`.
+
+    Their processes take ten times as much CPU to start as the node does.
+    """
+    is_needed = request.node.get_closest_marker("analytics")
+    Node.environment = {} if is_needed else {"CHRONOS_ANALYTICS__ENABLED": "false"}

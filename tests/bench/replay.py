@@ -28,7 +28,7 @@ from app.cli.stepper import Stepper
 from app.client.client import Client
 from tests.bench.table import Row
 from tests.kit.cluster import Node, cluster, job
-from tests.kit.console import CHROMIUM, FLAGS, RAN, console_of
+from tests.kit.console import RAN, console_of, launch_chromium
 from tests.kit.recordings import execution, failed, step
 
 WALKED: Final = 1000
@@ -54,7 +54,7 @@ def replay(walked: int = WALKED, clicked: int = CLICKED) -> Iterator[Row]:
         yield from _rest(node, document, walked)
         yield from _longest_recorded(node, walked)
         with sync_playwright() as playwright:
-            browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
+            browser = launch_chromium(playwright)
             yield from _html(browser, session, Path(folder), clicked)
             yield from _page(browser, node, text, Path(folder), clicked)
             browser.close()

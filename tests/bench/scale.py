@@ -23,7 +23,7 @@ from tests.bench.planted import plant
 from tests.bench.sink import Sink
 from tests.bench.table import Row
 from tests.kit.cluster import Node, cluster, job, wait_for
-from tests.kit.console import CHROMIUM, FLAGS, RAN, Console, console_of
+from tests.kit.console import RAN, Console, console_of, launch_chromium
 
 JOBS: Final = 2_000
 EVERY_S: Final = 10
@@ -207,7 +207,7 @@ def _median(ask: Callable[[], Any], times: int = 7) -> float:
 
 def _pages(console: Console, names: dict[str, str], what: str) -> Iterator[Row]:
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
+        browser = launch_chromium(playwright)
         page = browser.new_page(viewport={"width": 1440, "height": 1000})
         for name, path in PAGES.items():
             url = console.url + path.format(**names)

@@ -14,7 +14,7 @@ import pytest
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 
 from tests.kit.cluster import Cluster, Node
-from tests.kit.console import CHROMIUM, FLAGS, console_of
+from tests.kit.console import console_of, launch_chromium
 
 PATIENCE_MS = 120_000
 expect.set_options(timeout=PATIENCE_MS)
@@ -62,10 +62,9 @@ def ended(node: Node) -> dict[str, str]:
 # want a loop of their own could not start one.
 @pytest.fixture(scope="module")
 def chromium() -> Iterator[Browser]:
-    if CHROMIUM is None:
-        pytest.skip("needs Debian's Chromium: apt-get install chromium")
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
+        # The same engine without the windows and toolbars, which cost a third of a page load.
+        browser = launch_chromium(playwright, program="chromium-headless-shell")
         yield browser
         browser.close()
 

@@ -8,7 +8,7 @@ from playwright.sync_api import Page
 from tests.browser.test_console import barriers, idle
 from tests.kit.cluster import Node, wait_for
 
-pytestmark = pytest.mark.browser
+pytestmark = [pytest.mark.browser, pytest.mark.analytics]
 
 
 @pytest.fixture(scope="module")

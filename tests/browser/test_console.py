@@ -33,7 +33,9 @@ def barriers(page: Page) -> list[tuple[str, str, object]]:
     looked at once more, when it is done.
     """
     found: list[tuple[str, str, object]] = []
-    for theme, rules in zip(THEMES, (AXE, COLORS), strict=True):
+    # Each change of theme draws the page again, so begin with the theme that is on.
+    is_dark = page.evaluate("matchMedia('(prefers-color-scheme: dark)').matches")
+    for theme, rules in zip(THEMES[::-1] if is_dark else THEMES, (AXE, COLORS), strict=True):
         page.emulate_media(color_scheme=theme)
         idle(page)
         found += [(theme, *one) for one in barriers_now(page, rules) and barriers_now(page, rules)]
@@ -43,10 +45,13 @@ def barriers(page: Page) -> list[tuple[str, str, object]]:
 def barriers_now(page: Page, rules: dict[str, Any] = AXE) -> list[tuple[str, object]]:
     """The same of one moment and in the theme that is on."""
     page.wait_for_function("!document.querySelector('[data-stale=true]')")
-    found = Axe().run(page, context=SCOPE, options=rules)
+    if not page.evaluate("'axe' in window"):
+        page.evaluate(Axe().axe_script)
+    # Playwright is slow to transfer objects, and axe also describes everything that passed.
+    run = "async arguments_ => (await axe.run(...arguments_)).violations"
     return [
         (violation["id"], node["target"])
-        for violation in found.response["violations"]
+        for violation in page.evaluate(run, [SCOPE, rules])
         if violation["impact"] in ("serious", "critical")
         for node in violation["nodes"]
         if not any(part in str(node["target"]) + node["html"] for part in OF_STREAMLIT)

@@ -9,7 +9,7 @@ from playwright.sync_api import expect, sync_playwright
 
 from tests.browser.conftest import opened
 from tests.kit.cluster import Cluster
-from tests.kit.console import CHROMIUM, FLAGS
+from tests.kit.console import launch_chromium
 
 pytestmark = pytest.mark.browser
 
@@ -74,12 +74,10 @@ def node(site_port, tmp_path_factory):
 @pytest.fixture(scope="module")
 def page():
     """A page in a browser for which every name under .test is this machine."""
-    if CHROMIUM is None:
-        pytest.skip("needs Debian's Chromium: apt-get install chromium")
-    flags = [*FLAGS, "--no-proxy-server", "--host-resolver-rules=MAP *.test 127.0.0.1"]
+    flags = ["--no-proxy-server", "--host-resolver-rules=MAP *.test 127.0.0.1"]
     with (
         sync_playwright() as playwright,
-        opened(playwright.chromium.launch(executable_path=CHROMIUM, args=flags)) as page,
+        opened(launch_chromium(playwright, *flags)) as page,
     ):
         yield page
 

@@ -14,7 +14,7 @@ from playwright.sync_api import Page, Position, expect
 from tests.browser.test_console import barriers, barriers_now, fill, idle
 from tests.kit.cluster import Node, wait_for
 
-pytestmark = pytest.mark.browser
+pytestmark = [pytest.mark.browser, pytest.mark.analytics]
 
 FIVE_STEPS = """\
 kind: workflow
@@ -171,6 +171,8 @@ def test_a_workflow_is_drawn_undone_saved_and_run(node: Node, console: str, page
     assert not barriers(page)
 
     page.get_by_role("button", name="Save").click()
+    expect(page.get_by_role("heading", name="default/my-workflow")).to_be_visible()
+    idle(page)  # Streamlit can drop a click while it is still drawing the page
     page.get_by_role("button", name="Run", exact=True).click()
     run = page.get_by_label("Steps of the run")
     expect(run.get_by_role("group", name=re.compile("join-2, join, success"))).to_be_visible()

@@ -12,10 +12,11 @@ from typing import Any
 
 import pytest
 from axe_playwright_python.sync_playwright import Axe
-from playwright.sync_api import Browser, BrowserContext, Page, expect
+from playwright.sync_api import BrowserContext, Page, expect, sync_playwright
 
 from tests.browser.conftest import PATIENCE_MS
 from tests.kit.cluster import Node, wait_for
+from tests.kit.console import launch_chromium
 from tests.kit.push import Subscription
 from tests.unit.app.notify.test_channels import receiver
 
@@ -40,13 +41,14 @@ NOTIFICATIONS = """async () => (await registration.getNotifications()).map(
 
 
 @pytest.fixture
-def phone(chromium: Browser) -> Iterator[BrowserContext]:
-    context = chromium.new_context(
-        permissions=["notifications"], viewport={"width": 390, "height": 844}
-    )
-    context.set_default_timeout(PATIENCE_MS)
-    yield context
-    context.close()
+def phone() -> Iterator[BrowserContext]:
+    """A page of the full Chromium, because the headless shell shows no notifications."""
+    with sync_playwright() as playwright, launch_chromium(playwright) as browser:
+        context = browser.new_context(
+            permissions=["notifications"], viewport={"width": 390, "height": 844}
+        )
+        context.set_default_timeout(PATIENCE_MS)
+        yield context
 
 
 def deliver(page: Page, origin: str, message: Any) -> None:

@@ -11,7 +11,7 @@ import pytest
 
 from tests.kit.cluster import cluster, wait_for
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 CAPTURES = "/api/v1/bins/hooks/-/captures"
 
 

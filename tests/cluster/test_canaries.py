@@ -10,7 +10,7 @@ import pytest
 from engine.model.canary import Canary, CanaryRule
 from tests.kit.cluster import Cluster, Node, cluster, job, target, wait_for
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 NOWHERE = "http://127.0.0.1:9/"
 FIRES = {"concurrency": "allow", "missed_run_policy": "execute_all"}

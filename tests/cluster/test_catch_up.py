@@ -11,7 +11,7 @@ import pytest
 
 from tests.kit.cluster import Cluster, cluster, job, target, wait_for
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 DOWN_S = 12
 """Longer than what counts as late and not as missed."""

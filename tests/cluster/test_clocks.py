@@ -13,10 +13,11 @@ import httpx
 import pytest
 
 from tests.kit.cluster import job, target, wait_for
+from tests.kit.programs import require
 from tests.torture.ground import Loopback, find_libfaketime
 from tests.torture.nodes import Group, Node
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.external]
 
 FAR_S = 3_600
 LIBRARY = find_libfaketime()
@@ -25,8 +26,7 @@ LIBRARY = find_libfaketime()
 @contextmanager
 def started(folder: Path) -> Iterator[Group]:
     """Three nodes, each with a clock that can be set."""
-    if LIBRARY is None:
-        pytest.skip("libfaketime not found (apt-get install libfaketime)")
+    require(LIBRARY is not None, "libfaketime (apt-get install libfaketime)")
     ground = Loopback(3)
     nodes = [Node(k, ground, 3, folder / f"n{k + 1}", libfaketime=LIBRARY) for k in range(3)]
     group = Group(nodes)

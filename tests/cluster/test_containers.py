@@ -9,7 +9,7 @@ import pytest
 from tests.kit.cluster import cluster, wait_for
 from tests.kit.servers.podman import IMAGE, WAITS, Podman
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.external]
 
 
 def test_the_next_leader_follows_the_container_to_its_end(tmp_path: Path) -> None:

@@ -10,7 +10,7 @@ import pytest
 from tests.kit.cluster import Cluster, Node, cluster, job, target, wait_for
 from tests.kit.damage import WAYS
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 RUNS = 40
 

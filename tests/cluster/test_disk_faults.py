@@ -11,9 +11,9 @@ from typer.testing import CliRunner
 
 from app.cli.main import app as chronosctl
 from tests.kit.cluster import HTTP, Node, cluster, job, target, wait_for
-from tests.kit.disks import failing, needs_strace
+from tests.kit.disks import failing
 
-pytestmark = [pytest.mark.cluster, needs_strace]
+pytestmark = [pytest.mark.cluster, pytest.mark.external]
 
 EVERY = {"concurrency": "allow", "missed_run_policy": "execute_all"}
 

@@ -13,7 +13,7 @@ from tests.cluster.events_at_work import check_once, counting, listen, read, sen
 from tests.kit.cluster import cluster
 from tests.kit.servers import redis
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.external]
 
 
 MESSAGES = 2_000

@@ -9,7 +9,7 @@ import pytest
 from app.client.client import Client
 from tests.kit.cluster import cluster, job, target, wait_for
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 def test_a_reader_goes_on_at_another_node_when_its_own_dies(tmp_path: Path) -> None:

@@ -11,7 +11,7 @@ import pytest
 
 from tests.kit.cluster import HTTP, Cluster, Node, job, target, wait_for
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 GONE_S = 5.0
 

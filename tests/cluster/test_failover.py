@@ -54,6 +54,7 @@ def _check_histories(nodes: Cluster) -> None:
         assert other == rows[0]
 
 
+@pytest.mark.slow
 def test_a_run_waits_on_for_another_job_when_its_leader_dies(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 3) as nodes:
         sink.takes_s = 30

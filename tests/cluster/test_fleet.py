@@ -23,6 +23,8 @@ from tests.kit.door import Door, open_door
 from tests.kit.members import members
 from tests.kit.served import Served
 
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+
 T = TypeVar("T")
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from tests.kit.cluster import cluster, wait_for
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 def test_a_follower_that_is_asked_to_lead_has_the_leader_hand_over(tmp_path: Path) -> None:

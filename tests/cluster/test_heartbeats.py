@@ -9,9 +9,12 @@ from pathlib import Path
 from typing import Any
 
 import httpx
+import pytest
 
 from tests.kit.cluster import Node, cluster, wait_for
 from tests.kit.mailbox import mailbox
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 def watched(node: Node, name: str, schedule: str, **options: Any) -> Any:

@@ -12,7 +12,7 @@ import pytest
 from engine.core.clock import rfc3339
 from tests.kit.cluster import Node, cluster, wait_for
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 ROWS = 3_000
 BATCH = 250

@@ -9,7 +9,7 @@ import pytest
 
 from tests.kit.cluster import cluster, job, target, wait_for
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 ROUNDS = 20
 

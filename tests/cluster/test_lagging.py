@@ -15,7 +15,7 @@ from engine.core.clock import SystemClock
 from engine.history.store import History
 from tests.kit.cluster import Cluster, Node, Target, cluster, job, target, wait_for
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 RUNS = 3_000
 BATCH = 250

@@ -9,7 +9,7 @@ import pytest
 from app.observe.pulse import EXIT_CODE
 from tests.kit.cluster import HTTP, PATIENCE_S, cluster, job, target, wait_for
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 def program(fault: str) -> tuple[str, ...]:

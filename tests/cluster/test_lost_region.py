@@ -12,6 +12,8 @@ import pytest
 
 from tests.kit.cluster import Cluster, Node, Target, job, target, wait_for
 
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+
 PLACES = {"ap": "SG", "eu": "DE", "us": "US"}
 JOBS = 9
 TAKEN_OVER_S = 10

@@ -10,7 +10,7 @@ import pytest
 from tests.cluster.jobs_at_work import caught_up, check_nothing_missed, start_jobs, stop_jobs
 from tests.kit.cluster import Cluster, Node, cluster, free_ports, target, wait_for
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 def test_a_node_joins_and_leaves_by_the_procedure_while_jobs_fire(tmp_path: Path) -> None:

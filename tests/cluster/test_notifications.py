@@ -6,8 +6,12 @@ import contextlib
 import time
 from pathlib import Path
 
+import pytest
+
 from tests.kit.cluster import Target, cluster, free_ports, job, wait_for
 from tests.kit.mailbox import Mailbox
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 JOBS = 200
 

@@ -12,7 +12,7 @@ import pytest
 from tests.kit.cluster import HTTP, Cluster, Node, Target, job, target, wait_for
 from tests.kit.modules import answering, plugin
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 STATUS = "/api/v1/plugins/-/status"
 

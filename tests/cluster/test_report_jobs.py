@@ -10,7 +10,7 @@ import pytest
 from tests.kit.cluster import HTTP, Node, cluster, target, wait_for
 from tests.kit.cluster import job as job_document
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.cluster]
 
 REPORT = {
     "name": "hourly",

@@ -10,7 +10,7 @@ import pytest
 from tests.cluster.jobs_at_work import JOBS, caught_up, check_nothing_missed, start_jobs, stop_jobs
 from tests.kit.cluster import cluster, target, wait_for
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 def test_a_rolling_restart_misses_no_fire_time_and_repeats_none(tmp_path: Path) -> None:

@@ -11,7 +11,7 @@ import pytest
 from tests.kit.cluster import Target, cluster, wait_for
 from tests.kit.program import Program
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 STATUS = "/api/v1/scalers/etl%2Fworkers/-/status"
 RUNS = 3
 

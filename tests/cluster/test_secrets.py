@@ -4,7 +4,11 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from tests.kit.cluster import cluster, job, target, wait_for
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 VALUE = "xoxb-s3cret"
 

@@ -11,7 +11,7 @@ from tests.cluster.events_at_work import AT_ONCE
 from tests.kit.cluster import cluster, wait_for
 from tests.kit.program import Program
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 EVENTS = 2 * AT_ONCE
 
 

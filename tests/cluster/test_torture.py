@@ -8,7 +8,7 @@ import pytest
 
 from tests.torture.torture import Options, torture
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.external]
 
 
 WAITS = {"late", "settled late"}

@@ -15,7 +15,7 @@ from tests.cluster.jobs_at_work import caught_up, check_nothing_missed, start_jo
 from tests.cluster.shares_at_work import check_shares, give_permit_back, use_shares
 from tests.kit.cluster import Cluster, cluster, target, wait_for
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 OLDER = ("tests.cluster.older_node",)
 CANARY = "/api/v1/jobs/default%2Fj0/canary"

@@ -6,7 +6,11 @@ import itertools
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from tests.kit.cluster import Cluster, Target, cluster, target, wait_for
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 CHAIN = 40
 ITEMS = 200

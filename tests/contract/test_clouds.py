@@ -25,7 +25,10 @@ KEYED = "//AKID:${secret:a}@"
 """How the address of a server begins that is told an access key."""
 
 
-@pytest.fixture(scope="module", params=["lambda", "cloudrun"])
+LAMBDA = pytest.param("lambda", marks=pytest.mark.external)
+
+
+@pytest.fixture(scope="module", params=[LAMBDA, "cloudrun"])
 def cloud(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator:
     with target_of(request.param, tmp_path_factory.mktemp(request.param)) as made:
         yield made
@@ -39,7 +42,7 @@ def bench(cloud) -> Iterator[Bench]:
     made.worker.stop(SECOND)
 
 
-only_lambda = pytest.mark.parametrize("cloud", ["lambda"], indirect=True)
+only_lambda = pytest.mark.parametrize("cloud", [LAMBDA], indirect=True)
 only_run = pytest.mark.parametrize("cloud", ["cloudrun"], indirect=True)
 
 

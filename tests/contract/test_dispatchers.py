@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import threading
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -23,7 +24,17 @@ from tests.kit.jobs import SECOND, known, spec
 RUNS = 100
 STEPS = {"schedule", "prepare", "auth", "request", "response", "complete", "error"}
 
-pytestmark = pytest.mark.parametrize("server", peers(), indirect=True)
+PURE_PYTHON = {"cloudrun", "command", "grpc", "http"}
+"""The protocols whose targets need no other program."""
+
+pytestmark = pytest.mark.parametrize(
+    "server",
+    [
+        pytest.param(name, marks=() if name in PURE_PYTHON else pytest.mark.external)
+        for name in peers()
+    ],
+    indirect=True,
+)
 
 
 @pytest.fixture(scope="module")
@@ -105,19 +116,16 @@ def test_a_target_that_is_absent_fails_the_attempt(bench: Bench, target: Target)
     assert result.error
 
 
-def test_a_certificate_of_nobody_fails_the_attempt(bench: Bench, target: Target) -> None:
-    document = target.untrusted()
-    if document is None:
-        return
-    result = bench.one(document)
+@pytest.mark.target_has("untrusted")
+def test_an_untrusted_certificate_fails_the_attempt(bench: Bench, target: Target) -> None:
+    result = bench.one(target.untrusted())
     assert result.outcome is AttemptOutcome.FAILED
     assert "certificate" in result.error.lower()
     assert not target.seen
 
 
+@pytest.mark.target_has("connected")
 def test_a_connection_brings_address_password_and_authority(bench: Bench, target: Target) -> None:
-    if not hasattr(target, "connected"):
-        return
     document, bench.connection = target.connected()
     result = bench.one(document)
     assert (result.outcome, result.error) == (AttemptOutcome.SUCCESS, "")
@@ -125,10 +133,11 @@ def test_a_connection_brings_address_password_and_authority(bench: Bench, target
     assert SECRET not in result.trace
 
 
+@pytest.mark.target_has("tried")
 def test_options_do_what_they_say_and_one_refusal_harms_no_other(
     bench: Bench, target: Target
 ) -> None:
-    tried = getattr(target, "tried", list)()
+    tried = target.tried()
     for number, (document, _) in enumerate(tried):
         bench.send(f"exe_{number}", document)
     wait_for(lambda: len(bench.results) == len(tried))
@@ -155,7 +164,7 @@ def test_a_server_killed_in_the_middle_has_every_run_once_it_is_back(
     for one in failed:
         bench.send(one.execution_id, target.good(), attempt=2)
     wait_for(lambda: len(bench.results) == count + len(failed))
-    assert all(one.outcome is AttemptOutcome.SUCCESS for one in bench.results[count:])
+    assert [one for one in bench.results[count:] if one.outcome is not AttemptOutcome.SUCCESS] == []
     if hasattr(target, "kept"):
         assert runs | {"exe_1", "exe_down"} <= set(target.kept())
 
@@ -166,12 +175,11 @@ def test_a_silent_target_times_out_within_the_jobs_bound(bench: Bench, target: T
     assert result.error
 
 
+@pytest.mark.target_has("talkative")
 def test_a_long_response_is_cut(bench: Bench, target: Target) -> None:
-    document = target.talkative()
-    if document is not None:
-        result = bench.one(document)
-        assert result.outcome is AttemptOutcome.SUCCESS
-        assert len(result.response) == KEPT
+    result = bench.one(target.talkative())
+    assert result.outcome is AttemptOutcome.SUCCESS
+    assert len(result.response) == KEPT
 
 
 def test_the_trace_is_steps_in_order_that_end_in_one(bench: Bench, target: Target) -> None:
@@ -203,10 +211,25 @@ def test_an_aborted_attempt_reports_nothing(bench: Bench, target: Target) -> Non
     assert not bench.results
 
 
+def start_attempt_that_times_out(bench: Bench, target: Target) -> str:
+    """Return a run whose first attempt has reached the target and has most of its timeout left.
+
+    A slow machine may use up a short timeout before that, so longer ones are tried in turn.
+    """
+    for timeout_s in (1, 4, 16, 64):
+        run, start = f"exe_{timeout_s}s", time.monotonic()
+        bench.send(run, target.silent() | {"timeout": f"{timeout_s}s"})
+        wait_for(lambda run=run: run in target.seen or bench.results)
+        if time.monotonic() - start < timeout_s / 2:
+            return run
+        wait_for(lambda: bench.results)
+        bench.results.clear()
+    pytest.fail("no attempt reached the target")
+
+
 def test_two_attempts_of_an_execution_are_told_apart(bench: Bench, target: Target) -> None:
-    bench.send("exe_1", target.silent() | {"timeout": "1s"}, attempt=1)
-    wait_for(lambda: target.seen)
-    bench.send("exe_1", target.good(), attempt=2)
+    run = start_attempt_that_times_out(bench, target)
+    bench.send(run, target.good(), attempt=2)
     wait_for(lambda: len(bench.results) == 2)
     found = {result.attempt: result.outcome for result in bench.results}
     is_shared = getattr(target, "goes_on", False)  # then the end of one is that of the other

@@ -60,6 +60,7 @@ async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
         yield opened
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", exporters.names())
 async def test_what_is_taken_out_comes_in_again_and_fires_at_the_same_times(
     pair: tuple[Door, httpx.AsyncClient], form: str

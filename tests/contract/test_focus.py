@@ -6,6 +6,8 @@ import csv
 from decimal import Decimal
 from pathlib import Path
 
+import pytest
+
 from analytics.cost.focus import COLUMNS, focus_rows
 from analytics.cost.ledger import ledger
 from analytics.cost.money import DOLLAR
@@ -15,6 +17,8 @@ from app.workbench.price_books import services
 from engine.model.kinds.rate import RateSpec
 from tests.kit.focus import faults
 from tests.kit.paid_runs import PaidRuns, Run
+
+pytestmark = pytest.mark.external
 
 ZONE = "Europe/Berlin"
 RATES = [

@@ -73,6 +73,7 @@ async def test_each_thing_is_accounted_for(pair: tuple[Door, httpx.AsyncClient],
     assert [item for item in again["items"] if item["differs"]] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 async def test_three_hundred_are_taken_in_at_once_and_only_once(
     pair: tuple[Door, httpx.AsyncClient], name: str

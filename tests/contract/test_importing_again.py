@@ -46,6 +46,7 @@ async def edit(client: httpx.AsyncClient, name: str, **fields: Any) -> None:
     assert answer.status_code == 200, answer.text
 
 
+@pytest.mark.slow
 async def test_what_changed_there_is_taken_and_what_changed_here_stays(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:

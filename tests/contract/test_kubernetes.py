@@ -26,6 +26,8 @@ from tests.kit.jobs import SECOND
 from tests.kit.servers.helm import ALL, CHART, of_kind, rendered
 from tests.kit.servers.kubernetes import Cluster
 
+pytestmark = pytest.mark.external
+
 QUOTAS = "api/v1/namespaces/default/resourcequotas"
 RIGHTS = "apis/rbac.authorization.k8s.io/v1/namespaces/default"
 DEPLOYMENTS = "apis/apps/v1/namespaces/default/deployments"

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import random
 import re
-import shutil
 import subprocess
 from datetime import UTC, datetime
 
@@ -14,6 +13,7 @@ from app.importers.oncalendar import NoEvent, read_event
 from engine.core.clock import SECOND_US, from_datetime, to_datetime
 from engine.timing.dialects import Dialect
 from engine.timing.parse import Timing, schedule_of
+from tests.kit.programs import require_program
 
 BASE = datetime(2027, 3, 20, 12, tzinfo=UTC)
 COUNT = 6
@@ -29,14 +29,13 @@ REFUSED = (
     *("", "tomorrow", "*-*-*-* 1:00", "1:2:3:4", "Mon Tue 1:00", "*-13-1", "*-*-1..3,~1"),
 )
 
-pytestmark = pytest.mark.skipif(
-    shutil.which("systemd-analyze") is None, reason="needs Debian's package systemd"
-)
+pytestmark = pytest.mark.external
 
 
 def judged(events: list[str]) -> list[list[int]]:
     """The next times of each event, by systemd."""
-    command = ["systemd-analyze", "calendar", f"--iterations={COUNT}", f"--base-time={BASE:%F %T}"]
+    program = require_program("systemd-analyze", "systemd")
+    command = [program, "calendar", f"--iterations={COUNT}", f"--base-time={BASE:%F %T}"]
     done = subprocess.run(
         [*command, *events], env={"TZ": "UTC"}, check=True, capture_output=True, text=True
     )

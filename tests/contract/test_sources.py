@@ -26,6 +26,8 @@ from tests.kit.servers import PASSWORD, Broker, kafka, mosquitto, nats, rabbitmq
 from tests.kit.servers import SECRET as GUESTS
 from tests.kit.servers.ministack import KEY, REGION, SECRET, Ministack
 
+pytestmark = pytest.mark.external
+
 CLOCK = SystemClock()
 RUN = "Idempotency-Key"
 

@@ -15,6 +15,8 @@ from tests.contract.test_dispatchers import Bench
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND
 
+pytestmark = pytest.mark.external
+
 RUNNING = {
     "postgresql": "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'CALL wait%'",
     "mysql": "SELECT count(*) FROM information_schema.processlist WHERE info LIKE 'DO SLEEP%'",

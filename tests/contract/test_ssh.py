@@ -12,6 +12,8 @@ from engine.dispatch.protocols.ssh.login import log_in
 from engine.model.connection import Connection
 from tests.kit.servers.sshd import Sshd, sshd
 
+pytestmark = pytest.mark.external
+
 PASSWORD = "s3cret"
 OTHER = "SHA256:" + "A" * 43
 

@@ -23,6 +23,8 @@ from tests.kit.relay import Relay
 from tests.kit.servers.redis import redis_server
 from tests.kit.vaults import KeyValue, Peer, vaults
 
+pytestmark = pytest.mark.external
+
 VALUE = "canary-of-a-vault"
 REFRESH, KEEP = 300 * SECOND, 3600 * SECOND
 

@@ -20,6 +20,8 @@ from engine.core.version import VERSION
 from tests.kit.cluster import HTTP, ROOT, Cluster, Node, wait_for
 from tests.kit.program import Program
 
+pytestmark = pytest.mark.external
+
 EXAMPLE = ROOT / "data" / "plugins" / "python"
 BROKEN = {
     "ends": ("chronos.kinds", "ends", "raise SystemExit(3)"),

@@ -7,12 +7,15 @@ from pathlib import Path
 from typing import Any
 
 import httpx
+import pytest
 
 from app.notify.sending import carrier_of
 from tests.kit.cluster import HTTP, free_ports, wait_for
+from tests.kit.programs import require_program
 from tests.unit.app.notify.test_channels import NOTE, OVER
 
 
+@pytest.mark.external
 def test_an_incident_is_an_alert_until_it_is_over(tmp_path: Path) -> None:
     config = tmp_path / "alertmanager.yaml"
     config.write_text("route: {receiver: nobody}\nreceivers: [{name: nobody}]\n")
@@ -20,7 +23,7 @@ def test_an_incident_is_an_alert_until_it_is_over(tmp_path: Path) -> None:
     with (tmp_path / "alertmanager.log").open("w") as log:
         process = subprocess.Popen(
             [
-                "prometheus-alertmanager",
+                require_program("prometheus-alertmanager"),
                 f"--config.file={config}",
                 f"--storage.path={tmp_path / 'data'}",
                 f"--web.listen-address={url.removeprefix('http://')}",

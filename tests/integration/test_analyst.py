@@ -11,7 +11,7 @@ from typer.testing import CliRunner
 from app.cli.main import app
 from tests.kit.cluster import Node, cluster, job, target, wait_for
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.analytics]
 
 
 def found(node: Node) -> list[dict[str, Any]]:

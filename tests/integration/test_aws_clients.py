@@ -19,6 +19,8 @@ from tests.kit.certificates import Authority
 from tests.kit.cluster import Node, free_ports, wait_for
 from tests.kit.servers.ministack import ACCOUNT, KEY, REGION, SECRET, Ministack
 
+pytestmark = pytest.mark.external
+
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/scheduler"
 OFF = {"Mode": "OFF"}
 YEARLY = "cron(0 6 1 1 ? *)"

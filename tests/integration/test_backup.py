@@ -15,6 +15,8 @@ from app.datadir import DataDirBusy, DataDirTaken, back_up, held, restore
 from engine.core.errors import CorruptData
 from tests.kit.cluster import HTTP, ROOT, Node, cluster, free_ports, job, target, wait_for
 
+pytestmark = pytest.mark.slow
+
 
 def chronos(*arguments: str) -> subprocess.CompletedProcess[str]:
     command = [sys.executable, "-m", "app.cli.serve", *arguments]

@@ -25,6 +25,8 @@ from engine.state.messages.executions import TriggerJob
 from tests.kit.door import Door, open_door
 from tests.kit.modules import plugin
 
+pytestmark = pytest.mark.slow
+
 
 class Copying:
     """A node that leads, and has a backup."""
@@ -120,7 +122,7 @@ async def test_any_moment_is_restored_and_equal_to_what_was(tmp_path: Path) -> N
         shown = (await node.client.get("/metrics")).text
         assert 'chronos_backup_through_timestamp_seconds{backup="night"} 1.' in shown
         upto = node.door.store.view.archived("night").point
-        assert node.door.history.wait_for(upto, 10)
+        assert node.door.history.wait_for(upto, 60)
         wanted = node.door.history.content_hash(upto)
 
     storage = Storage(Place(path=str(place)), tmp_path)

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator
-from pathlib import Path
 from typing import Any
 
 import httpx
 import pytest
+import pytest_asyncio
 
-from tests.kit.door import Door, open_door
+from tests.kit.door import open_door
 
 JOB: dict[str, Any] = {
     "name": "nightly",
@@ -18,15 +18,15 @@ JOB: dict[str, Any] = {
 }
 
 
-@pytest.fixture
-async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    async with open_door(tmp_path) as opened:
-        yield opened
+pytestmark = pytest.mark.asyncio(loop_scope="module")
 
 
-@pytest.fixture
-def client(pair: tuple[Door, httpx.AsyncClient]) -> httpx.AsyncClient:
-    return pair[1]
+@pytest_asyncio.fixture(scope="module", loop_scope="module")
+async def client(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[httpx.AsyncClient]:
+    """One node with one job for all tests, because a refused request changes nothing."""
+    async with open_door(tmp_path_factory.mktemp("node")) as (_, client):
+        (await client.post("/api/v1/jobs", json=JOB)).raise_for_status()
+        yield client
 
 
 def webhook(**more: Any) -> dict[str, Any]:
@@ -117,7 +117,6 @@ async def test_a_bad_job_names_the_field(
 ) -> None:
     document = {key: value for key, value in (JOB | change).items() if value is not None}
     assert_refusal(await client.post("/api/v1/jobs", json=document), field)
-    await client.post("/api/v1/jobs", json=JOB)
     if field != "name" or "name" in document:
         assert_refusal(await client.put("/api/v1/jobs/default/nightly", json=document), field)
 
@@ -219,19 +218,16 @@ CALLS: list[tuple[str, str, Any, str]] = [
 async def test_a_bad_call_names_the_parameter(
     client: httpx.AsyncClient, method: str, path: str, body: Any, field: str
 ) -> None:
-    await client.post("/api/v1/jobs", json=JOB)
     assert_refusal(await client.request(method, path, json=body), field)
 
 
 async def test_a_bad_wait_is_a_bad_timeout(client: httpx.AsyncClient) -> None:
-    await client.post("/api/v1/jobs", json=JOB)
     for wait in ("soon", "1y", "11m", ""):
         url = f"/api/v1/jobs/default/nightly/trigger?wait={wait}"
         assert_refusal(await client.post(url), "wait", "INVALID_TIMEOUT")
 
 
 async def test_bad_headers_are_named(client: httpx.AsyncClient) -> None:
-    await client.post("/api/v1/jobs", json=JOB)
     url = "/api/v1/jobs/default/nightly"
     answer = await client.put(url, json=JOB, headers={"If-Match": "latest"})
     assert_refusal(answer, "If-Match")
@@ -266,7 +262,6 @@ MISSING = [
 async def test_what_is_not_there_is_a_404(
     client: httpx.AsyncClient, method: str, path: str, field: str
 ) -> None:
-    await client.post("/api/v1/jobs", json=JOB)
     answer = await client.request(method, path, json=JOB if method == "PUT" else None)
     assert answer.status_code == 404
     assert_refusal(answer, field, "NOT_FOUND")

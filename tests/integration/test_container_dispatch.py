@@ -27,6 +27,8 @@ from tests.kit.jobs import SECOND, known, spec
 from tests.kit.servers.podman import IMAGE, WAITS, Podman
 from tests.kit.servers.registry import PASSWORD, USER, Registry
 
+pytestmark = pytest.mark.external
+
 
 class Node:
     """What a node has for containers."""

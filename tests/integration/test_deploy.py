@@ -14,7 +14,10 @@ import yaml
 
 from app.config import Config, load_config
 from tests.kit.cluster import ROOT
+from tests.kit.programs import require_program
 from tests.kit.servers.helm import ALL, compose, helm, of_kind, rendered
+
+pytestmark = pytest.mark.external
 
 DEPLOY = ROOT / "data" / "deploy"
 
@@ -103,7 +106,12 @@ def test_compose_gives_each_node_settings_of_its_own(
 def test_systemd_takes_the_units(tmp_path: Path, unit: str) -> None:
     text = (DEPLOY / "systemd" / unit).read_text()
     (tmp_path / unit).write_text(text.replace("/opt/chronos/bin/chronos", sys.executable))
-    asked = ["systemd-analyze", "verify", "--man=no", str(tmp_path / unit)]
+    asked = [
+        require_program("systemd-analyze", "systemd"),
+        "verify",
+        "--man=no",
+        str(tmp_path / unit),
+    ]
     done = subprocess.run(asked, capture_output=True, text=True, check=False)
     assert unit not in done.stderr, done.stderr
     assert done.returncode == 0, done.stderr

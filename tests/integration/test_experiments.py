@@ -10,6 +10,8 @@ import pytest
 
 from tests.kit.cluster import Cluster, Node, Target, job, target, wait_for
 
+pytestmark = pytest.mark.slow
+
 SOON = {"initial_interval": "50ms", "multiplier": 1, "max_attempts": 20}
 """Of attempts of which half fail, so many in a row never do."""
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -13,18 +12,29 @@ import psutil
 import pytest
 
 from tests.kit.cluster import ROOT, free_ports, wait_for
+from tests.kit.programs import require_program
 
-pytestmark = pytest.mark.skipif(
-    shutil.which("strace") is None,
-    reason="strace is not installed; apt-get install strace",
-)
+pytestmark = pytest.mark.external
+
 CALLS = "openat,write,writev,pwrite64,sendto,sendmsg,fsync,fdatasync"
 
 
 def test_the_journal_is_flushed_before_a_write_is_answered(tmp_path: Path) -> None:
     http, raft = (f"127.0.0.1:{port}" for port in free_ports(2))
     trace = tmp_path / "trace"
-    command = ["strace", "-f", "-y", "-s", "4096", "-o", str(trace), "-e", f"trace={CALLS}"]
+    strace = require_program("strace")
+    command = [
+        strace,
+        "-f",
+        "--seccomp-bpf",
+        "-y",
+        "-s",
+        "4096",
+        "-o",
+        str(trace),
+        "-e",
+        f"trace={CALLS}",
+    ]
     command += [sys.executable, "-m", "app.cli.serve", "--data-dir", str(tmp_path / "data")]
     command += ["--http", http, "--raft", raft]
     with (tmp_path / "node.log").open("wb") as log:

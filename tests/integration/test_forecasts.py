@@ -9,7 +9,7 @@ import pytest
 
 from tests.kit.cluster import Node, cluster, wait_for
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.analytics]
 
 
 def trained(node: Node) -> bool:

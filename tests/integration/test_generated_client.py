@@ -17,6 +17,8 @@ from app.config import load_config
 from tests.kit.cluster import ROOT
 from tests.kit.door import open_door
 
+pytestmark = pytest.mark.external
+
 GENERATOR = "openapi-python-client==0.29.1"
 """In an environment of its own: it wants older libraries than ours."""
 KEY = "a-key-of-sixteen-characters"

@@ -300,6 +300,7 @@ def test_a_file_in_use_is_not_taken_for_a_broken_one(open_history: Open, tmp_pat
     assert not list((tmp_path / "a").glob("*.corrupt-*"))
 
 
+@pytest.mark.slow
 def test_a_kill_at_any_moment_loses_and_doubles_nothing(tmp_path: Path) -> None:
     chance = random.Random(7)
     acknowledged = 0

@@ -7,8 +7,12 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from engine.core.clock import rfc3339
 from tests.kit.cluster import ROOT, Node, cluster, wait_for
+
+pytestmark = pytest.mark.slow
 
 ROWS = 5_300
 FIRST_US = 1_769_850_000_000_000

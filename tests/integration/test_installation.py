@@ -15,7 +15,9 @@ import pytest
 from playwright.sync_api import sync_playwright
 
 from tests.kit.cluster import PATIENCE_S, ROOT, free_ports, wait_for
-from tests.kit.console import CHROMIUM, FLAGS
+from tests.kit.console import launch_chromium
+
+pytestmark = pytest.mark.external
 
 THEIRS = ("analytics", "app", "data", "engine", "streamlit_app")
 SPOILT = "raise SystemExit('this is the module of a user')\n"
@@ -139,9 +141,8 @@ def test_a_report_is_written_as_pdf_and_draws_as_html(used: Used) -> None:
 
 
 def test_the_console_draws_its_pages_with_its_own_fonts_and_logo(used: Used) -> None:
-    assert CHROMIUM is not None
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
+        browser = launch_chromium(playwright)
         page = browser.new_page()
         page.set_default_timeout(PATIENCE_S * 1000)
         page.goto(f"{used.console}/cluster")

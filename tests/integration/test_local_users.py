@@ -2,7 +2,6 @@
 
 import json
 import os
-import shutil
 import socket
 import subprocess
 import sys
@@ -11,11 +10,9 @@ import pytest
 
 from tests.kit.cluster import PATIENCE_S, ROOT, Cluster, free_ports, wait_for
 from tests.kit.console import console_of
+from tests.kit.programs import require_program, require_root
 
-pytestmark = [
-    pytest.mark.external,
-    pytest.mark.skipif(os.geteuid() != 0 or not shutil.which("curl"), reason="needs root and curl"),
-]
+pytestmark = pytest.mark.external
 
 OTHER = "nobody"
 HANDSHAKE = (
@@ -26,6 +23,8 @@ HANDSHAKE = (
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
+    require_root()
+    require_program("curl")
     folder = tmp_path_factory.mktemp("users")
     (folder / "config.json").write_text('{"dispatcher": {"commands": {"modes": ["host"]}}}')
     cluster = Cluster(folder, 1)

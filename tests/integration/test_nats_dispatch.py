@@ -19,6 +19,8 @@ from tests.kit.cluster import free_ports, wait_for
 from tests.kit.jobs import SECOND, known, spec
 from tests.kit.servers.nats import nats_server
 
+pytestmark = pytest.mark.external
+
 RIGHTS = {
     "ann": {"publish": ["open.*"], "subscribe": ["_INBOX.>"]},
     "deaf": {"publish": ["open.*"], "subscribe": ["open.*"]},

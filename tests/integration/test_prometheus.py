@@ -16,6 +16,9 @@ import pytest
 import yaml
 
 from tests.kit.cluster import HTTP, ROOT, Node, Target, free_ports, job, target, wait_for
+from tests.kit.programs import require_program
+
+pytestmark = pytest.mark.external
 
 DEPLOY = ROOT / "data" / "deploy"
 ALERTS = DEPLOY / "prometheus" / "alerts.yaml"
@@ -66,7 +69,7 @@ class Prometheus:
         with (folder / "prometheus.log").open("w") as log:
             self.process = subprocess.Popen(
                 [
-                    "prometheus",
+                    require_program("prometheus"),
                     f"--config.file={folder / 'prometheus.yaml'}",
                     f"--storage.tsdb.path={folder / 'tsdb'}",
                     f"--web.listen-address={address}",
@@ -138,9 +141,10 @@ def _leave_and_return(node: Node, sink: Target) -> None:
 
 
 def test_the_rules_hold_what_they_say() -> None:
+    promtool = require_program("promtool", "prometheus")
     for command in (["check", "rules", str(ALERTS)], ["test", "rules", "tests/data/alerts.yaml"]):
         done = subprocess.run(
-            ["promtool", *command], cwd=ROOT, check=False, capture_output=True, text=True
+            [promtool, *command], cwd=ROOT, check=False, capture_output=True, text=True
         )
         assert done.returncode == 0, done.stdout + done.stderr
 

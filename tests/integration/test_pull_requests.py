@@ -20,6 +20,8 @@ from tests.kit.git_server import WorkTree
 from tests.kit.repositories import Keeper, job
 from tests.kit.servers.gitea import USER, Gitea, gitea
 
+pytestmark = pytest.mark.external
+
 
 @pytest.fixture(scope="module")
 def server() -> Iterator[Gitea]:

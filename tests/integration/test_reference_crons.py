@@ -17,6 +17,8 @@ from pathlib import Path
 from typing import Any
 from zoneinfo import ZoneInfo
 
+import pytest
+
 from engine.core.errors import InvalidDocument
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
@@ -75,6 +77,7 @@ def fires(schedule: Schedule, row: dict[str, Any]) -> list[int]:
     return [fire // SECOND_US for fire in found]
 
 
+@pytest.mark.slow
 def test_debian_never_disagrees() -> None:
     """136,578 cases over all zones and their changes of offset since 1990."""
     cases, zones = 0, set()

@@ -18,6 +18,8 @@ from tests.kit.git_server import TOKEN, USER, GitServer, git_server
 from tests.kit.repositories import Keeper, job
 from tests.kit.servers.sshd import sshd
 
+pytestmark = pytest.mark.external
+
 
 def made_key(folder: Path) -> Path:
     """A key of SSH; its public half is beside it."""

@@ -192,6 +192,7 @@ class Echo:
             server.server_close()
 
 
+@pytest.mark.external
 def test_what_jobs_only_name_is_nowhere(node: Cluster, folder: Path, collector: Collector) -> None:
     """The last test: it ends the node, to look at what it leaves."""
     leader = node.leader()

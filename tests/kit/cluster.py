@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import atexit
 import contextlib
+import itertools
 import json
 import os
-import random
 import signal
 import socket
 import subprocess
@@ -15,6 +16,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from functools import cache
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any, ClassVar
@@ -29,6 +31,8 @@ ROOT = Path(__file__).resolve().parents[2]
 PATIENCE_S = 240.0
 """How long a test waits for what must come: long, for a busy machine; it ends when it came."""
 
+PORT_BLOCK = 500
+
 HTTP = httpx.Client(verify=False, trust_env=False, limits=httpx.Limits(max_keepalive_connections=0))
 """For nodes that come and go: no kept connections, and no certificates read for each call."""
 
@@ -36,26 +40,39 @@ HTTP = httpx.Client(verify=False, trust_env=False, limits=httpx.Limits(max_keepa
 def free_ports(count: int) -> list[int]:
     """Ports on loopback that nobody listens on.
 
-    They lie below those that the kernel hands out by itself, so that no connection takes one
-    before a node does.
+    They come from a block that this process has reserved, so no parallel test takes the port of a
+    server that has not started yet or that is restarting.
     """
-    found: dict[int, socket.socket] = {}
+    found: list[int] = []
+    _, ports = _reserve_ports()
     while len(found) < count:
-        port = random.randrange(10_000, 32_000)
+        port = next(ports)
+        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            found.append(port)
+    return found
+
+
+@cache
+def _reserve_ports() -> tuple[socket.socket, Iterator[int]]:
+    """Reserve a block of ports below the kernel's ephemeral range by holding its first port."""
+    for first in range(10_000, 32_000, PORT_BLOCK):
         with contextlib.suppress(OSError):
-            found[port] = socket.create_server(("127.0.0.1", port))
-    for held in found.values():
-        held.close()
-    return list(found)
+            holder = socket.create_server(("127.0.0.1", first))
+            atexit.register(holder.close)
+            return holder, itertools.cycle(range(first + 1, first + PORT_BLOCK))
+    raise OSError("other test processes have reserved every block of ports")
 
 
 def wait_for(condition: Callable[[], Any], seconds: float = PATIENCE_S, what: str = "") -> Any:
-    """The first true answer of `condition`, asked every 50 ms; AssertionError after `seconds`."""
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
+    """Poll `condition` and return its first true result. Raises AssertionError after `seconds`.
+
+    Polling slows down as the wait grows, to leave the CPU to whatever is being waited for.
+    """
+    start = time.monotonic()
+    while (waited := time.monotonic() - start) < seconds:
         if answer := condition():
             return answer
-        time.sleep(0.05)
+        time.sleep(min(0.01 + waited / 10, 0.2))
     raise AssertionError(f"not within {seconds} s: {what or condition}")
 
 
@@ -127,6 +144,9 @@ class Node:
     forks: ClassVar[Forks | None] = None
     """What starts it in a moment; None outside of tests, where it starts as people start it."""
 
+    environment: ClassVar[dict[str, str]] = {}
+    """Variables added for every node that is forked."""
+
     name: str
     data_dir: Path
     http: str
@@ -161,7 +181,7 @@ class Node:
             command += ["--config", str(config)]
         with (self.data_dir / "node.log").open("ab") as log:
             if self.forks and self.program == SERVE:
-                self.process = self.forks.start(module, command, log)
+                self.process = self.forks.start(module, command, log, **self.environment)
             else:
                 command = [sys.executable, "-m", module, *command]
                 self.process = subprocess.Popen(command, cwd=ROOT, stdout=log, stderr=log)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from engine.dispatch.commands import CommandSettings, Order, Ran, run
+from tests.kit.programs import require_program
 
 ALL = CommandSettings(modes=("host", "sandbox"), users=("*",))
 
@@ -31,4 +32,5 @@ async def ran(line: str, settings: CommandSettings = ALL, **how: Any) -> Ran:
 
 async def boxed(line: str, settings: CommandSettings = ALL, **how: Any) -> Ran:
     """What came of a line in a sandbox."""
+    require_program("bwrap", "bubblewrap")
     return await ran(line, settings, mode="sandbox", **how)

@@ -3,26 +3,27 @@
 from __future__ import annotations
 
 import os
-import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, ClassVar, Literal
 
 import httpx
 
 from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, Node, free_ports, wait_for
+from tests.kit.forks import Forks
+from tests.kit.programs import require_program
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Page
+    from playwright.sync_api import Browser, Page, Playwright
 
-CHROMIUM = shutil.which("chromium")
 FLAGS = [
     "--no-sandbox",
     "--disable-gpu",
+    "--disable-software-rasterizer",
     "--disable-quic",
     "--no-first-run",
     "--disable-background-networking",
@@ -34,9 +35,17 @@ RAN = "[data-testid=stApp][data-test-script-state=notRunning]"
 THEMES: tuple[Literal["light", "dark"], ...] = ("light", "dark")
 
 
+def launch_chromium(playwright: Playwright, *flags: str, program: str = "chromium") -> Browser:
+    path = require_program(program)
+    return playwright.chromium.launch(executable_path=path, args=[*FLAGS, *flags])
+
+
 @dataclass(frozen=True)
 class Console:
     """A console that runs, and its process id."""
+
+    forks: ClassVar[Forks | None] = None
+    """Starts consoles with their libraries already imported. None outside of tests."""
 
     url: str
     pid: int
@@ -47,11 +56,15 @@ def console_of(node: Node, folder: Path) -> Iterator[Console]:
     """A console that shows a node; its log goes to `folder`."""
     (port,) = free_ports(1)
     url = f"http://127.0.0.1:{port}"
-    command = [sys.executable, "-m", "streamlit", "run", "app", "--server.port", str(port)]
-    environment = {**os.environ, "CHRONOS_URL": node.url}
+    arguments = ["run", "app", "--server.port", str(port)]
     log_file = folder / "console.log"
     with log_file.open("wb") as log:
-        process = subprocess.Popen(command, cwd=ROOT, env=environment, stdout=log, stderr=log)
+        if Console.forks:
+            process = Console.forks.start("streamlit", arguments, log, CHRONOS_URL=node.url)
+        else:
+            command = [sys.executable, "-m", "streamlit", *arguments]
+            environment = os.environ | {"CHRONOS_URL": node.url}
+            process = subprocess.Popen(command, cwd=ROOT, env=environment, stdout=log, stderr=log)
 
     def up() -> bool:
         try:

@@ -3,18 +3,12 @@
 from __future__ import annotations
 
 import contextlib
-import shutil
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-import pytest
-
 from tests.kit.cluster import wait_for
-
-needs_strace = pytest.mark.skipif(
-    shutil.which("strace") is None, reason="strace is not installed; apt-get install strace"
-)
+from tests.kit.programs import require_program
 
 
 @contextlib.contextmanager
@@ -27,7 +21,7 @@ def failing(pid: int, calls: str, fault: str, *, path: Path | None = None) -> It
         fault: as strace says it: `error=EIO`, `delay_enter=900ms`.
         path: only calls on this file.
     """
-    command = ["strace", "-f", "-qq", "-o", "/dev/null", "-p", str(pid)]
+    command = [require_program("strace"), "-f", "-qq", "-o", "/dev/null", "-p", str(pid)]
     command += ["-e", f"trace={calls}", "-e", f"inject={calls}:{fault}"]
     if path is not None:
         command += ["-P", str(path)]

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from types import SimpleNamespace
 from typing import Any
 
@@ -56,6 +57,7 @@ from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.resolver import Resolver
 from engine.dispatch.worker import Worker
 from engine.history.audit_tree import AuditTree
+from engine.history.database import open_database
 from engine.history.events import taken_before
 from engine.history.queries import Queries
 from engine.history.sandbox import SqlSandbox
@@ -71,6 +73,15 @@ from engine.state.messages.executions import Begin, RecordExecutions, StartExecu
 from engine.state.origin import origin_of
 from engine.state.view import View
 from tests.kit.shapes import Checked
+
+
+@cache
+def _empty_history() -> bytes:
+    """A migrated history file. Copying it is faster than running the migrations for every test."""
+    with TemporaryDirectory() as folder:
+        connection, _ = open_database(Path(folder), SystemClock(), alone=False)
+        connection.close()
+        return Path(folder, "history.duckdb").read_bytes()
 
 
 class LogStore:
@@ -235,6 +246,10 @@ class Door:
         )
 
     def start(self) -> None:
+        file = self.history.data_dir / "history.duckdb"
+        if not file.exists():
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_bytes(_empty_history())
         self.history.start()
         self.live.start()
         claimed = self.store.apply(ClaimLeadership(node="chronos-1", nonce="n"))

@@ -7,6 +7,7 @@ log, signals and exit code. Variables that Python reads as it begins, `PYTHON...
 
 from __future__ import annotations
 
+import gc
 import importlib
 import itertools
 import json
@@ -90,22 +91,25 @@ class Server:
 class Forks:
     """Starts programs whose imports take long; the servers begin with the first.
 
-    There are two, asked in turn: children of one have the same seed of hashes, and replicas that
-    depend on the order of a set would agree by chance.
+    By default there are two, used in turn: children of one have the same hash seed, so replicas
+    that depend on the order of a set would agree by chance.
     """
 
-    def __init__(self, *modules: str):
+    def __init__(self, *modules: str, servers: int = 2):
         self._modules = modules
+        self._count = servers
         self._servers: list[Server] = []
         self._turns = itertools.count()
 
-    def start(self, module: str, arguments: Sequence[str], log: IO[bytes]) -> Forked:
+    def start(
+        self, module: str, arguments: Sequence[str], log: IO[bytes], **environment: str
+    ) -> Forked:
         """As `python -m module arguments` in the root folder, writing to the end of `log`."""
         if not self._servers:
-            self._servers = [Server(self._modules) for _ in range(2)]
-        server = self._servers[next(self._turns) % 2]
+            self._servers = [Server(self._modules) for _ in range(self._count)]
+        server = self._servers[next(self._turns) % self._count]
         request = {"module": module, "arguments": list(arguments), "log": log.name}
-        return Forked(server, server.ask(request | {"environment": dict(os.environ)}))
+        return Forked(server, server.ask(request | {"environment": os.environ | environment}))
 
     def close(self) -> None:
         for server in self._servers:
@@ -150,6 +154,7 @@ def _become(asked: dict[str, Any]) -> None:
 if __name__ == "__main__":
     for name in sys.argv[1:]:
         importlib.import_module(name)
+    gc.freeze()  # so that the children's collections do not copy the shared pages
     threads = len(os.listdir("/proc/self/task"))
     assert threads == 1, f"one of {sys.argv[1:]} begins threads: {threads}"
     if wanted := _serve():

@@ -11,6 +11,8 @@ from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
+from tests.kit.programs import require_program
+
 USER, TOKEN = "ann", "t0ken-of-the-forge"
 WHO = {
     f"GIT_{role}_{what}": value
@@ -23,6 +25,7 @@ class WorkTree:
     """A repository with its files, as a person has it."""
 
     def __init__(self, folder: Path):
+        require_program("git")
         self.tree = folder / "jobs"
         self.tree.mkdir(parents=True)
         self.git("init", "--quiet", "--initial-branch=main")

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.kit.cluster import ROOT
-from tests.kit.servers.conda import CACHE
+from tests.kit.programs import CACHE, require_program
 
 SOURCE = ROOT / "app" / "console" / "together" / "source"
 SCRIPT = Path(__file__).with_suffix(".mjs")
@@ -21,6 +21,8 @@ SCRIPT = Path(__file__).with_suffix(".mjs")
 
 def libraries() -> Path:
     """The folder that has them in `node_modules`."""
+    require_program("node", "nodejs")
+    require_program("npm")
     lock = SOURCE / "package-lock.json"
     folder = CACHE / f"yjs-{hashlib.sha256(lock.read_bytes()).hexdigest()[:12]}"
     if not (folder / "node_modules" / ".package-lock.json").exists():

@@ -24,7 +24,7 @@ from playwright.sync_api import FilePayload, Page, sync_playwright
 
 from tests.browser.conftest import opened
 from tests.kit.cluster import ROOT, Node, free_ports, wait_for
-from tests.kit.console import CHROMIUM, FLAGS, THEMES, console_of, idle
+from tests.kit.console import THEMES, console_of, idle, launch_chromium
 from tests.kit.mailbox import mailbox
 from tests.pictures.workspace import (
     CRONTAB,
@@ -194,7 +194,7 @@ def main(wanted: set[str]) -> None:
     with tempfile.TemporaryDirectory() as folder, services() as served, sync_playwright() as play:
         os.environ["CHRONOS_DISPATCHER__HTTP__PROXY"] = served.url
         node = Node("chronos-1", Path(folder) / "chronos-1", http, raft).start()
-        browser = play.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
+        browser = launch_chromium(play)
         try:
             wait_for(node.healthy, what=f"the node is healthy: {node.data_dir}")
             with console_of(node, Path(folder)) as console, opened(browser) as page:

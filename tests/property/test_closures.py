@@ -6,6 +6,7 @@ from dataclasses import replace
 from datetime import UTC, date, datetime, time, timedelta
 from zoneinfo import ZoneInfo
 
+import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
@@ -142,6 +143,7 @@ def walked(observing: Observing, start: int, end: int) -> list[int]:
     return sorted(fire for fire in found if fire is not None and start < fire <= end)
 
 
+@pytest.mark.slow
 @given(observed(), st.integers(0, 3 * DAY_US))
 @settings(max_examples=600)
 def test_a_walk_fire_by_fire_finds_the_same(placed: tuple[Observing, int], length: int) -> None:

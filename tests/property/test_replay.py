@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from hypothesis import given
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from analytics.replay.breakpoints import parse_breakpoint
@@ -102,10 +102,10 @@ def test_any_text_is_a_breakpoint_or_a_fault(text: str) -> None:
 
 @given(sessions())
 def test_back_after_forward_is_where_one_was(session: Session) -> None:
-    if session.cursor < len(session.recording):
-        again = session.forward().back()
-        assert again == session
-        assert again.document() == session.document()
+    assume(session.cursor < len(session.recording))
+    again = session.forward().back()
+    assert again == session
+    assert again.document() == session.document()
 
 
 @given(sessions(), st.data())

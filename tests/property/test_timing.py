@@ -127,6 +127,7 @@ def is_fire(parts: list[str], moment: datetime) -> bool:
     )
 
 
+@pytest.mark.slow
 @given(FIVE, RECENT)
 @settings(max_examples=150)
 def test_a_walk_through_each_minute_in_utc_finds_the_same_fires(text: str, start: int) -> None:
@@ -344,6 +345,7 @@ def test_a_formatted_duration_reads_back(duration_us: int) -> None:
 ALL_ZONES = sorted(available_timezones() - {"localtime", "posixrules", "Factory"})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("dst", list(DstPolicy))
 def test_previous_is_the_inverse_of_next_at_changes_of_every_zone(dst: DstPolicy) -> None:
     """The last changes of each zone, and the largest: half an hour, at midnight, a whole day."""

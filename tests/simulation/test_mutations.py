@@ -6,7 +6,7 @@ import pytest
 
 from tests.simulation.mutations import MUTANTS, SEEDS_MAX, Mutant, notice
 
-pytestmark = pytest.mark.simulation
+pytestmark = [pytest.mark.simulation, pytest.mark.slow]
 
 
 @pytest.mark.parametrize("mutant", [one for one in MUTANTS if not one.costly], ids=lambda m: m.name)

@@ -17,7 +17,7 @@ from tests.simulation.raft_sim.world import World, broken_by, simulated
 SEEDS = int(os.environ.get("CHRONOS_SEEDS", "60"))
 FIRST = int(os.environ.get("CHRONOS_SEED", "0"))
 
-pytestmark = pytest.mark.simulation
+pytestmark = [pytest.mark.simulation, pytest.mark.slow]
 
 
 @pytest.fixture(autouse=True)

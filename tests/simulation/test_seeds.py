@@ -15,7 +15,6 @@ from tests.simulation.many import broken_by, repeat
 from tests.simulation.world import World
 
 COUNT = int(os.environ.get("CHRONOS_SEEDS", "600"))
-TENTHS = 10
 
 pytestmark = pytest.mark.simulation
 
@@ -35,10 +34,20 @@ REACHED = (
 """What some hundred worlds together must meet; else they prove less than they seem to."""
 
 
-@pytest.mark.parametrize("tenth", range(TENTHS))
-def test_every_promise_is_kept_whatever_fails(tenth: int) -> None:
-    for seed, fault in broken_by("cluster", range(tenth, COUNT, TENTHS)):
-        pytest.fail(f"{fault}\nrepeat with: {repeat('cluster', seed)}")
+@pytest.mark.slow
+def test_every_promise_is_kept_whatever_fails() -> None:
+    met: Counter[str] = Counter()
+    for seed in range(COUNT):
+        world = World(seed)
+        try:
+            world.run()
+        except Exception as error:
+            error.add_note(f"repeat with: {repeat('cluster', seed)}")
+            raise
+        met += world.referee.seen
+        met["gap"] += sum(node.gaps for node in world.group.nodes)
+        met["five nodes"] += world.count == 5
+    assert [name for name in (*REACHED, "gap", "five nodes") if not met[name]] == []
 
 
 def test_no_job_runs_in_a_region_where_it_may_not() -> None:
@@ -46,25 +55,16 @@ def test_no_job_runs_in_a_region_where_it_may_not() -> None:
         pytest.fail(f"{fault}\nrepeat with: {repeat('placing', seed)}")
 
 
+@pytest.mark.slow
 def test_regions_run_each_fire_time_once_whatever_is_cut_off() -> None:
     for seed, fault in broken_by("owning", range(20)):
         pytest.fail(f"{fault}\nrepeat with: {repeat('owning', seed)}")
 
 
+@pytest.mark.slow
 def test_regions_end_equal_and_lose_no_edit_in_silence() -> None:
     for seed, fault in broken_by("merging", range(300)):
         pytest.fail(f"{fault}\nrepeat with: {repeat('merging', seed)}")
-
-
-def test_the_worlds_together_meet_what_can_happen() -> None:
-    met: Counter[str] = Counter()
-    for seed in range(200):
-        world = World(seed)
-        world.run()
-        met += world.referee.seen
-        met["gap"] += sum(node.gaps for node in world.group.nodes)
-        met["five nodes"] += world.count == 5
-    assert [name for name in (*REACHED, "gap", "five nodes") if not met[name]] == []
 
 
 CLUSTER = """

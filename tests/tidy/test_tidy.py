@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import ast
-import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
+
+from tests.kit.programs import require, require_program
 
 ROOT = Path(__file__).parents[2]
 FLOORS = ("analytics", "app", "engine", "pages")
@@ -46,10 +47,10 @@ def test_nothing_on_the_floors_prints() -> None:
     assert {path: lines for path, lines in found.items() if lines} == {}
 
 
+@pytest.mark.external
 def test_only_known_entries_stand_at_the_top() -> None:
-    git = shutil.which("git")
-    if git is None or not (ROOT / ".git").exists():
-        pytest.skip("not a checkout: what is tracked cannot be asked")
+    git = require_program("git")
+    require((ROOT / ".git").exists(), "a Git checkout")
     listed = subprocess.run([git, "ls-files"], cwd=ROOT, check=True, capture_output=True, text=True)
     top = {line.split("/")[0] for line in listed.stdout.splitlines()}
     assert {entry for entry in top if not entry.startswith(".")} - TOP == set()

@@ -45,26 +45,19 @@ class Target(Protocol):
     def absent(self) -> dict[str, Any]:
         """A job whose target is not there."""
 
-    def talkative(self) -> dict[str, Any] | None:
-        """A job whose target answers `LARGE` bytes; None where targets say yes or no."""
-
     def secretive(self) -> dict[str, Any]:
         """A job that carries `SECRET` wherever the protocol knows a secret."""
 
-    def untrusted(self) -> dict[str, Any] | None:
-        """A job whose target shows a certificate of an authority that nobody trusts.
-
-        None where nothing is reached over a network.
-        """
-
-    # Some have more to show:
-    # `connected()` is a job that names a connection, and that connection, with a user, a password
-    # and the authority of a server that speaks TLS;
-    # `runs` is how many it is given at once, where each is dear;
-    # `goes_on` says that work goes on without whoever began it, so that attempts share it;
-    # `kept()` are the executions that it has, whatever it went through;
-    # `runs` is how many it is sent before it is killed, where each takes long;
-    # `tried()` are further jobs, each with a part of its error, which is empty where it succeeds.
+    # Optional methods. Tests marked `target_has("method")` exist only for targets that have it.
+    # `talkative()`: a job whose target responds with `LARGE` bytes.
+    # `untrusted()`: a job whose target presents a certificate from an unknown authority.
+    # `connected()`: a job and the connection it names, with a user, a password and a TLS authority.
+    # `tried()`: more jobs, each with a part of its expected error (empty if it succeeds).
+    # `kept()`: the executions that the server has stored, across restarts.
+    #
+    # Optional attributes:
+    # `runs`: how many runs to send before the server is killed, if runs are expensive.
+    # `goes_on`: work continues without the node that started it, so attempts share it.
 
     def kill(self) -> None:
         """End the server at once, or take away what is run."""
@@ -94,6 +87,17 @@ def target_of(protocol: str, folder: Path) -> AbstractContextManager[Target]:
     """The target of a protocol."""
     made: AbstractContextManager[Target] = import_module(f"{__name__}.{protocol}").target(folder)
     return made
+
+
+def has_method(protocol: str, method: str) -> bool:
+    """Whether the class in a protocol's module whose name ends in `Target` has a method."""
+    module = import_module(f"{__name__}.{protocol}")
+    (target,) = (
+        value
+        for name, value in vars(module).items()
+        if name.endswith("Target") and value.__module__ == module.__name__
+    )
+    return hasattr(target, method)
 
 
 def settled(seconds: float = 0.2) -> None:

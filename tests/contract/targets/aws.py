@@ -60,9 +60,6 @@ class AwsTarget:
     def silent(self) -> dict[str, Any]:
         return self.job("work", url=self._url("http", self._mute.port))
 
-    def talkative(self) -> None:
-        return None
-
     def absent(self) -> dict[str, Any]:
         return self.job("work", url=self._url("http", free_ports(1)[0]))
 

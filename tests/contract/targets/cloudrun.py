@@ -62,9 +62,6 @@ class CloudRunTarget:
     def silent(self) -> dict[str, Any]:
         return self.job("endless")
 
-    def talkative(self) -> None:
-        return None
-
     def absent(self) -> dict[str, Any]:
         return self.job("good", url=f"http://:${{secret:a}}@127.0.0.1:{free_ports(1)[0]}")
 

@@ -64,9 +64,6 @@ class CommandTarget:
     def absent(self) -> dict[str, Any]:
         return self._job("-of-nobody")
 
-    def untrusted(self) -> None:
-        return None
-
     def secretive(self) -> dict[str, Any]:
         return self._job('; echo "$TOKEN"; cat', env={"TOKEN": "${secret:a}"}, input="${secret:a}")
 

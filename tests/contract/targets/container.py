@@ -56,7 +56,7 @@ class ContainerTarget(CommandTarget):
     def absent(self) -> dict[str, Any]:
         return self._job("", url=f"docker+tcp://127.0.0.1:{free_ports(1)[0]}")
 
-    def untrusted(self) -> dict[str, Any]:  # type: ignore[override]  # commands have no certificate
+    def untrusted(self) -> dict[str, Any]:
         return self._job("", url=f"docker://127.0.0.1:{self._secured.port}")
 
     def connected(self) -> tuple[dict[str, Any], Connection]:

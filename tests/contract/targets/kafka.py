@@ -77,9 +77,6 @@ class KafkaTarget:
     def silent(self) -> dict[str, Any]:
         return self._job(f"kafka://127.0.0.1:{self._mute.port}")
 
-    def talkative(self) -> None:
-        """A broker answers with a place, and no text."""
-
     def absent(self) -> dict[str, Any]:
         return self._job(f"kafka://127.0.0.1:{free_ports(1)[0]}")
 

@@ -83,9 +83,6 @@ class MqttTarget:
     def absent(self) -> dict[str, Any]:
         return self._job("jobs/good", free_ports(1)[0])
 
-    def talkative(self) -> None:
-        return None
-
     def untrusted(self) -> dict[str, Any]:
         return _document(url=f"mqtts://127.0.0.1:{self._tls_port}", topic="jobs/good")
 

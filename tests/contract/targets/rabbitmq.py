@@ -88,9 +88,6 @@ class RabbitTarget:
     def absent(self) -> dict[str, Any]:
         return self._job("jobs.good", free_ports(1)[0])
 
-    def talkative(self) -> None:
-        return None
-
     def untrusted(self) -> dict[str, Any]:
         return _document(url=f"amqps://127.0.0.1:{self._tls_port}", routing_key="work")
 

@@ -79,9 +79,6 @@ class RedisTarget:
     def absent(self) -> dict[str, Any]:
         return self._job("jobs", free_ports(1)[0])
 
-    def talkative(self) -> None:
-        return None
-
     def untrusted(self) -> dict[str, Any]:
         return _document(url=f"rediss://127.0.0.1:{self._tls_port}", key="jobs")
 

@@ -6,8 +6,6 @@
 from __future__ import annotations
 
 import fcntl
-import os
-import shutil
 import signal
 import subprocess
 import tempfile
@@ -25,6 +23,7 @@ from confluent_kafka import (
 )
 
 from tests.kit.cluster import free_ports, wait_for
+from tests.kit.programs import CACHE, require_program
 from tests.kit.servers import BODY, Headers, Server
 
 VERSION = "4.4.0"
@@ -34,7 +33,6 @@ PASSWORD = "s3cr3t-of-the-job"
 MESSAGE_MAX = 70_000
 """Bytes of a message; the broker refuses a longer one."""
 
-_CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "chronos-tests"
 _HEAP = ("-Xms64m", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 _ID = "MkU3OEVBNTcwNTJENDM2Qk"
 _POM = f"""<project><modelVersion>4.0.0</modelVersion>
@@ -78,12 +76,12 @@ broker.heartbeat.interval.ms=500
 
 def jars() -> Path:
     """The folder of the program, which is got if it is not there."""
-    folder = _CACHE / f"kafka-{VERSION}"
-    _CACHE.mkdir(parents=True, exist_ok=True)
-    with (_CACHE / "lock").open("w") as lock:
+    folder = CACHE / f"kafka-{VERSION}"
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with (CACHE / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # tests run in several processes
         if not folder.exists():
-            with tempfile.TemporaryDirectory(dir=_CACHE) as spare:
+            with tempfile.TemporaryDirectory(dir=CACHE) as spare:
                 _get(Path(spare) / "kafka")
                 (Path(spare) / "kafka").rename(folder)
     return folder
@@ -93,13 +91,12 @@ def _get(folder: Path) -> None:
     folder.mkdir()
     (folder / "pom.xml").write_text(_POM)
     copied = ["dependency:copy-dependencies", "-DincludeScope=runtime"]
-    command = ["mvn", "-q", "-B", "-f", str(folder / "pom.xml"), *copied]
+    command = [require_program("mvn", "maven"), "-q", "-B", "-f", str(folder / "pom.xml"), *copied]
     subprocess.run([*command, f"-DoutputDirectory={folder / 'libs'}"], check=True)
 
 
 def _java(*flags: str) -> list[str]:
-    program = shutil.which("java")
-    assert program, "apt-get install default-jre-headless maven"
+    program = require_program("java", "default-jre-headless")
     classes = ":".join(sorted(map(str, (jars() / "libs").glob("*.jar"))))
     return [program, *_HEAP, *flags, "-cp", classes]
 

@@ -2,21 +2,20 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
 from tests.kit.cluster import free_ports
+from tests.kit.programs import require_program
 from tests.kit.servers import Server, quick_folder
 
 
 @contextmanager
 def mariadb(tls: tuple[Path, Path], setup: str) -> Iterator[Server]:
     """Started; `setup` is run at each start, with one statement a line."""
-    program = shutil.which("mariadbd", path="/usr/sbin:/usr/bin:/usr/local/bin")
-    assert program, "apt-get install mariadb-server"
+    program = require_program("mariadbd", "mariadb-server")
     (port,) = free_ports(1)
     with quick_folder() as folder:
         (folder / "setup.sql").write_text(setup)

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import fcntl
 import json
-import os
 import subprocess
 import sys
 import tempfile
@@ -19,6 +18,7 @@ from typing import Any
 import boto3
 
 from tests.kit.cluster import free_ports
+from tests.kit.programs import CACHE, require
 from tests.kit.servers import Server
 
 VERSION = "1.5.33"
@@ -29,17 +29,16 @@ ROLE = "functions"
 ACCOUNT = "000000000000"
 ARN = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:"
 
-_CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "chronos-tests"
-
 
 def folder() -> Path:
     """Where it is: apart from our own libraries, since it wants others of their versions."""
-    found = _CACHE / f"ministack-{VERSION}"
-    _CACHE.mkdir(parents=True, exist_ok=True)
-    with (_CACHE / "lock").open("w") as lock:
+    require(True, "MiniStack, which is downloaded")
+    found = CACHE / f"ministack-{VERSION}"
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with (CACHE / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # tests run in several processes
         if not found.exists():
-            with tempfile.TemporaryDirectory(dir=_CACHE) as spare:
+            with tempfile.TemporaryDirectory(dir=CACHE) as spare:
                 what = ["install", "-q", "--no-deps", "--target", f"{spare}/it"]
                 subprocess.run([sys.executable, "-m", "pip", *what, *PACKAGES], check=True)
                 (Path(spare) / "it").rename(found)

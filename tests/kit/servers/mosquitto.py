@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import signal
 import threading
 from collections.abc import Sequence
@@ -15,6 +14,7 @@ from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 
 from tests.kit.cluster import PATIENCE_S, free_ports, wait_for
+from tests.kit.programs import require_program
 from tests.kit.servers import BODY, Headers, Server
 
 TOPIC = "jobs/a"
@@ -24,8 +24,7 @@ DAY_S = 86_400
 def mosquitto(folder: Path, *lines: str) -> Server:
     """Not started yet; `lines` are of its configuration, and follow its first listener."""
     (port,) = free_ports(1)
-    program = shutil.which("mosquitto", path="/usr/sbin:/usr/bin")
-    assert program, "apt-get install mosquitto"
+    program = require_program("mosquitto")
     folder.mkdir(parents=True, exist_ok=True)
     settings = folder / "mosquitto.conf"
     said = ["user root", "persistence false", f"listener {port} 127.0.0.1", *lines]

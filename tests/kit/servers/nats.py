@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import shutil
 import signal
 from collections.abc import Sequence
 from pathlib import Path
@@ -14,6 +13,7 @@ from nats.aio.client import Client
 
 from tests.kit.cluster import free_ports
 from tests.kit.loop import Loop, each
+from tests.kit.programs import require_program
 from tests.kit.servers import BODY, Headers, Server
 
 BATCH = 1_000
@@ -22,8 +22,7 @@ BATCH = 1_000
 def nats_server(folder: Path, *flags: str) -> Server:
     """Not started yet; `flags` are the program's own."""
     (port,) = free_ports(1)
-    program = shutil.which("nats-server")
-    assert program, "apt-get install nats-server"
+    program = require_program("nats-server")
     place = ["-a", "127.0.0.1", "-p", str(port), "-js", "-sd", str(folder / "data")]
     return Server([program, *place, *flags], port, folder)
 

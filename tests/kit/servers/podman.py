@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import io
 import json
-import shutil
 import socket
 import subprocess
 import tarfile
@@ -13,6 +12,7 @@ from tempfile import TemporaryDirectory
 from typing import Any, Final
 
 from tests.kit.cluster import free_ports
+from tests.kit.programs import require_program
 from tests.kit.servers import Server
 
 IMAGE: Final = "localhost/busybox:latest"
@@ -43,8 +43,7 @@ class Podman(Server):
     """
 
     def __init__(self, folder: Path, at: Path | None = None, insecure: str = ""):
-        program = shutil.which("podman")
-        assert program, "apt-get install podman runc busybox-static"
+        program = require_program("podman", "podman runc busybox-static")
         (port,) = free_ports(1)
         folder.mkdir(parents=True, exist_ok=True)
         config = folder / "containers.conf"
@@ -100,8 +99,7 @@ class Podman(Server):
 
 def _busybox() -> bytes:
     """A file system with nothing but BusyBox."""
-    program = shutil.which("busybox")
-    assert program, "apt-get install busybox-static"
+    program = require_program("busybox", "busybox-static")
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as image:
         image.add(program, "bin/busybox")

@@ -12,6 +12,7 @@ from pathlib import Path
 from subprocess import DEVNULL
 
 from tests.kit.cluster import free_ports
+from tests.kit.programs import require_program
 from tests.kit.servers import Server, quick_folder
 
 USER = "ann"
@@ -31,8 +32,7 @@ def postgres(password: str, tls: tuple[Path, Path]) -> Iterator[Server]:
 
     It refuses to run as root, and its own user cannot enter the folders of a test.
     """
-    programs = sorted(Path("/usr/lib/postgresql").glob("*/bin"))
-    assert programs, "apt-get install postgresql"
+    programs = Path(require_program("/usr/lib/postgresql/*/bin/initdb", "postgresql")).parent
     user = "postgres" if os.geteuid() == 0 else None
     (port,) = free_ports(1)
     with quick_folder() as folder:
@@ -45,7 +45,7 @@ def postgres(password: str, tls: tuple[Path, Path]) -> Iterator[Server]:
                 shutil.chown(path, user, user)
         subprocess.run(
             [
-                *(programs[-1] / "initdb", "-D", folder / "data", "-U", USER, "--no-sync"),
+                *(programs / "initdb", "-D", folder / "data", "-U", USER, "--no-sync"),
                 *("-A", "scram-sha-256", "--pwfile", folder / "password"),
                 *("-E", "UTF8", "--no-locale"),
             ],
@@ -66,7 +66,7 @@ def postgres(password: str, tls: tuple[Path, Path]) -> Iterator[Server]:
             "ssl_key_file": folder / "server.key",
         }
         flags = [word for name, value in settings.items() for word in ("-c", f"{name}={value}")]
-        command = [str(programs[-1] / "postgres"), "-D", str(folder / "data"), *flags]
+        command = [str(programs / "postgres"), "-D", str(folder / "data"), *flags]
         server = _Postgres(command, port, folder, user=user).start()
         try:
             yield server

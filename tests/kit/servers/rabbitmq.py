@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import shutil
 import signal
 from collections.abc import Sequence
 from pathlib import Path
@@ -14,6 +13,7 @@ from aiormq.abc import AbstractChannel, DeliveredMessage
 
 from tests.kit.cluster import free_ports
 from tests.kit.loop import Loop, each
+from tests.kit.programs import require_program
 from tests.kit.servers import BODY, PASSWORD, SECRET, Headers, Server
 
 PROGRAM = Path("/usr/lib/rabbitmq/bin/rabbitmq-server")
@@ -25,6 +25,7 @@ class RabbitServer(Server):
     """With a port mapper of its own, which it would leave behind if it started one itself."""
 
     def __init__(self, folder: Path, *lines: str):
+        require_program(str(PROGRAM), "rabbitmq-server")
         port, distribution, mapper = free_ports(3)
         folder.mkdir(parents=True, exist_ok=True)
         settings = folder / "rabbitmq.conf"
@@ -32,7 +33,7 @@ class RabbitServer(Server):
         settings.write_text("\n".join([*said, ""]))
         (folder / "enabled_plugins").write_text("[].")
         mapped = {"ERL_EPMD_ADDRESS": "127.0.0.1", "ERL_EPMD_PORT": str(mapper)}
-        self._mapper = Server([shutil.which("epmd") or "epmd"], mapper, folder / "epmd", mapped)
+        self._mapper = Server(["epmd"], mapper, folder / "epmd", mapped)
         environment = {
             "HOME": str(folder),
             "RABBITMQ_NODENAME": f"chronos{port}@localhost",
@@ -47,7 +48,6 @@ class RabbitServer(Server):
         super().__init__([str(PROGRAM)], port, folder, environment | mapped)
 
     def start(self) -> Server:
-        assert PROGRAM.exists(), "apt-get install rabbitmq-server"
         self._mapper.start()
         return super().start()
 

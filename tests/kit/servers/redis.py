@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import signal
 from collections.abc import Sequence
 from pathlib import Path
@@ -12,6 +11,7 @@ import redis
 
 from tests.kit.cluster import free_ports
 from tests.kit.loop import Loop, each
+from tests.kit.programs import require_program
 from tests.kit.servers import BODY, Headers, Server
 
 STREAM = "jobs"
@@ -20,8 +20,7 @@ STREAM = "jobs"
 def redis_server(folder: Path, *flags: str) -> Server:
     """Not started yet; `flags` are the program's own."""
     (port,) = free_ports(1)
-    program = shutil.which("redis-server")
-    assert program, "apt-get install redis-server"
+    program = require_program("redis-server")
     place = ["--bind", "127.0.0.1", "--port", str(port), "--save", "", "--appendonly", "no"]
     return Server([program, *place, *flags], port, folder)
 

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import json
-import shutil
 from pathlib import Path
 from typing import Final
 
 from tests.kit.cluster import free_ports
+from tests.kit.programs import require_program
 from tests.kit.servers import Server
 
 USER: Final = "ann"
@@ -21,8 +21,7 @@ class Registry(Server):
 
     def __init__(self, folder: Path):
         (port,) = free_ports(1)
-        program = shutil.which("docker-registry")
-        assert program, "apt-get install docker-registry"
+        program = require_program("docker-registry")
         self.address = f"127.0.0.1:{port}"
         (folder / "users").write_text(f"{USER}:{_LOGIN}\n")
         config = {

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import os
-import shutil
 import signal
 import subprocess
 from pathlib import Path
 
 from engine.dispatch.commands.processes import descendants, send
 from tests.kit.cluster import free_ports
+from tests.kit.programs import require_program
 from tests.kit.servers import Server
 
 KINDS = ("ed25519", "ecdsa")
@@ -53,10 +53,9 @@ def sshd(folder: Path, password: str, *lines: str) -> Sshd:
     Both are whoever runs the test, at home in the folder; `lines` are of the server's settings.
     """
     (port,) = free_ports(1)
-    program = shutil.which("sshd", path="/usr/sbin")
-    module = next(Path("/usr/lib").glob("*/pam_wrapper/pam_matrix.so"), None)
-    assert program, "apt-get install openssh-server"
-    assert module, "apt-get install libnss-wrapper libpam-wrapper"
+    program = require_program("sshd", "openssh-server")
+    module = require_program("/usr/lib/*/pam_wrapper/pam_matrix.so", "libpam-wrapper")
+    require_program("/usr/lib/*/libnss_wrapper.so", "libnss-wrapper")
     folder.mkdir(parents=True, exist_ok=True)
     if os.geteuid() == 0:
         Path("/run/sshd").mkdir(exist_ok=True)  # as its own service does
@@ -78,7 +77,7 @@ def sshd(folder: Path, password: str, *lines: str) -> Sshd:
             for kind in ("auth", "account", "session")
         )
         (services / service).write_text("".join(said))
-    libraries = module.parent.parent
+    libraries = Path(module).parent.parent
     environment = {
         "LD_PRELOAD": f"{libraries}/libnss_wrapper.so {libraries}/libpam_wrapper.so",
         "NSS_WRAPPER_PASSWD": str(folder / "passwd"),

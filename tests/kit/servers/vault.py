@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import shutil
 from pathlib import Path
 from typing import Any
 
@@ -20,7 +19,7 @@ ROOT = "canary-root-token"
 
 def program() -> str:
     """Its path, once it is here."""
-    return shutil.which("vault") or conda.program("vault", f"vault={VERSION}")
+    return conda.program("vault", f"vault={VERSION}")
 
 
 class VaultServer(Server):

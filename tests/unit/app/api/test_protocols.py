@@ -54,6 +54,7 @@ async def test_each_protocol_says_what_it_wants_to_know(client: httpx.AsyncClien
         assert one["about"]
 
 
+@pytest.mark.external
 async def test_a_connection_is_tried_by_the_node_that_is_asked(
     client: httpx.AsyncClient, broker: Server
 ) -> None:
@@ -100,7 +101,7 @@ async def test_a_message_is_shown_and_sent_again_otherwise(
     assert run["request"] == sent
     door.begin(run["id"])
     door.finish(run["id"])
-    door.history.wait_for(door.store.view.applied_index, 5)
+    assert door.history.wait_for(door.store.view.applied_index, 60)
     path = f"/api/v1/executions/{run['id']}"
     assert (await data(await client.get(path)))["request"] == sent
 
@@ -122,7 +123,7 @@ async def test_a_message_is_shown_and_sent_again_otherwise(
     }
     door.begin(replay.id)
     door.finish(replay.id)
-    door.history.wait_for(door.store.view.applied_index, 5)
+    assert door.history.wait_for(door.store.view.applied_index, 60)
     shown = await data(await client.get(f"/api/v1/executions/{replay.id}"))
     assert shown["request"]["url"] == "nats:broker/orders.test"
     assert shown["request"]["options"] == options

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from tests.kit.git_server import TOKEN, USER, git_server
 from tests.kit.repositories import job
 from tests.unit.app.cli.conftest import Run
+
+pytestmark = pytest.mark.external
 
 THINGS = """
 kind: connection

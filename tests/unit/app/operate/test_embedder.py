@@ -31,6 +31,7 @@ async def learned(model: str, folder: Path) -> AsyncIterator[Asked]:
     await asyncio.gather(running, return_exceptions=True)
 
 
+@pytest.mark.external
 async def test_a_small_model_finds_what_words_do_not(tmp_path: Path) -> None:
     async with learned(MODEL, tmp_path) as cluster:
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shutil
 import signal
 import subprocess
 from pathlib import Path
@@ -15,9 +14,8 @@ from engine.dispatch.protocols.ssh.script import START, script_of
 from engine.model.targets.ssh import Ssh
 
 ODD = 'it\'s "$HOME" `id` \\n 100%\n\n\ttwo ü\n'
-SHELLS = [found for name in ("dash", "bash", "mksh") if (found := shutil.which(name))]
 
-pytestmark = pytest.mark.parametrize("shell", SHELLS)
+pytestmark = pytest.mark.parametrize("shell", ["/bin/sh", "/bin/bash"])
 
 
 class Host(subprocess.Popen[bytes]):

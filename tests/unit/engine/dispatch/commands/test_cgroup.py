@@ -56,6 +56,7 @@ def test_a_group_is_bounded_as_its_command_says(tmp_path: Path) -> None:
         Cgroup(tmp_path, "exe_1.1", Command(run="x"))
 
 
+@pytest.mark.external
 async def test_a_command_begins_once_it_is_in_its_group(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -12,6 +12,7 @@ import pytest
 
 from engine.dispatch.commands import CommandSettings, run
 from tests.kit.commands import ALL, order, ran
+from tests.kit.programs import require_root
 
 OWN = pwd.getpwuid(os.geteuid())
 
@@ -175,8 +176,9 @@ async def test_what_the_machine_does_not_allow_is_refused_before_anything_runs(
     assert not os.listdir(tmp_path)
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can be somebody else")
+@pytest.mark.external
 async def test_another_user_has_their_own_home_and_groups() -> None:
+    require_root()
     result = await ran("id -un; id -Gn; echo $LOGNAME $HOME; cat /proc/self/status", user="nobody")
     nobody = pwd.getpwnam("nobody")
     lines = result.output.splitlines()

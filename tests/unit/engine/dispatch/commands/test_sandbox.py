@@ -21,6 +21,9 @@ import pytest
 
 from engine.dispatch.commands import CommandSettings
 from tests.kit.commands import ALL, boxed, ran
+from tests.kit.programs import require_program
+
+pytestmark = pytest.mark.external
 
 PYTHON = "/usr/bin/python3" if Path("/usr/bin/python3").exists() else sys.executable
 GET = f"""{PYTHON} -c '
@@ -66,6 +69,7 @@ class Place(NamedTuple):
 @pytest.fixture(scope="module")
 def place() -> Iterator[Place]:
     """Files that all may read, servers that answer OUT, and a process that sleeps."""
+    require_program("bwrap", "bubblewrap")
     folder = Path(tempfile.mkdtemp(prefix="chronos-sandbox-"))
     for one in ("shown", "written", "shown/own", "other"):
         (folder / one).mkdir()
@@ -268,7 +272,8 @@ async def test_a_sandbox_is_bounded(line: str, options: dict[str, Any], word: st
 
 
 def _is_there(command: str) -> bool:
-    found = subprocess.run(["pgrep", "-f", command], capture_output=True, check=False)
+    pgrep = require_program("pgrep", "procps")
+    found = subprocess.run([pgrep, "-f", command], capture_output=True, check=False)
     return bool(found.stdout)
 
 
