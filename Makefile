@@ -1,8 +1,11 @@
 # Everything a person types. Each target sets up what it needs first.
 PY := .venv/bin/python
 STAMP := .venv/.stamp
+# Without bytecode, every process that a test starts would compile all modules again.
+PYTEST := env -u PYTHONDONTWRITEBYTECODE $(PY) -m tests.kit.reaper \
+	$(PY) -m pytest -ra -n auto --dist loadfile --no-loadscope-reorder
 
-.PHONY: run setup test check cluster bench torture format clean
+.PHONY: run setup test test-extended test-all check cluster bench torture format clean
 
 run: setup          ## the console with an embedded node
 	@$(PY) -m streamlit run app
@@ -19,11 +22,14 @@ $(STAMP): uv.lock pyproject.toml
 	@$(PY) -m uv sync --frozen --inexact --compile-bytecode
 	@touch $(STAMP)
 
-# A busy machine can fail a test of real servers and browsers; what is broken fails alone, too.
-test: setup         ## every test that this machine can run
-	@$(PY) -m pytest -ra -n auto --dist loadfile --no-loadscope-reorder || { \
-		test $$? = 1 && echo "== Once more, alone: what failed" && \
-		$(PY) -m pytest -ra --last-failed --maxfail 3; }
+test: setup         ## the quick suite, which needs nothing but Python
+	@$(PYTEST) --suite=quick
+
+test-extended: setup ## real servers, browsers, installation and the long proofs
+	@$(PYTEST) --suite=extended
+
+test-all: setup     ## both suites
+	@$(PYTEST)
 
 check: setup        ## format, lint, types, import contracts
 	@$(PY) -m ruff format --check .
