@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable
 from functools import lru_cache
 from typing import Final, NamedTuple
-from urllib.parse import unquote, urlsplit
+from urllib.parse import SplitResult, unquote, urlsplit
 
 from engine.model.hosts import Place
 
@@ -56,7 +56,7 @@ class Connection(NamedTuple):
     @property
     def origin(self) -> str:
         """Scheme, host and port of its URL."""
-        parts = urlsplit(self.url)
+        parts = split_url(self.url)
         return f"{parts.scheme}://{parts.netloc}"
 
     def hosts(self, port: int) -> list[Place]:
@@ -65,7 +65,7 @@ class Connection(NamedTuple):
         >>> Connection("kafka://a:1,b").hosts(9092)
         [Place(host='a', port=1), Place(host='b', port=9092)]
         """
-        found = map(urlsplit, (f"//{host}" for host in urlsplit(self.url).netloc.split(",")))
+        found = map(urlsplit, (f"//{host}" for host in split_url(self.url).netloc.split(",")))
         return [Place(host.hostname or "", host.port or port) for host in found]
 
     @property
@@ -80,7 +80,7 @@ class Connection(NamedTuple):
     @property
     def path(self) -> str:
         """What follows the hosts, without its first slash: a database, a virtual host."""
-        return unquote(urlsplit(self.url).path.removeprefix("/"))
+        return unquote(split_url(self.url).path.removeprefix("/"))
 
     def filled(self, fill: Callable[[str], str]) -> Connection:
         """The same with other texts in place of its credentials."""
@@ -89,6 +89,17 @@ class Connection(NamedTuple):
             password=fill(self.password),
             private_key=fill(self.private_key),
         )
+
+
+def split_url(url: str) -> SplitResult:
+    """Like `urlsplit`, which in recent Pythons rejects an IPv6 address in a list of hosts.
+
+    >>> split_url("kafka://a:1,[::1]:2/x")[:3]
+    ('kafka', 'a:1,[::1]:2', '/x')
+    """
+    if listed := re.fullmatch(r"([^/?#]*//)([^/?#]*,[^/?#]*)(.*)", url):
+        return urlsplit(listed[1] + listed[3])._replace(netloc=listed[2])
+    return urlsplit(url)
 
 
 @lru_cache(maxsize=1024)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import Annotated, ClassVar, Final
-from urllib.parse import parse_qsl, urlsplit
+from urllib.parse import parse_qsl
 
 from pydantic import Field, field_validator
 
-from engine.model.connection import Connection, connection_of
+from engine.model.connection import Connection, connection_of, split_url
 from engine.model.targets import protocol
 from engine.model.targets.server import Message
 
@@ -25,7 +25,7 @@ def mechanism_of(server: Connection) -> str:
     Raises:
         ValueError: it says something else, or what no server here knows.
     """
-    said = dict(parse_qsl(urlsplit(server.url).query, keep_blank_values=True))
+    said = dict(parse_qsl(split_url(server.url).query, keep_blank_values=True))
     mechanism = said.pop(MECHANISM, MECHANISMS[0]).upper()
     if said:
         raise ValueError(f"has the parameter {next(iter(said))[:40]!r}; it knows {MECHANISM} only")

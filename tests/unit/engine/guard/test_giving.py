@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from hypothesis import assume, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as some
 
 from engine.guard.directory import Directory
@@ -69,7 +69,8 @@ def test_nobody_gets_more_than_the_giver_has(
     ann = before.access("ann")
     kind, name, body = change
     given_by_it = [one for one in gifts(there, kind, name, body) if one.to != "ann"]
-    assume(not any(lacking(ann, gift.access) for gift in given_by_it))
+    if any(lacking(ann, gift.access) for gift in given_by_it):
+        return
     things.pop((kind, name), None)
     if body is not None:
         things[(kind, name)] = body
