@@ -15,7 +15,7 @@ from tests.kit.cluster import ROOT, Node, free_ports, job, target, wait_for
 DETAILS = Path(__file__).with_name("details.json")
 PROBE = "tests.budgets.probe"
 OWN_PACKAGES = ("analytics", "app", "chronos_cron", "engine", "pages")
-BURSTS = (101, 131)
+BURSTS = (101, 113, 131)
 """Jobs in each measured burst. Above 200, the scheduler splits a burst into parts."""
 HOUR_S = 3_600
 LEAD_S = 2
@@ -39,7 +39,7 @@ class CountedNode:
 
     def is_idle(self, runs=0):
         status = self.node.status()
-        history = status["history"]
+        history = self.node.status()["history"]  # read second, so that it knows of every result
         is_recorded = history["rows"] >= runs and history["lag_entries"] == 0
         return status["is_leader"] and is_recorded and status["running"] == 0
 
@@ -92,17 +92,17 @@ def calls_per_fire(counted):
     """Calls by function that every fire causes, from planning to its row in the history.
 
     Code that runs k times per fire has exactly k * N calls in a burst of N fires. Code that runs
-    per idle tick or per batch has a count that depends on timing. It is left out, unless that count
-    happens to be an exact multiple of N in two bursts of different sizes.
+    per idle tick or per batch has a count that depends on timing. The median of three bursts of
+    different sizes discards a count that is an exact multiple of N, or is not, by accident.
     """
     start = int(time.time()) + 3 * HOUR_S
     with target() as server:
         server.server.RequestHandlerClass.wbufsize = -1  # each response arrives in one piece
-        first, second = (
+        first, second, third = (
             per_fire(_burst(counted, server, size, due=start + number * HOUR_S), size)
             for number, size in enumerate(BURSTS)
         )
-    return first & second
+    return (first & second) | (first & third) | (second & third)
 
 
 def per_fire(calls, fires):

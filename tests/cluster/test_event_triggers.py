@@ -10,13 +10,18 @@ from pathlib import Path
 import pytest
 
 from tests.cluster.events_at_work import check_once, counting, listen, read, send
-from tests.kit.cluster import cluster
+from tests.kit.cluster import Node, cluster, wait_for
 from tests.kit.servers import redis
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.external]
+pytestmark = [pytest.mark.cluster, pytest.mark.external]
 
 
 MESSAGES = 2_000
+
+
+def is_reading(node: Node) -> bool:
+    sources = node.request("GET", "/api/v1/triggers/-/sources")["sources"]
+    return [source["up"] for source in sources] == [True]
 
 
 def test_no_event_is_lost_or_in_two_runs_when_the_leader_dies(tmp_path: Path) -> None:
@@ -29,10 +34,9 @@ def test_no_event_is_lost_or_in_two_runs_when_the_leader_dies(tmp_path: Path) ->
 
         def fail() -> None:
             stream.publish(written[: MESSAGES // 2], 50)
-            time.sleep(1)
-            leader = nodes.leader()
-            assert leader.request("GET", "/api/v1/triggers/-/sources")["sources"][0]["up"]
-            leader.kill()
+            time.sleep(1)  # so that the leader dies while events arrive
+            wait_for(lambda: is_reading(nodes.leader()), what="the leader reads the stream")
+            nodes.leader().kill()
             stream.publish(written[MESSAGES // 2 :], 50)
 
         killing = threading.Thread(target=fail)
@@ -40,5 +44,4 @@ def test_no_event_is_lost_or_in_two_runs_when_the_leader_dies(tmp_path: Path) ->
         sent = send(nodes, 2_000, 3)
         killing.join()
         check_once(sink, sent.total + MESSAGES)
-        (source,) = nodes.followers()[0].request("GET", "/api/v1/triggers/-/sources")["sources"]
-        assert source["up"]
+        wait_for(lambda: is_reading(nodes.followers()[0]), what="a follower reports the source")

@@ -36,9 +36,10 @@ def run(command: list[str], grace_s: float = GRACE_S) -> int:
         time.sleep(0.05)
     leaked = _descendants()
     for process in leaked:
-        with contextlib.suppress(psutil.Error):
-            test = process.environ().get("PYTEST_CURRENT_TEST", "an unknown test")
-            sys.stderr.write(f"{test} left a process behind: {' '.join(process.cmdline())}\n")
+        with contextlib.suppress(psutil.Error, OSError):
+            # The path of its output usually names the test.
+            output = os.readlink(f"/proc/{process.pid}/fd/1")
+            sys.stderr.write(f"a test left a process behind: {process.cmdline()} > {output}\n")
         with contextlib.suppress(psutil.NoSuchProcess):
             process.kill()
     psutil.wait_procs(leaked, timeout=GRACE_S)

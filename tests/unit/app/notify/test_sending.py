@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from http.server import BaseHTTPRequestHandler, HTTPServer
+from http.server import BaseHTTPRequestHandler, HTTPServer, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
@@ -15,6 +15,7 @@ from app.notify.watcher import Watcher
 from engine.model.incident import News
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.view import View
+from tests.kit.cluster import wait_for
 from tests.kit.incidents import incident
 from tests.kit.jobs import Log, new_job
 
@@ -101,15 +102,18 @@ async def test_a_watcher_outside_hears_only_of_a_cluster_that_is_well() -> None:
         def log_message(self, *_: object) -> None:
             pass
 
-    server = HTTPServer(("127.0.0.1", 0), Handler)
+    server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
+    url = f"http://127.0.0.1:{server.server_port}"
+    watchers = [Watcher(f"{url}/{well}", lambda well=well: well) for well in (False, True)]
+    tasks = [asyncio.create_task(watcher.run()) for watcher in watchers]
     try:
-        for is_well in (False, True):
-            url = f"http://127.0.0.1:{server.server_port}/{is_well}"
-            task = asyncio.create_task(Watcher(url, lambda well=is_well: well).run())
-            await asyncio.sleep(0.3)
-            task.cancel()
+        await asyncio.to_thread(wait_for, lambda: calls)
+        await asyncio.sleep(0.1)  # time for a wrong call to arrive
     finally:
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
         server.shutdown()
         server.server_close()
     assert calls == ["/True"]
