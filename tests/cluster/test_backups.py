@@ -17,7 +17,7 @@ from tests.kit.certificates import Authority
 from tests.kit.cluster import Cluster, cluster, target, wait_for
 from tests.kit.servers.ministack import KEY, REGION, SECRET, Ministack
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.external]
+pytestmark = [pytest.mark.cluster, pytest.mark.external]
 PLACE = "backups/chronos"
 STATUS = "/api/v1/backups/night/-/status"
 

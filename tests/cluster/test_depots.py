@@ -14,7 +14,7 @@ from tests.kit.certificates import Authority
 from tests.kit.cluster import Cluster, Node, cluster, target, wait_for
 from tests.kit.servers.ministack import KEY, REGION, SECRET, Ministack
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.external]
+pytestmark = [pytest.mark.cluster, pytest.mark.external]
 TIMES = ("recorded_at", "scheduled_time", "started_at", "completed_at")
 
 

@@ -16,7 +16,7 @@ from tests.kit.program import Program
 from tests.kit.yjs import YjsEditor
 from tests.torture.editors import edited
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.external]
+pytestmark = [pytest.mark.cluster, pytest.mark.external]
 EDITS = 1_000
 
 

@@ -13,6 +13,8 @@ import pytest
 from tests.kit.cluster import ROOT, Node, cluster
 from tests.kit.editor import Editor, Refusal
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:

@@ -23,6 +23,8 @@ from chronos_client.asgi import ChronosMiddleware
 from tests.kit.cluster import PATIENCE_S, ROOT, cluster, wait_for
 from tests.kit.django_settings import django_settings
 
+pytestmark = pytest.mark.slow
+
 PAGE = ROOT / "docs" / "how-to" / "write-jobs-in-python.md"
 EXAMPLES = {
     text.partition("\n")[0].removeprefix("# "): text

@@ -10,6 +10,8 @@ import pytest
 from tests.kit.cluster import Node, cluster, wait_for
 from tests.unit.app.api.test_templates import own
 
+pytestmark = pytest.mark.slow
+
 REF = "/api/v1/templates/reporting/sales-digest"
 
 

@@ -17,6 +17,8 @@ from app.client.errors import ApiError
 from app.workbench.query_shelf import built_in
 from tests.kit.cluster import Cluster, Node, wait_for
 
+pytestmark = pytest.mark.slow
+
 ENDLESS = (
     "SELECT count(*) FROM range(10000000) a, range(10000000) b WHERE a.range % 7 = b.range % 5"
 )

@@ -89,17 +89,12 @@ ALL = [
 
 
 @pytest.mark.parametrize(("name", "params"), ALL)
-def test_a_page_draws_without_a_fault(pages: Any, name: str, params: dict[str, str]) -> None:
-    at = pages.open(name, **params)
-    assert not at.exception
-    assert not at.error
-
-
-@pytest.mark.parametrize(("name", "params"), ALL)
-def test_every_chart_and_table_tells_what_it_shows(
+def test_a_page_renders_without_errors_and_describes_its_charts_and_tables(
     pages: Any, name: str, params: dict[str, str]
 ) -> None:
     at = pages.open(name, **params)
+    assert not at.exception
+    assert not at.error
     kinds = (
         "vega_lite_chart",
         "echarts_chart",

@@ -23,6 +23,8 @@ from app.console.replay.comparing import SAME, side_by_side
 from engine.core.errors import InvalidDocument, Problem
 from tests.kit.recordings import attempt, execution, failed, retried, step, succeeded
 
+pytestmark = pytest.mark.slow
+
 OTHER = execution(succeeded(1), id="exe_b", job_name="nightly-backup")
 
 

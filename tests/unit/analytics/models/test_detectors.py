@@ -11,6 +11,8 @@ from analytics.stats.hours import hours_of_week
 from analytics.stats.windows import looks
 from tests.kit.runs import noise
 
+pytestmark = pytest.mark.slow
+
 HOUR_US = 3_600_000_000
 
 

@@ -14,6 +14,8 @@ from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
 from tests.kit.runs import MINUTE_US, noise
 
+pytestmark = pytest.mark.slow
+
 HOUR_US = 60 * MINUTE_US
 
 

@@ -14,6 +14,8 @@ from analytics.watch import watch
 from engine.model.finding import Finding, FindingState
 from tests.kit.runs import noise
 
+pytestmark = pytest.mark.slow
+
 HOUR_US = 3_600_000_000
 DAY_US = 24 * HOUR_US
 

@@ -52,6 +52,7 @@ def test_every_route_needs_a_permission_or_is_open_to_all() -> None:
             assert is_open(route.path_format) or route.path_format in FILES, route.path_format
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("role", BUILT_IN)
 async def test_each_role_is_let_in_where_it_has_the_permission(
     pair: tuple[Door, httpx.AsyncClient], role: str

@@ -8,6 +8,8 @@ import pytest
 from analytics.demo import facts
 from tests.kit.door import Door
 
+pytestmark = pytest.mark.slow
+
 JOB = "/api/v1/jobs/demo/report-build"
 ADVICE = f"{JOB}/recommendations"
 OFF = "/api/v1/balance?switched_off=true"

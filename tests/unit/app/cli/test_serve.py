@@ -12,9 +12,10 @@ import yaml
 
 from app.cli.serve import arguments, openapi_text, shown
 from app.config import load_config
-from tests.kit.cluster import free_ports
+from tests.kit.cluster import PATIENCE_S, Node, free_ports
 
 ROOT = Path(__file__).parents[4]
+OPENAPI = ROOT / "docs" / "reference" / "openapi.json"
 
 
 def chronos(*given: str) -> subprocess.CompletedProcess[str]:
@@ -29,12 +30,12 @@ def test_flags_alone_mean_serve() -> None:
 
 
 def test_the_checked_in_api_document_is_current() -> None:
-    kept = (ROOT / "docs" / "reference" / "openapi.json").read_text(encoding="utf-8")
+    kept = OPENAPI.read_text(encoding="utf-8")
     assert kept == openapi_text(), "run: chronos openapi --output docs/reference/openapi.json"
 
 
 def test_every_operation_says_what_it_does_and_every_reference_leads_somewhere() -> None:
-    document = json.loads(openapi_text())
+    document = json.loads(OPENAPI.read_text(encoding="utf-8"))
     assert document["openapi"].startswith("3.1")
     for path, operations in document["paths"].items():
         for method, operation in operations.items():
@@ -50,6 +51,7 @@ def test_every_operation_says_what_it_does_and_every_reference_leads_somewhere()
     assert references(document) <= names
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("taken", ["--http", "--raft"])
 def test_a_node_whose_port_is_taken_says_which_and_ends(tmp_path: Path, taken: str) -> None:
     http, raft = free_ports(2)
@@ -72,6 +74,7 @@ def test_a_node_that_cannot_keep_its_data_says_so_and_ends(tmp_path: Path) -> No
     assert done.stderr == f"chronos: cluster.data_dir {tmp_path / 'data'} is a file\n"
 
 
+@pytest.mark.slow
 def test_a_file_that_cannot_be_written_is_named_in_one_line(tmp_path: Path) -> None:
     (tmp_path / "taken").write_text("a file")
     within = str(tmp_path / "taken" / "new")
@@ -119,8 +122,11 @@ def test_what_is_printed_can_be_read_again(tmp_path: Path) -> None:
         (("dance",), "dance"),
     ],
 )
-def test_wrong_settings_end_with_2_and_a_name(given: tuple[str, ...], word: str) -> None:
-    done = chronos(*given)
-    assert done.returncode == 2
-    assert word in done.stderr
-    assert "Traceback" not in done.stderr
+def test_wrong_settings_end_with_2_and_a_name(
+    tmp_path: Path, given: tuple[str, ...], word: str
+) -> None:
+    with (tmp_path / "output").open("wb") as log:
+        assert Node.forks.start("app.cli.serve", given, log).wait(PATIENCE_S) == 2
+    output = (tmp_path / "output").read_text()
+    assert word in output
+    assert "Traceback" not in output

@@ -13,6 +13,8 @@ import pytest
 from app.console.embedded import EmbeddedNode, answers
 from tests.kit.cluster import free_ports, wait_for
 
+pytestmark = pytest.mark.slow
+
 NODE = b'{"success": true, "data": {"status": "healthy", "node_id": "chronos-1"}, "error": null}'
 
 

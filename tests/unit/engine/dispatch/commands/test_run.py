@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from engine.dispatch.commands import CommandSettings, run
-from tests.kit.commands import ALL, order, ran
+from tests.kit.commands import ALL, boxed, order, ran
 from tests.kit.programs import require_root
 
 OWN = pwd.getpwuid(os.geteuid())
@@ -161,19 +161,23 @@ async def test_what_stays_in_the_background_is_not_waited_for_and_does_not_break
         (CommandSettings(modes=("host",)), {"user": "nobody"}, "no command runs as nobody"),
         (ALL, {"user": "no-such-user"}, "has no user no-such-user"),
         (ALL, {"shell": "/bin/no-such-shell"}, "no shell /bin/no-such-shell"),
-        (ALL, {"mode": "sandbox", "user": "root"}, "nothing runs as root in a sandbox"),
         (ALL, {"run": "x", "later": True}, "later"),
     ],
 )
 async def test_what_the_machine_does_not_allow_is_refused_before_anything_runs(
     settings: CommandSettings, options: dict[str, object], word: str, tmp_path: Path
 ) -> None:
-    if options.get("user") == "root" and os.geteuid():
-        word = "no command runs as root"
     result = await ran(f"touch {tmp_path}/ran", settings, **options)
     assert (result.began, result.is_final) == (False, True)
     assert word in result.error
     assert not os.listdir(tmp_path)
+
+
+@pytest.mark.external
+async def test_nothing_runs_as_root_in_a_sandbox() -> None:
+    result = await boxed("true", user="root")
+    assert (result.began, result.is_final) == (False, True)
+    assert "runs as root" in result.error
 
 
 @pytest.mark.external
