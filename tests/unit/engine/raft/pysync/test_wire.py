@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import pickle
 import resource
@@ -137,19 +138,27 @@ def test_s4_the_listener_survives_a_shortage_of_descriptors(tmp_path: Path) -> N
     member = Member(tmp_path, address)
     member.must(b"x")
     until(lambda: _port_open(address))
-    link = socket.socket()
-    link.settimeout(10)
+    host, _, port = address.rpartition(":")
+    links = [socket.socket() for _ in range(5)]
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     taken: list[int] = []
     resource.setrlimit(resource.RLIMIT_NOFILE, (256, hard))
     try:
-        with pytest.raises(OSError, match="Too many open files"):  # noqa: PT012  # fills up
-            while True:
-                taken.append(os.open(os.devnull, os.O_RDONLY))
-        host, _, port = address.rpartition(":")
-        link.connect((host, int(port)))
-        assert _hung_up(link)
+        # Another thread may free a descriptor, with which the node then accepts the link.
+        for link in links:
+            with pytest.raises(OSError, match="Too many open files"):  # noqa: PT012  # fills up
+                while True:
+                    taken.append(os.open(os.devnull, os.O_RDONLY))
+            link.settimeout(3)
+            link.connect((host, int(port)))
+            with contextlib.suppress(TimeoutError):
+                assert _hung_up(link)
+                break
+        else:
+            pytest.fail("the node turned no link away")
     finally:
+        for link in links:
+            link.close()
         for fd in taken:
             os.close(fd)
         resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
