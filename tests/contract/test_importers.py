@@ -19,6 +19,8 @@ from app.importers.report import Present, report_of, things_of
 from engine.core.errors import InvalidDocument
 from tests.kit.door import Door, open_door
 
+pytestmark = pytest.mark.slow
+
 DATA = Path(__file__).parents[1] / "data" / "imports"
 NAMES = importers.names()
 MANY = 300

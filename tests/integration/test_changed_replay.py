@@ -11,6 +11,8 @@ import pytest
 
 from tests.kit.cluster import Cluster, Node, wait_for
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def node(tmp_path: Path) -> Iterator[Node]:

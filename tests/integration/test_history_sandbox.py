@@ -19,6 +19,8 @@ from engine.history.sandbox import SqlSandbox
 from engine.history.store import History
 from tests.unit.engine.history.events import CurrentJobs, committed, ended, story
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def exported(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[History, Exporter]]:

@@ -21,6 +21,8 @@ from engine.timing.parse import parse_schedule
 from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, Node, cluster, wait_for
 from tests.kit.shapes import check
 
+pytestmark = pytest.mark.slow
+
 KEPT = ROOT / "tests" / "data" / "nodes"
 LEVELS = sorted(path.stem for path in KEPT.glob("*.json"))
 

@@ -13,6 +13,8 @@ from app.console.canvas.graph import graph_of, steps_of
 from app.files.edited import read_object
 from tests.kit.graphs import SHAPES, graph, text_of
 
+pytestmark = pytest.mark.slow
+
 SEEDS = range(15)
 STEPS = 10
 """So small are the graphs where there are a thousand."""

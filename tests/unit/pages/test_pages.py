@@ -17,6 +17,8 @@ from tests.unit.pages.answers.findings import ANOMALIES
 from tests.unit.pages.answers.jobs import EXECUTION, JOB
 from tests.unit.pages.answers.moments import AT
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[3]
 CONTRACT = ROOT / "docs" / "reference" / "openapi.json"
 HANDOVER = "Hand over leadership"

@@ -194,6 +194,7 @@ def paths(ids: dict[str, str], canary: str, place: str) -> Iterator[str]:
         yield from found
 
 
+@pytest.mark.slow
 async def test_two_tenants_never_see_each_others_words(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:

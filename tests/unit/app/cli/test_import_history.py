@@ -17,6 +17,8 @@ from typer.testing import Result
 
 from tests.kit.door import Door
 
+pytestmark = pytest.mark.slow
+
 Run = Callable[..., Result]
 HEAD = "job,start,end,status\n"
 GOOD = "orders,2026-01-31T09:00:00Z,2026-01-31T09:00:05Z,success\n"
