@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from functools import cache
 from typing import Any
 
@@ -9,16 +10,20 @@ from fastapi.routing import APIRoute
 from pydantic import TypeAdapter, ValidationError
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from app.api.main import describe_app
 from app.api.schemas.envelope import Failure
+from tests.kit.forks import ROOT
 
 JSON = "application/json"
+DOCUMENT = ROOT / "docs" / "reference" / "openapi.json"
 
 
 @cache
 def declared() -> dict[str, Any]:
-    """The operations of the document by path, then by method."""
-    paths: dict[str, Any] = describe_app().openapi()["paths"]
+    """The operations of the committed document by path, then by method.
+
+    Generating the document takes seconds, and another test checks that this copy is current.
+    """
+    paths: dict[str, Any] = json.loads(DOCUMENT.read_bytes())["paths"]
     return paths
 
 

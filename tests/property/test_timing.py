@@ -127,7 +127,6 @@ def is_fire(parts: list[str], moment: datetime) -> bool:
     )
 
 
-@pytest.mark.slow
 @given(FIVE, RECENT)
 @settings(max_examples=150)
 def test_a_walk_through_each_minute_in_utc_finds_the_same_fires(text: str, start: int) -> None:
@@ -279,6 +278,7 @@ def test_a_count_is_the_number_of_fires_under_every_policy(
     assert sorted(set(fires)) == fires
 
 
+@pytest.mark.slow
 @given(FIVE | FIXED, st.sampled_from(CHANGING), NEAR, st.sampled_from(["skip", "shift", "both"]))
 @settings(max_examples=400)
 def test_a_walk_through_each_minute_of_a_zone_finds_the_same_fires(

@@ -58,6 +58,7 @@ def test_an_episode_is_over_after_enough_usual_runs() -> None:
     assert (one.state, one.by) == (FindingState.RESOLVED, "analyst")
 
 
+@pytest.mark.slow
 def test_pure_noise_gives_at_most_one_finding_in_a_thousand_runs() -> None:
     told: Counter[str] = Counter()
     for seed in range(20):

@@ -12,6 +12,8 @@ from engine.state.messages.imports import ImportExecutions
 from tests.kit.door import Door
 from tests.kit.runs_of_the_past import batch, run
 
+pytestmark = pytest.mark.slow
+
 JOB = {"name": "orders", "schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/run"}}
 
 

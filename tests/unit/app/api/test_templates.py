@@ -10,6 +10,8 @@ import pytest
 
 from tests.kit.door import Door
 
+pytestmark = pytest.mark.slow
+
 SLACK = "/api/v1/templates/notification/slack-message"
 HOOK = "https://hooks.slack.com/services/T0/B0/verysecretpath"
 OWN = """

@@ -31,6 +31,8 @@ from tests.kit.access import ADMIN, bearer, guarded
 from tests.kit.served import Served
 from tests.unit.app.cli.conftest import server
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[4]
 JOB = {
     "name": "nightly",
