@@ -115,15 +115,18 @@ class Decider:
         """
         names = [*foreseen.jobs]
         over = ended(self._history, names, moments[0])
+        open_runs = self._view.open_executions()
+        # An attempt that was lost since the last moment, as in a failover, is due again by now.
+        due_by_us = max(moments[-1], self._view.now_us)
         open_now = [
             (
                 one.started_us or one.due_us,
                 foreseen.jobs[one.job_id],
                 one.trigger is Trigger.SCHEDULE,
             )
-            for one in self._view.open_executions()
+            for one in open_runs
             if one.job_id in foreseen.jobs
-            and (one.status is Status.RUNNING or (one.is_timed and one.due_us <= moments[-1]))
+            and (one.status is Status.RUNNING or (one.is_timed and one.due_us <= due_by_us))
         ]
         still = np.array(open_now, dtype=np.int64).reshape(-1, 3)
         begun = np.append(over.column("since_us").to_numpy(), still[:, 0])

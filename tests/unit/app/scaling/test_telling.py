@@ -7,9 +7,11 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+from app.scaling import deciding
 from app.scaling.telling import Telling
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.worker import Worker
+from engine.state.messages.executions import LoseAttempts, Lost
 from tests.kit.door import Door, open_door
 from tests.kit.program import Program
 
@@ -58,3 +60,23 @@ async def test_a_number_is_sent_until_it_arrives_and_then_when_it_changes(tmp_pa
             await client.delete("/api/v1/scalers/etl%2Fworkers")
             await leader.look()
             assert leader.told == {}
+
+
+async def test_a_run_that_is_recovered_during_a_decision_still_needs_a_worker(
+    tmp_path, monkeypatch
+):
+    async with open_door(tmp_path) as (door, client):
+        await client.post("/api/v1/scalers", json={"name": "workers", "namespace": "etl"})
+        job = {"name": "load", "namespace": "etl", "schedule": "@manually"}
+        await client.post("/api/v1/jobs", json=job | {"webhook": {"url": "http://127.0.0.1:9/"}})
+        run = (await client.post("/api/v1/jobs/etl/load/trigger")).json()["data"]["id"]
+        door.begin(run)
+        view, read_history = door.store.view, deciding.ended
+
+        def lose_the_attempt(*arguments):
+            door.store.apply(LoseAttempts(epoch=view.epoch, attempts=(Lost(run, 1),)))
+            return read_history(*arguments)
+
+        monkeypatch.setattr(deciding, "ended", lose_the_attempt)
+        scaler = view.resource("scaler/etl/workers")
+        assert door.services.decider.decide(scaler, door.clock.now_us()).workers == 1
