@@ -13,7 +13,6 @@ from typing import Any, Final, TypeAlias
 from urllib.parse import unquote
 
 import msgspec
-import orjson
 
 from engine.core.errors import InvalidDocument, Problem
 
@@ -107,6 +106,8 @@ def event_of(
 
 def _encoding_problem(event: Event) -> Problem | None:
     """Why an event cannot be stored as JSON, or None if it can."""
+    import orjson  # only nodes have it, and a plain chronosctl imports this module too
+
     try:
         text = orjson.dumps(event)
     except orjson.JSONEncodeError as error:
