@@ -184,8 +184,6 @@ _VICTIM = """
 import os, sys, time
 from pathlib import Path
 from tests.unit.engine.raft.pysync.group import Machine, Member
-
-pytestmark = pytest.mark.slow
 class Slow(Machine):
     def snapshot(self):
         data = super().snapshot()
