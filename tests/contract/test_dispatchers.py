@@ -212,15 +212,16 @@ def test_an_aborted_attempt_reports_nothing(bench: Bench, target: Target) -> Non
 
 
 def start_attempt_that_times_out(bench: Bench, target: Target) -> str:
-    """Return a run whose first attempt has reached the target and has most of its timeout left.
+    """Return a run whose first attempt has reached the target or has already timed out.
 
-    A slow machine may use up a short timeout before that, so longer ones are tried in turn.
+    Where attempts share their work, the next one must start well before the timeout. A slow machine
+    may use up a short timeout first, so longer ones are tried in turn.
     """
     for timeout_s in (1, 4, 16, 64):
         run, start = f"exe_{timeout_s}s", time.monotonic()
         bench.send(run, target.silent() | {"timeout": f"{timeout_s}s"})
         wait_for(lambda run=run: run in target.seen or bench.results)
-        if time.monotonic() - start < timeout_s / 2:
+        if not getattr(target, "goes_on", False) or time.monotonic() - start < timeout_s / 2:
             return run
         wait_for(lambda: bench.results)
         bench.results.clear()
