@@ -118,7 +118,6 @@ class Node:
             self._sending.start()
             base.live.start()
             await asyncio.to_thread(self.raft.start, least=self.history.watermark)
-            serving.sandbox.start()
             self._tasks += self._start_tasks()
             serving.start()
             self._pulse.start()

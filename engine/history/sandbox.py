@@ -33,6 +33,8 @@ Format = Literal["json", "csv", "arrow", "parquet"]
 Explain = Literal["", "plan", "analyze"]
 WORKERS_MAX: Final = 2
 KILL_EXTRA_S: Final = 3.0
+STARTUP_S: Final = 20.0
+"""Extra time for the first query of a worker, which includes starting the process."""
 FOREVER_US: Final = 1 << 60
 NARROWED: Final = (JOBS.name, *(table.name for table in STORED))
 """Tables of which somebody may see a part; steps are those of attempts."""
@@ -99,7 +101,7 @@ class Sql(Protocol):
 
 
 class SqlSandbox:
-    """A few warm workers, and the timer that ends them.
+    """A small pool of worker processes. The first query starts one, and later queries reuse it.
 
     Args:
         export_dir: the folder of the segments; the workers may read nothing else.
@@ -128,12 +130,7 @@ class SqlSandbox:
         self._idle: list[subprocess.Popen[bytes]] = []
         self._alive: set[subprocess.Popen[bytes]] = set()
         self._running: dict[str, Running] = {}
-        self._open = False
-
-    def start(self) -> None:
-        """Warm one worker up."""
         self._open = True
-        self._idle.append(self._spawn())
 
     def stop(self) -> None:
         """End all workers, also busy ones."""
@@ -252,7 +249,8 @@ class SqlSandbox:
     def _ask(self, running: Running, request: Document) -> SqlAnswer | list[str]:
         """The answer, or the days of old attempts without which there is none."""
         as_of = progress(self._export_dir)[1]
-        process = self._worker()
+        idle = self._take_idle_worker()
+        process = idle or self._spawn()
         with self._lock:
             running.process = process
             if running.cancelled:  # while it waited
@@ -263,7 +261,8 @@ class SqlSandbox:
             late.set()
             process.kill()
 
-        timer = threading.Timer(self._seconds_max + KILL_EXTRA_S, end_late)
+        startup_s = 0 if idle else STARTUP_S
+        timer = threading.Timer(startup_s + self._seconds_max + KILL_EXTRA_S, end_late)
         timer.start()
         try:
             answer = _exchange(process, request)
@@ -275,12 +274,6 @@ class SqlSandbox:
             answer = None  # its process is dead, or about to be
         if answer is None or late.is_set():
             self._end(process)
-            with self._lock:
-                cold = self._open and not self._idle
-            if cold:
-                fresh = self._spawn()  # warms up while the person reads the reason
-                with self._lock:
-                    self._idle.append(fresh)
             if running.cancelled:
                 raise _problem("was cancelled", "run it again")
             if late.is_set() or process.returncode == -14:  # SIGALRM, its own timer
@@ -310,14 +303,13 @@ class SqlSandbox:
             as_of_us=as_of,
         )
 
-    def _worker(self) -> subprocess.Popen[bytes]:
-        """A worker that waits for work, or a new one."""
+    def _take_idle_worker(self) -> subprocess.Popen[bytes] | None:
         with self._lock:
             process = self._idle.pop() if self._idle else None
         if process is not None and process.poll() is not None:
             self._end(process)
-            process = None
-        return process or self._spawn()
+            return None
+        return process
 
     def _spawn(self) -> subprocess.Popen[bytes]:
         options = {

@@ -41,7 +41,6 @@ def exported(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[History
 @pytest.fixture(scope="module")
 def sandbox(exported: tuple[History, Exporter]) -> Iterator[SqlSandbox]:
     sandbox = SqlSandbox(exported[0].export_dir, rows_max=5_000, seconds_max=60.0)
-    sandbox.start()
     yield sandbox
     sandbox.stop()
 
@@ -50,7 +49,6 @@ def sandbox(exported: tuple[History, Exporter]) -> Iterator[SqlSandbox]:
 def hasty(exported: tuple[History, Exporter]) -> Iterator[SqlSandbox]:
     """One whose limit of time is the matter."""
     sandbox = SqlSandbox(exported[0].export_dir, seconds_max=1.0)
-    sandbox.start()
     yield sandbox
     sandbox.stop()
 
@@ -66,7 +64,6 @@ def test_every_published_table_answers_with_the_columns_of_its_schema(sandbox: S
 
 def test_tables_without_any_segment_are_empty_tables(tmp_path: Path) -> None:
     sandbox = SqlSandbox(tmp_path, seconds_max=60.0)
-    sandbox.start()
     try:
         for table in sandbox.schema():
             answer = sandbox.query(f"SELECT * FROM {table['name']}", 10)
@@ -192,10 +189,12 @@ def test_a_query_that_takes_too_much_ends_with_a_reason(
         hasty.query(sql, 10)
 
 
-def test_a_worker_that_died_is_replaced(exported: tuple[History, Exporter]) -> None:
+def test_a_worker_starts_on_demand_is_reused_and_is_replaced_if_it_dies(exported) -> None:
     sandbox = SqlSandbox(exported[0].export_dir)
-    sandbox.start()
     try:
+        assert not sandbox._alive
+        for number in (1, 2):
+            assert sandbox.query(f"SELECT {number}", 1).rows == [[number]]
         (worker,) = sandbox._alive
         os.kill(worker.pid, 9)
         worker.wait()

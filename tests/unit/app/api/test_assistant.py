@@ -149,7 +149,6 @@ async def test_questions_become_sql_that_the_sandbox_runs(
     await client.post("/api/v1/demo?history=7d")
     assert door.history.wait_for(door.store.index, 60)
     door.export()
-    door.sandbox.start()
     rows, of_each = 0, {shows: question for question, shows, *_ in reversed(questions())}
     for shows, question in of_each.items():
         told = (await client.post("/api/v1/assistant/query", json={"input": question})).json()

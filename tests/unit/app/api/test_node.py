@@ -88,7 +88,6 @@ async def test_a_schedule_is_previewed_in_words(client: httpx.AsyncClient) -> No
 
 
 async def test_sql_answers_json_csv_and_arrow(door: Door, client: httpx.AsyncClient) -> None:
-    door.sandbox.start()
     question = {"sql": "SELECT 1 AS one, 'a' AS letter"}
     data = (await client.post("/api/v1/sql", json=question)).json()["data"]
     assert data["rows"] == [[1, "a"]]
