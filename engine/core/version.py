@@ -6,7 +6,7 @@ VERSION = "0.1.2"
 BUILT_US = 1_796_083_200_000_000
 """The first of the month of the release: a clock that shows less is wrong."""
 
-LEVEL = 3
+LEVEL = 4
 """Up to where this build understands the log; `engine/state/features.py` says what needs which.
 
 0: all that was there before levels were counted.
@@ -19,6 +19,7 @@ LEVEL = 3
    fire times in line, waits that a target asks for, answers after which nothing is tried again; a
    time of the log that can be set back (`engine/state/rules/time.py`); what was sent under a
    caller's key; edits that change nothing make no version; redrives.
+4: the rules of release 0.1.2, which `engine/state/rules` applies where `context.level >= 4`.
 """
 
 RELEASED_LEVEL = 2

@@ -1,7 +1,7 @@
-"""A node as the build before this one: `python -m tests.cluster.older_node [serve's arguments]`.
+"""A node that acts like the first release: `python -m tests.cluster.older_node [arguments]`.
 
-It understands the log up to the level before this build's, says so, and stops at an entry of a
-later one: nodes of this build beside it must hold back what came since.
+It reports that release's log level and stops at an entry of a later level, so current nodes in the
+same cluster must not use anything newer.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from engine.core import version
 from engine.state import entry, view
 
 if __name__ == "__main__":
-    version.LEVEL -= 1
+    version.LEVEL = version.RELEASED_LEVEL
     room_settings.LEVEL = control.LEVEL = view.LEVEL = entry.LEVEL = version.LEVEL
     room_settings.VERSION = control.VERSION = status.VERSION = "0.1.0"
     serve.main()

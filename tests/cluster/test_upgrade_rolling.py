@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from engine.core.version import LEVEL, VERSION
+from engine.core.version import LEVEL, RELEASED_LEVEL, VERSION
 from tests.cluster.jobs_at_work import caught_up, check_nothing_missed, start_jobs, stop_jobs
 from tests.cluster.shares_at_work import check_shares, give_permit_back, use_shares
 from tests.kit.cluster import Cluster, cluster, target, wait_for
@@ -30,7 +30,7 @@ def levels(nodes: Cluster) -> tuple[list[int], set[int]]:
 
 def test_nodes_of_two_builds_run_together_and_are_upgraded_one_by_one(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 3, OLDER) as nodes:
-        assert levels(nodes) == ([LEVEL - 1] * 3, {LEVEL - 1})
+        assert levels(nodes) == ([RELEASED_LEVEL] * 3, {RELEASED_LEVEL})
         start_jobs(nodes, sink.url)
         this = nodes.nodes[0].program = ("app.cli.serve",)
         for done, node in enumerate(nodes.nodes, start=1):
@@ -40,8 +40,8 @@ def test_nodes_of_two_builds_run_together_and_are_upgraded_one_by_one(tmp_path: 
             node.program = this
             node.start()
             caught_up(nodes, node)
-            own = [LEVEL] * done + [LEVEL - 1] * (3 - done)
-            least = LEVEL if done == 3 else LEVEL - 1
+            own = [LEVEL] * done + [RELEASED_LEVEL] * (3 - done)
+            least = LEVEL if done == 3 else RELEASED_LEVEL
             wait_for(lambda own=own, least=least: levels(nodes) == (own, {least}))  # type: ignore[misc]  # bound at once
             versions = sorted(row["version"] for row in node.status()["nodes"])
             assert versions == ["0.1.0"] * (3 - done) + [VERSION] * done
