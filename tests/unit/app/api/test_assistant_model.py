@@ -32,7 +32,6 @@ async def asked(
     told = {"api": request.param, "url": model.url, "model": "small-one", "key": KEY}
     settings = {"cluster": {"data_dir": str(tmp_path)}, "assistant": told}
     async with open_door(tmp_path, load_config(None, settings)) as opened:
-        opened[0].sandbox.start()
         yield opened
 
 

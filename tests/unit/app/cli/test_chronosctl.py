@@ -150,7 +150,6 @@ def test_a_job_is_switched_triggered_and_deleted(run: Run, door: Door, tmp_path:
 def test_rows_are_written_to_a_file_of_the_form_that_its_name_says(
     run: Run, door: Door, tmp_path: Path
 ) -> None:
-    door.sandbox.start()
     for name, read in (("a.parquet", "read_parquet"), ("a.csv", "read_csv")):
         file = tmp_path / name
         asked = ("sql", "SELECT $n AS answer", "--param", "n=42", "--file", str(file))
@@ -176,7 +175,6 @@ def test_schedules_sql_cluster_and_demo_are_a_word_away(run: Run, door: Door) ->
     window = ("job", "explain", "@daily", "--window", "1h", "--window-start")
     assert run(*window, "fixed").exit_code == 0
     assert "window_start" in run(*window, "late").output
-    door.sandbox.start()
     assert printed(run("sql", "SELECT 42 AS answer", "-o", "json")) == [{"answer": 42}]
     status = run("cluster", "status")
     assert "chronos-1" in status.stdout
