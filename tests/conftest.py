@@ -42,13 +42,14 @@ def pytest_configure(config):
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection():
-    """Keep the garbage collector away from what is imported: one pass over it takes 0.3 s."""
+    """Keep the garbage collector away from what is imported, and run it less often afterwards."""
     gc.disable()
     try:
         return (yield)
     finally:
         gc.collect()
         gc.freeze()
+        gc.set_threshold(50_000)
         gc.enable()
 
 
