@@ -1,4 +1,6 @@
 # Everything a person types. Each target sets up what it needs first.
+# The interpreter from which .venv is created.
+PYTHON ?= python3
 PY := .venv/bin/python
 STAMP := .venv/.stamp
 # Without bytecode, every process that a test starts would compile all modules again.
@@ -13,10 +15,10 @@ run: setup          ## the console with an embedded node
 setup: $(STAMP)     ## a .venv from the lock file; a no-op when current
 
 $(STAMP): uv.lock pyproject.toml
-	@command -v python3 >/dev/null || { echo "python3 (3.11 or newer) is needed: apt-get install python3 python3-venv"; exit 1; }
-	@python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { echo "Python 3.11 or newer is needed"; exit 1; }
+	@command -v $(PYTHON) >/dev/null || { echo "python3 (3.11 or newer) is needed: apt-get install python3 python3-venv"; exit 1; }
+	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { echo "Python 3.11 or newer is needed"; exit 1; }
 	@echo "Setting up .venv from uv.lock (about a minute the first time) ..."
-	@test -x $(PY) || python3 -m venv .venv || { echo "the venv module is needed: apt-get install python3-venv"; exit 1; }
+	@test -x $(PY) || $(PYTHON) -m venv .venv || { echo "the venv module is needed: apt-get install python3-venv"; exit 1; }
 	@$(PY) -m pip --version >/dev/null 2>&1 || $(PY) -m ensurepip
 	@$(PY) -m pip install --quiet --disable-pip-version-check "uv>=0.9"
 	@$(PY) -m uv sync --frozen --inexact --compile-bytecode
