@@ -12,12 +12,10 @@ from hypothesis import HealthCheck, settings
 
 from tests.kit.cluster import Node
 from tests.kit.console import Console
-from tests.kit.forks import Forks
+from tests.kit.forks import NODE_MODULES, Forks
 
 pytest_plugins = ["tests.kit.suites"]
 
-NODE = ("app.process", "app.observe.logs", "app.cli.cluster", "app.cli.console")
-"""What `chronos serve` imports."""
 CONSOLE = ("streamlit.web.cli", "uvicorn", "httpx", "pandas", "pyarrow", "plotly.graph_objects")
 """The libraries that take most of a console's start-up."""
 
@@ -61,7 +59,7 @@ def pytest_xdist_auto_num_workers() -> int:
 @pytest.fixture(scope="session", autouse=True)
 def forks() -> Iterator[None]:
     """Start nodes and consoles as forks of a process that has already imported their modules."""
-    Node.forks, Console.forks = Forks(*NODE), Forks(*CONSOLE, servers=1)
+    Node.forks, Console.forks = Forks(*NODE_MODULES), Forks(*CONSOLE, servers=1)
     yield
     Node.forks.close()
     Console.forks.close()

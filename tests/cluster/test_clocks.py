@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from datetime import datetime
 from pathlib import Path
 from typing import Any
@@ -13,9 +13,10 @@ import httpx
 import pytest
 
 from tests.kit.cluster import job, target, wait_for
+from tests.kit.forks import NODE_MODULES, Forks
 from tests.kit.programs import require
 from tests.torture.ground import Loopback, find_libfaketime
-from tests.torture.nodes import Group, Node
+from tests.torture.nodes import Group, Node, faketime_environment
 
 pytestmark = [pytest.mark.cluster, pytest.mark.external]
 
@@ -23,12 +24,26 @@ FAR_S = 3_600
 LIBRARY = find_libfaketime()
 
 
-@contextmanager
-def started(folder: Path) -> Iterator[Group]:
-    """Three nodes, each with a clock that can be set."""
+@pytest.fixture(scope="module")
+def faketime_forks(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Forks]:
+    """Starts nodes from one process that has libfaketime loaded."""
     require(LIBRARY is not None, "libfaketime (apt-get install libfaketime)")
+    clock_file = tmp_path_factory.mktemp("faketime") / "clock"
+    clock_file.write_text("+0\n")
+    environment = faketime_environment(LIBRARY, clock_file)
+    with closing(
+        Forks(*NODE_MODULES, servers=1, environment=environment, new_session=True)
+    ) as forks:
+        yield forks
+
+
+@contextmanager
+def started(folder: Path, forks: Forks) -> Iterator[Group]:
+    """Three nodes, each with a clock that can be set."""
     ground = Loopback(3)
-    nodes = [Node(k, ground, 3, folder / f"n{k + 1}", libfaketime=LIBRARY) for k in range(3)]
+    nodes = [
+        Node(k, ground, 3, folder / f"n{k + 1}", libfaketime=LIBRARY, forks=forks) for k in range(3)
+    ]
     group = Group(nodes)
     try:
         group.start()
@@ -39,15 +54,15 @@ def started(folder: Path) -> Iterator[Group]:
 
 
 @pytest.fixture
-def own_group(tmp_path: Path) -> Iterator[Group]:
+def own_group(tmp_path: Path, faketime_forks: Forks) -> Iterator[Group]:
     """Nodes whose common time a test may move."""
-    with started(tmp_path) as group:
+    with started(tmp_path, faketime_forks) as group:
         yield group
 
 
 @pytest.fixture(scope="module")
-def lasting(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Group]:
-    with started(tmp_path_factory.mktemp("clocks")) as group:
+def lasting(tmp_path_factory: pytest.TempPathFactory, faketime_forks: Forks) -> Iterator[Group]:
+    with started(tmp_path_factory.mktemp("clocks"), faketime_forks) as group:
         yield group
 
 

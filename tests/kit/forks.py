@@ -18,13 +18,15 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import IO, Any
 
 ROOT = Path(__file__).resolve().parents[2]
 ONE_THREAD = {"OPENBLAS_NUM_THREADS": "1", "JE_ARROW_MALLOC_CONF": "background_thread:false"}
 """Else NumPy and Arrow begin threads when they are imported, and a fork would lose them."""
+NODE_MODULES = ("app.process", "app.observe.logs", "app.cli.cluster", "app.cli.console")
+"""What `chronos serve` imports."""
 
 
 class Forked:
@@ -62,12 +64,12 @@ class Forked:
 class Server:
     """A process that has imported modules, and is asked for children."""
 
-    def __init__(self, modules: Sequence[str]):
+    def __init__(self, modules: Sequence[str], environment: Mapping[str, str]):
         self._asked = threading.Lock()
         self._process = subprocess.Popen(
             [sys.executable, "-m", "tests.kit.forks", *modules],
             cwd=ROOT,
-            env=os.environ | ONE_THREAD,
+            env=os.environ | ONE_THREAD | environment,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
         )
@@ -93,9 +95,20 @@ class Forks:
 
     By default there are two, used in turn: children of one have the same hash seed, so replicas
     that depend on the order of a set would agree by chance.
+
+    `environment` is for variables that take effect when a process starts, such as `LD_PRELOAD`.
+    With `new_session`, each child leads its own session and process group.
     """
 
-    def __init__(self, *modules: str, servers: int = 2):
+    def __init__(
+        self,
+        *modules: str,
+        servers: int = 2,
+        environment: Mapping[str, str] | None = None,
+        new_session: bool = False,
+    ):
+        self._environment = environment or {}
+        self._new_session = new_session
         self._modules = modules
         self._count = servers
         self._servers: list[Server] = []
@@ -106,10 +119,11 @@ class Forks:
     ) -> Forked:
         """As `python -m module arguments` in the root folder, writing to the end of `log`."""
         if not self._servers:
-            self._servers = [Server(self._modules) for _ in range(self._count)]
+            self._servers = [Server(self._modules, self._environment) for _ in range(self._count)]
         server = self._servers[next(self._turns) % self._count]
         request = {"module": module, "arguments": list(arguments), "log": log.name}
-        return Forked(server, server.ask(request | {"environment": os.environ | environment}))
+        options = {"environment": os.environ | environment, "new_session": self._new_session}
+        return Forked(server, server.ask(request | options))
 
     def close(self) -> None:
         for server in self._servers:
@@ -136,6 +150,8 @@ def _serve() -> dict[str, Any] | None:
 
 def _become(asked: dict[str, Any]) -> None:
     """Run the module as if this process had been started for it."""
+    if asked["new_session"]:
+        os.setsid()
     nothing = os.open(os.devnull, os.O_RDONLY)
     log = os.open(asked["log"], os.O_WRONLY | os.O_APPEND)
     for old, new in ((nothing, 0), (log, 1), (log, 2)):

@@ -17,6 +17,7 @@ import httpx
 import yaml
 
 from tests.kit.cluster import ROOT, wait_for
+from tests.kit.forks import Forked, Forks
 from tests.torture.ground import Ground
 
 KEY = "torture-key-of-this-run"
@@ -31,6 +32,17 @@ HTTP = httpx.Client(
 Refused = (httpx.HTTPError, ValueError, KeyError)
 
 
+def faketime_environment(library: Path, clock_file: Path) -> dict[str, str]:
+    """Variables that shift a process's wall clock by the offset in `clock_file`."""
+    return {
+        "LD_PRELOAD": str(library),
+        "FAKETIME_TIMESTAMP_FILE": str(clock_file),
+        "FAKETIME_NO_CACHE": "1",
+        "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+        "DONT_FAKE_MONOTONIC": "1",
+    }
+
+
 class Node:
     """One node: its folder holds settings, log, clock and data.
 
@@ -41,6 +53,7 @@ class Node:
         folder: of this node; made.
         libfaketime: with it the node's clock can be stepped while it runs.
         small_disk: whether its data lies on a small disk that can be filled.
+        forks: starts the node faster, in a new session; only for nodes on loopback.
     """
 
     def __init__(
@@ -52,10 +65,12 @@ class Node:
         *,
         libfaketime: Path | None = None,
         small_disk: bool = False,
+        forks: Forks | None = None,
     ):
+        self._forks = forks
         self.number, self.name = number, f"n{number + 1}"
         self.folder, self.data = folder, folder / "data"
-        self.process: subprocess.Popen[bytes] | None = None
+        self.process: subprocess.Popen[bytes] | Forked | None = None
         self.stopped = False
         self._ground = ground
         self._libfaketime, self._small_disk = libfaketime, small_disk
@@ -97,21 +112,23 @@ class Node:
     # ---- life -----------------------------------------------------------------------------------
 
     def start(self) -> None:
-        command = [*self._ground.prefix(self.number), sys.executable, "-m", "app.cli.serve"]
-        command += ["serve", "--config", str(self.folder / "node.yaml")]
-        environment = dict(os.environ)
+        arguments = ["serve", "--config", str(self.folder / "node.yaml")]
+        clock = {}
         if self._libfaketime is not None:
-            environment |= {
-                "LD_PRELOAD": str(self._libfaketime),
-                "FAKETIME_TIMESTAMP_FILE": str(self.folder / "clock"),
-                "FAKETIME_NO_CACHE": "1",
-                "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-                "DONT_FAKE_MONOTONIC": "1",
-            }
+            clock = faketime_environment(self._libfaketime, self.folder / "clock")
         with (self.folder / "node.log").open("ab") as log:
-            self.process = subprocess.Popen(
-                command, cwd=ROOT, env=environment, stdout=log, stderr=log, start_new_session=True
-            )
+            if self._forks is not None:
+                self.process = self._forks.start("app.cli.serve", arguments, log, **clock)
+            else:
+                program = [*self._ground.prefix(self.number), sys.executable, "-m", "app.cli.serve"]
+                self.process = subprocess.Popen(
+                    [*program, *arguments],
+                    cwd=ROOT,
+                    env=os.environ | clock,
+                    stdout=log,
+                    stderr=log,
+                    start_new_session=True,
+                )
         self.stopped = False
 
     def kill(self) -> None:
