@@ -134,10 +134,22 @@ def jobs_run_by(spec: JobSpec) -> frozenset[str]:
     """The jobs that a workflow's steps run, each as `namespace/name`."""
     if not spec.is_workflow or spec.target is None:
         return frozenset()
-    nodes = spec.target.options["nodes"].values()
-    refs = (node["config"] for node in nodes if node["type"] in ("job", "sub_workflow"))
-    names = (str(config.get("job") or config.get("workflow")) for config in refs)
-    return frozenset(name if "/" in name else f"{spec.namespace}/{name}" for name in names)
+    return frozenset(job_run_by(spec, name) for name in spec.target.options["nodes"]) - {""}
+
+
+def job_run_by(workflow: JobSpec, step: str) -> str:
+    """The job that a step runs, as `namespace/name`. Empty unless the step runs another job."""
+    assert workflow.target is not None
+    node = workflow.target.options["nodes"][step]
+    if node["type"] not in ("job", "sub_workflow"):
+        return ""
+    name = str(node["config"].get("job") or node["config"].get("workflow"))
+    return name if "/" in name else f"{workflow.namespace}/{name}"
+
+
+def semaphores_of(spec: JobSpec) -> list[str]:
+    """The semaphores that a job or any of its own steps needs, each as `namespace/name`."""
+    return [name for request in (spec, *spec.steps.values()) for name in request.semaphores]
 
 
 def is_own(node: Node) -> bool:

@@ -117,6 +117,8 @@ def _request(name: str, node: Node, namespace: str, read: ReadJob) -> JobSpec:
         hint = one_of(node.type, STEPS)
         raise InvalidDocument([Problem("type", f"{node.type!r} is no type of step", hint)])
     given = {field: getattr(node, field) for field in OF_JOBS if getattr(node, field)}
+    if node.semaphores:
+        given["semaphores"] = [*node.semaphores]
     what = {"dispatch": {"type": protocol, protocol: node.config}}
     document = {"name": name.lstrip("_-") or "step", "namespace": namespace, "schedule": MANUALLY}
     try:

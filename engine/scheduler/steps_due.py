@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import heapq
 from collections import defaultdict
+from typing import Final
 
+from engine.core.clock import SECOND_US
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.policy.runs import RunPolicies
 from engine.model.execution import ELSEWHERE
@@ -19,6 +21,9 @@ from engine.state.messages.workflows import (
 )
 from engine.state.view import View
 
+DEADLOCK_CHECK_US: Final = SECOND_US
+"""How often waiting steps are checked for deadlocks."""
+
 
 class StepsDue:
     """Follows the log by `take`, and plans by `plan`, while this node leads."""
@@ -31,12 +36,14 @@ class StepsDue:
         self._behind: defaultdict[JobId, set[ExecutionId]] = defaultdict(set)
         """Runs that wait for the end of a job's, by the job."""
         self._held: set[ExecutionId] = set()
+        self._next_check_us: Instant = 0
 
     def rebuild(self) -> None:
         """Start over from the state."""
         self._moved = dict.fromkeys(self._view.flows())
         self._later, self._held = [], set()
         self._behind.clear()
+        self._next_check_us = 0
 
     def take(self, committed: Committed) -> None:
         """Note in which runs an entry made something happen."""
@@ -67,6 +74,13 @@ class StepsDue:
         """What to propose for them; None where there is nothing."""
         while self._later and self._later[0][0] <= log_now:
             self._moved[heapq.heappop(self._later)[1]] = None
+        if (self._behind or self._view.has_queued_runs) and log_now >= self._next_check_us:
+            self._next_check_us = log_now + DEADLOCK_CHECK_US
+            # An edit, or a change in what the other run waits for, can also unblock a step.
+            self._moved |= dict.fromkeys(sorted(set().union(*self._behind.values())))
+            self._behind.clear()
+            if deadlock := self._view.deadlock():
+                return AdvanceWorkflows(epoch=epoch, deadlocked=(deadlock.run,))
         self._moved |= dict.fromkeys(self._held)
         if not self._moved:
             return None

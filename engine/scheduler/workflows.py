@@ -215,8 +215,9 @@ class _Plan:
         if self._holds(job):
             return
         if job.spec.concurrency is not Concurrency.ALLOW:
-            if job.spec.concurrency is Concurrency.FORBID and self._view.is_busy(job.id):
-                self.behind.append(job.id)
+            # Also if the job is idle: a step of another run in the same entry may start it first.
+            self.behind.append(job.id)
+            if self._view.is_step_blocked(job, self._progress.run):
                 return
             room = 1
         places: Iterable[int] = (-1,)

@@ -131,6 +131,18 @@ def asked(state: State, spec: JobSpec, at: Instant) -> Answer:
     return Answer(reason=f"dependencies: {_listed(others)}") if others else BEGINS
 
 
+def awaited_runs(state: State, execution: Execution) -> list[list[ExecutionId]]:
+    """The open runs that a dependent run waits for: one run of every group must end."""
+    given = state.jobs[execution.job_id].spec.dependencies
+    if given is None or execution.id in state.awaited.ready:
+        return []
+    fates = [fate_at(state, job_id, execution.scheduled_us) for job_id in execution.after]
+    runs = [fate.runs[-1] for fate in fates if fate and fate.status is Status.PENDING]
+    if given.condition in (Condition.ALL_SUCCESS, Condition.ALL_COMPLETE):
+        return [[run] for run in runs]
+    return [runs] if runs and None not in fates else []
+
+
 def _suits(status: Status, condition: Condition) -> bool:
     if condition is Condition.ALL_COMPLETE:
         return True

@@ -63,4 +63,6 @@ def needed_by(spec: JobSpec) -> tuple[int, str]:
         found.append((3, "a range that goes around, such as 20-2"))
     if spec.webhook.accepted is not None:
         found.append((3, "a target that works on after 202"))
+    if any(step.semaphores for step in spec.steps.values()):
+        found.append((4, "semaphores of a workflow step"))
     return max(found, default=(0, ""))

@@ -16,6 +16,7 @@ from engine.state.messages import Accepted, Committed, Event, Rejected, Result
 from engine.state.rules.audit import know
 from engine.state.rules.registry import DECIDES, EVOLVES, Context
 from engine.state.rules.replicas import with_notes
+from engine.state.rules.shares import release_workflow_slots
 from engine.state.rules.time import OUTDATED, is_outdated
 from engine.state.state import REQUEST_AGE_US_MAX, REQUESTS_MAX, Remembered, State
 
@@ -47,6 +48,10 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
             state.leapt_us = entry.at
         state.now = entry.at
     state.applied_index = index
+    level = entry.level if entry.level >= 4 else 0
+    if level != state.level:
+        state.level = level
+        release_workflow_slots(state)
     person = know(state, entry.actor, index) if entry.origin.salt else ""
     known = state.requests.get(entry.request_id) if entry.request_id else None
     if known is not None:

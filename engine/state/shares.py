@@ -1,8 +1,11 @@
 """Places that runs share: permits of semaphores, and what a namespace may run at once.
 
 A run takes all of its places or none when it begins, and gives them back when it is over; it keeps
-them between two attempts. So whoever holds a place waits for no other, and nobody blocks another
-for ever. Who finds none gets in line, and nobody new passes a line.
+them between two attempts. Who finds none gets in line, and nobody new passes a line.
+
+A workflow run waits for its steps while it holds its places. It therefore takes no slot of its
+namespace, and lends each of its permits to one step at a time. `deadlocks.py` finds the cycles
+that remain possible.
 
 `engine/state/rules/shares.py` writes what is asked here.
 """
@@ -32,6 +35,8 @@ LOOK_MAX: Final = 1_000
 """So many of a line are looked at for one that can begin."""
 _NAMESPACE: Final = key_of("namespace", "", "")
 _SEMAPHORE: Final = "semaphore/"
+_LOAN: Final = "loan/"
+"""A permit that a workflow run lends has the key `loan/RUN/semaphore/NAMESPACE/NAME`."""
 
 
 @dataclass(slots=True)
@@ -68,9 +73,37 @@ def is_bounded(state: State, job: Job) -> bool:
 def places_for(state: State, job: Job) -> tuple[str, ...]:
     """What a run of a job needs: its semaphores, then a place of its namespace if that has some."""
     places = tuple(_SEMAPHORE + name for name in job.spec.semaphores)
-    if RUNNING in state.shares.quotas.get(job.namespace, ()):
+    if RUNNING in state.shares.quotas.get(job.namespace, ()) and takes_slot(state, job):
         return (*places, _NAMESPACE + job.namespace)
     return places
+
+
+def takes_slot(state: State, job: Job) -> bool:
+    """Whether a run of a job counts against the concurrency quota of its namespace."""
+    return state.level < 4 or not job.spec.is_workflow
+
+
+def is_slot(key: str) -> bool:
+    """Whether a key is that of a namespace's concurrency slots, as opposed to permits."""
+    return key.startswith(_NAMESPACE)
+
+
+def with_loans(state: State, execution: Execution, places: tuple[str, ...]) -> tuple[str, ...]:
+    """The places, with a loan instead of each permit that an enclosing workflow run holds."""
+    if execution.part is None or state.level < 4:
+        return places
+    loans = {
+        _lent(key): f"{_LOAN}{run.id}/{_lent(key)}"
+        for run in reversed(state.lineage(execution)[1:])  # the innermost holder lends
+        for key in run.permits
+        if not is_slot(key)
+    }
+    return tuple(loans.get(key, key) for key in places)
+
+
+def _lent(key: str) -> str:
+    """The key of the semaphore behind a loan. Any other key is returned unchanged."""
+    return key.split("/", 2)[2] if key.startswith(_LOAN) else key
 
 
 def lines_at(places: tuple[str, ...]) -> tuple[str, ...]:
@@ -78,7 +111,7 @@ def lines_at(places: tuple[str, ...]) -> tuple[str, ...]:
 
     So who waits for a semaphore keeps nobody else of its namespace waiting.
     """
-    return tuple(key for key in places if key.startswith(_SEMAPHORE)) or places
+    return tuple(key for key in places if not is_slot(key)) or places
 
 
 def places_at(state: State, key: str) -> int:
@@ -86,12 +119,20 @@ def places_at(state: State, key: str) -> int:
     if key.startswith(_NAMESPACE):
         quotas = state.shares.quotas.get(key.removeprefix(_NAMESPACE), {})
         return quotas.get(RUNNING, UNBOUNDED)
+    if key.startswith(_LOAN):
+        return 1
     semaphore = state.resources.get(key)
     return semaphore.body.get("permits", 1) if semaphore else UNBOUNDED
 
 
 def _free(state: State, key: str) -> int:
     return places_at(state, key) - len(state.shares.holders.get(key, ()))
+
+
+def exhausted(state: State, execution: Execution) -> list[str]:
+    """The semaphores that a queued run needs and whose permits are all held by other runs."""
+    held = (key for key in execution.permits if key in state.shares.holders)
+    return [key for key in held if not is_slot(key) and _free(state, key) <= 0]
 
 
 def lacking(
@@ -152,8 +193,8 @@ def room_for(state: State, job: Job, at: Instant, leaving: Collection[ExecutionI
 
 def place_words(state: State, key: str) -> str:
     """What a run waits for."""
-    if key.startswith(_SEMAPHORE):
-        return f"the semaphore {key.removeprefix(_SEMAPHORE)}"
+    if not is_slot(key):
+        return f"the semaphore {_lent(key).removeprefix(_SEMAPHORE)}"
     namespace = key.removeprefix(_NAMESPACE)
     return f"one of the {places_at(state, key):,} runs that namespace {namespace} may have at once"
 
@@ -216,14 +257,24 @@ def begun_this_minute(state: State, namespace: str) -> int:
 
 
 def _wanted(state: State, identity: ExecutionId) -> tuple[str, ...]:
-    return places_for(state, state.job_of(state.executions[identity]))
+    execution = state.executions[identity]
+    return with_loans(state, execution, places_for(state, state.job_of(execution)))
 
 
 def _is_left(
     state: State, key: str, identity: ExecutionId, taken: int, begins: Collection[ExecutionId]
 ) -> bool:
     left = _free(state, key) - taken
-    if key.startswith(_SEMAPHORE):
+    if left == 1 and not is_slot(key):
         first = next(iter(state.shares.lines.get(key, ())), identity)
-        left -= first != identity and first not in begins
+        return first == identity or first in begins or _waits_for_workflow(state, first)
     return left > 0
+
+
+def _waits_for_workflow(state: State, identity: ExecutionId) -> bool:
+    """Whether a queued run needs a permit that a workflow run holds.
+
+    No other permit is reserved for such a run, because the workflow's steps may need that one.
+    """
+    keys = exhausted(state, state.executions[identity]) if state.flows else ()
+    return any(holder in state.flows for key in keys for holder in state.shares.holders[key])

@@ -113,7 +113,8 @@ class State:
     `people` has by name what stands for somebody in the audit, `erased` by that the names that were
     erased lately. `audit_head` is what was signed last, by the entry `audit_signed`.
     `flows` has how far the runs of workflows are, by their executions. `register` is what this
-    cluster agreed on with other regions.
+    cluster agreed on with other regions. `level` is that of the entry being applied, or of the
+    latest one, and 0 below level 4. Rules that have no `Context` read it.
     """
 
     format: int = 2
@@ -168,6 +169,7 @@ class State:
     trials: dict[str, Trial] = field(default_factory=dict)
     register: Register = field(default_factory=Register)
     replicas: Replicas = field(default_factory=Replicas)
+    level: int = 0
 
     def long_ago(self, age_us: int) -> Instant:
         """Before when things are so old; never, while the time may be wrong.
@@ -218,6 +220,13 @@ class State:
         """The job by the version that takes its next run, or that with so many `ahead` of it."""
         canary = self.canaries.get(job.id)
         return job if canary is None or canary.takes(canary.runs + ahead) else self.proven(job)
+
+    def lineage(self, execution: Execution) -> list[Execution]:
+        """An execution and the workflow runs that it is a step of, the outermost last."""
+        runs = [execution]
+        while (part := runs[-1].part) and (parent := self.executions.get(part.run)):
+            runs.append(parent)
+        return runs
 
     def _step(self, execution: Execution) -> Job:
         assert execution.part is not None

@@ -44,6 +44,7 @@ from engine.model.trial import Trial
 from engine.model.workflow import is_step, step_job, workflow_id
 from engine.proof.head import AuditHead
 from engine.state.awaited import next_asked
+from engine.state.deadlocks import Deadlock, find_deadlock
 from engine.state.flows import Flow, Progress
 from engine.state.messages import Result
 from engine.state.messages.cluster import NodeRegistered
@@ -52,6 +53,7 @@ from engine.state.replicated import Replicated
 from engine.state.shares import Use, begun_this_minute, next_in_line, use_of, weight_of
 from engine.state.spent import is_spent
 from engine.state.state import LastRun, State
+from engine.state.step_overlap import blockers
 from engine.state.subscriptions import Delivered
 from engine.state.workers import Missed, Worker, lines_for, missed, next_for, silent
 from engine.timing.closures import Closures
@@ -596,6 +598,23 @@ class View:
                 items={name: replace(one) for name, one in flow.items.items()},
                 is_over=bool(execution.started_us) and not flow.open,
             )
+
+    def is_step_blocked(self, job: Job, run: Execution) -> bool:
+        """Whether a step of a workflow run has to wait for other open runs of its job."""
+        with self._lock:
+            return bool(blockers(self._state, job, run))
+
+    def deadlock(self) -> Deadlock | None:
+        """A deadlock between workflow runs that the state machine can resolve, if there is any."""
+        if not self._state.flows or self._state.level < 4:
+            return None
+        with self._lock:
+            return find_deadlock(self._state)
+
+    @property
+    def has_queued_runs(self) -> bool:
+        """Whether any run waits for a semaphore or for a slot of its namespace."""
+        return bool(self._state.shares.lines)
 
     def circuits(self) -> list[Circuit]:
         """The targets that are not called as usual."""

@@ -68,6 +68,7 @@ class Flows(Log):
         due = [
             one for one in self.state.executions.values() if one.is_timed and one.due_us <= self.now
         ]
+        due += self.view.next_in_line(1_000)
         if due:
             begins = tuple(Begin(one.id, one.attempt) for one in due)
             self.ok(StartExecutions(epoch=self.state.epoch, begins=begins))
@@ -85,7 +86,7 @@ class Flows(Log):
         ]
         if running:
             self.ok(RecordExecutions(results=tuple(map(self._answered, running))))
-        return bool(command or running)
+        return bool(command or running or self.view.next_in_line(1))
 
     def _answered(self, one: Execution) -> AttemptResult:
         name = self.state.sent_by(one).name.rpartition(".")[2]

@@ -57,6 +57,8 @@ class AdvanceWorkflows(Command, frozen=True, kw_only=True):
     going: tuple[Going, ...] = ()
     over: tuple[ExecutionId, ...] = ()
     """Runs of which no step is open."""
+    deadlocked: tuple[ExecutionId, ...] = ()
+    """Runs that the leader found in a deadlock (level 4). The state machine checks again."""
 
 
 class AnswerStep(Command, frozen=True, kw_only=True):
@@ -100,6 +102,14 @@ class StepBegun(Event, frozen=True, kw_only=True):
     part: Part
     execution: ExecutionId
     at: Instant
+
+
+class EntriesAbandoned(Event, frozen=True, kw_only=True):
+    """The entries of a fan-out step that have not started will not start, and count as failed."""
+
+    run: ExecutionId
+    node: str
+    error: str
 
 
 class FlowUndone(Event, frozen=True, kw_only=True):

@@ -21,6 +21,7 @@ from engine.model.resource import (
     Resource,
     key_of,
 )
+from engine.model.workflow import semaphores_of
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.resources import (
     ApplyResources,
@@ -36,7 +37,7 @@ from engine.state.state import State, full_name
 RESOURCES_MAX: Final = 10_000
 NAMED_BY_JOBS: Final[dict[str, Callable[[JobSpec], Iterable[str]]]] = {
     SECRET: attrgetter("secrets"),
-    SEMAPHORE: attrgetter("semaphores"),
+    SEMAPHORE: semaphores_of,
     CONNECTION: lambda spec: filter(None, (spec.connection,)),
     VAULT: lambda spec: {f"/{one.vault}" for one in map(in_vault, spec.secrets) if one},
 }
@@ -183,7 +184,7 @@ def missing_named(state: State, spec: JobSpec) -> Rejected | None:
     if spec.connection and f"{CONNECTION}/{spec.connection}" not in state.resources:
         what = f"there is no connection {spec.connection}"
         return _conflict(what, f"chronosctl connection set {spec.connection} --url URL")
-    for name in spec.semaphores:
+    for name in semaphores_of(spec):
         if f"{SEMAPHORE}/{name}" not in state.resources:
             return _conflict(f"there is no semaphore {name}", f"chronosctl semaphore set {name}")
     return None

@@ -17,12 +17,15 @@ from engine.state.messages.executions import AttemptBegun, ExecutionAdded
 from engine.state.shares import (
     MINUTE_US,
     Room,
+    is_slot,
     lacking,
     lines_at,
     minute_for,
     place_words,
     places_for,
     room_for,
+    takes_slot,
+    with_loans,
 )
 from engine.state.state import State
 
@@ -88,13 +91,16 @@ def admitted(state: State, job: Job, waiting: Execution, running: Execution) -> 
 
     That is `waiting` itself where it is in line already.
     """
-    places = places_for(state, job)
+    own = places_for(state, job)
+    places = with_loans(state, waiting, own)
     in_line = waiting.in_line and lines_at(places) == lines_at(waiting.permits)
     key = lacking(state, places, in_line=in_line)
     if not key:
         return structs.replace(running, permits=places)
     if in_line:
         return waiting
+    if places != own and not lacking(state, own):  # the loan is in use, but another permit is free
+        return structs.replace(running, permits=own)
     waited = place_words(state, key)
     return structs.replace(waiting, permits=places, waited=waited, wants=(), awaits="")
 
@@ -147,12 +153,24 @@ def set_quotas(state: State, resource: Resource, *, gone: bool = False) -> None:
     ]
     if RUNNING in quotas:
         for one in mine:
-            is_here = one.started_us and not one.is_reported
+            is_here = (
+                one.started_us and not one.is_reported and takes_slot(state, state.job_of(one))
+            )
             if is_here and resource.key not in one.permits:
                 after = structs.replace(one, permits=(*one.permits, resource.key))
                 move(state, one, after)
                 state.executions[one.id] = after
     _spread_again(state, name, [one for one in mine if _is_paced(one)])
+
+
+def release_workflow_slots(state: State) -> None:
+    """Release the namespace slots that workflow runs took before the log reached level 4."""
+    for run in state.flows:
+        held = state.executions[run]
+        if held.started_us and not takes_slot(state, state.job_of(held)):
+            permits = tuple(key for key in held.permits if not is_slot(key))
+            state.executions[run] = structs.replace(held, permits=permits)
+            move(state, held, state.executions[run])
 
 
 def _is_paced(execution: Execution) -> bool:

@@ -6,17 +6,19 @@ step that failed where success was asked for, or that was skipped since another 
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Generator, Mapping, Sequence
 from typing import Final
 
 from msgspec import structs
 
-from engine.core.ids import Instant
+from engine.core.ids import ExecutionId, Instant
 from engine.model.execution import Execution, Status
 from engine.model.job import Job
 from engine.model.workflow import Beside, Graph, Step, StepStatus, graph_of, passes
 from engine.state.flows import KEPT_BYTES_MAX, Flow, Items
+from engine.state.messages import Event
 from engine.state.messages.executions import ExecutionEnded
+from engine.state.messages.workflows import EntriesAbandoned, Settled, StepSettled
 from engine.state.state import State
 
 FINAL: Final = frozenset(
@@ -182,7 +184,21 @@ def _of_items(step: Step, items: Items, at: Instant) -> Step:
         f"{failed:,} of {count:,} failed, the first at entry {min(items.failed)}" if failed else ""
     )
     status = StepStatus.FAILED if failed else StepStatus.SUCCESS
+    error = "; ".join(filter(None, (error, step.error)))
     return structs.replace(step, status=status, ended_us=at, error=error)
+
+
+def abandon_step(
+    state: State, run: ExecutionId, node: str, status: StepStatus, error: str, at: Instant
+) -> Generator[Event, None, None]:
+    """Start nothing more of an open step. It ends now, or when its open executions have ended."""
+    flow = state.flows[run]
+    items, step = flow.items.get(node), flow.steps[node]
+    if items is not None and items.left:
+        yield EntriesAbandoned(run=run, node=node, error=error)
+    if not (step.execution or (items and items.open)):
+        job, settled = state.sent_by(state.executions[run]), Settled(run, node, status, error=error)
+        yield StepSettled(job=job, settled=settled, started_us=step.started_us or at, at=at)
 
 
 def broken(flow: Flow, graph: Graph) -> list[str]:

@@ -16,7 +16,7 @@ from engine.model.execution import (
     Status,
     Trigger,
 )
-from engine.model.job import Concurrency
+from engine.model.job import Concurrency, WhenFull
 from engine.model.workflow import Step, StepStatus, graph_of, is_step, step_job
 from engine.state.flows import Flow, Items
 from engine.state.messages import Accepted, Event, Rejected
@@ -24,6 +24,7 @@ from engine.state.messages.executions import ExecutionAdded
 from engine.state.messages.workflows import (
     AdvanceWorkflows,
     AnswerStep,
+    EntriesAbandoned,
     FlowPrepared,
     FlowUndone,
     Going,
@@ -34,11 +35,13 @@ from engine.state.messages.workflows import (
 )
 from engine.state.rules.attempts import conclude
 from engine.state.rules.cluster import fenced
-from engine.state.rules.endings import stop
+from engine.state.rules.deadlocks import resolve_deadlocks
+from engine.state.rules.endings import end_execution, stop
 from engine.state.rules.executions import begin_attempt
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.steps import broken, settle, to_undo, undo
+from engine.state.rules.steps import abandon_step, broken, settle, to_undo, undo
 from engine.state.state import State
+from engine.state.step_overlap import blockers
 
 NESTED_MAX: Final = 20
 """So deep workflows may run others; one that runs itself would never end."""
@@ -58,12 +61,23 @@ def advance(state: State, command: AdvanceWorkflows, context: Context) -> Decisi
         flow = state.flows.get(settled.run)
         if flow is None or not (settled.node in flow.ready or settled.node in flow.waits):
             continue
-        yield _settled(state, settled, context)
+        yield from _settle(state, settled, context)
     for going in command.going:
         begun += yield from _go(state, going, context)
     for run in command.over:
         yield from _end(state, run, context)
+    if command.deadlocked and context.level >= 4:
+        yield from resolve_deadlocks(state, context)
     return Accepted(value=begun)
+
+
+def _settle(state: State, settled: Settled, context: Context) -> Generator[Event, None, None]:
+    """End a step as the leader reports it. A fan-out step first waits for its open entries."""
+    run, node = settled.run, settled.node
+    if context.level >= 4 and node in state.flows[run].items:
+        yield from abandon_step(state, run, node, settled.status, settled.error, context.at)
+    else:
+        yield _settled(state, settled, context)
 
 
 def _settled(state: State, settled: Settled, context: Context, by: str = "") -> StepSettled:
@@ -86,10 +100,10 @@ def _go(state: State, going: Going, context: Context) -> Generator[Event, None, 
     if job is None or _is_too_deep(state, run):
         error = "workflows run each other too deep" if job else f"there is no job {going.job_id}"
         lost = Settled(going.run, going.node, StepStatus.FAILED, error=error)
-        yield _settled(state, lost, context)
+        yield from _settle(state, lost, context)
         return []
     open_ids = state.open_by_job.get(job.id, ())
-    if open_ids and job.spec.concurrency is Concurrency.FORBID:
+    if blockers(state, job, run):
         return []
     identity = step_execution_id(run.id, run.attempt, going.node, going.item)
     if open_ids and job.spec.concurrency is Concurrency.REPLACE:
@@ -114,15 +128,15 @@ def _go(state: State, going: Going, context: Context) -> Generator[Event, None, 
     event = begin_attempt(state, execution, context)
     if event is not None:
         yield event
+    may_skip = is_own and job.spec.semaphores and job.spec.on_full is WhenFull.SKIP
+    if may_skip and (queued := state.executions[identity]).in_line:
+        reason = f"no room: it would have waited for {queued.waited}"
+        yield end_execution(job, execution, Status.SKIPPED, reason, context.at)
     return [identity]
 
 
 def _is_too_deep(state: State, run: Execution) -> bool:
-    depth, above = 0, run.part
-    while above is not None and depth <= NESTED_MAX:
-        parent = state.executions.get(above.run)
-        depth, above = depth + 1, parent.part if parent else None
-    return depth > NESTED_MAX
+    return len(state.lineage(run)) - 1 > NESTED_MAX
 
 
 def _end(state: State, run: str, context: Context) -> Generator[Event, None, None]:
@@ -214,6 +228,16 @@ def step_begun(state: State, event: StepBegun) -> None:
     limit = graph_of(state.sent_by(state.executions[run])).nodes[node].parallel
     if not items.left or len(items.open) >= limit:
         del flow.ready[node]
+
+
+@evolves(EntriesAbandoned)
+def entries_abandoned(state: State, event: EntriesAbandoned) -> None:
+    """The step reports the error when its open entries have ended."""
+    flow = state.flows[event.run]
+    items = flow.items[event.node]
+    items.failed, items.left = items.failed | items.left, {}
+    flow.ready.pop(event.node, None)
+    flow.steps[event.node] = structs.replace(flow.steps[event.node], error=event.error)
 
 
 @evolves(StepSettled)

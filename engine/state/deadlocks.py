@@ -1,0 +1,132 @@
+"""Finds workflow runs that wait for each other.
+
+Only a workflow run holds something while it waits: it keeps its semaphores, and blocks other runs
+of its own job, until its steps have ended. Every deadlock therefore includes a waiting step, and
+failing that step resolves it. `engine/state/rules/deadlocks.py` does that.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+
+from engine.core.ids import ExecutionId
+from engine.model.execution import Execution, Part, Status
+from engine.model.job import Job
+from engine.model.workflow import job_run_by
+from engine.state.awaited import awaited_runs, job_named
+from engine.state.shares import exhausted
+from engine.state.step_overlap import blockers
+
+if TYPE_CHECKING:
+    from engine.state.state import State
+
+Vertex: TypeAlias = str | Part
+"""An execution id, the key of a semaphore, or a step that has no execution yet."""
+WaitGraph: TypeAlias = dict[Vertex, list[list[Vertex]]]
+"""What each vertex waits for: one member of every group must end."""
+
+
+class Deadlock(NamedTuple):
+    """The step that is failed to resolve a deadlock, and the error that it gets."""
+
+    run: ExecutionId
+    node: str
+    error: str
+
+
+class BlockedStep(NamedTuple):
+    """A step that waits for other open runs of its job."""
+
+    node: str
+    job: Job
+    blockers: list[ExecutionId]
+
+
+def blocked_steps(state: State, run: Execution) -> Iterator[BlockedStep]:
+    """The steps of a running workflow that wait because their job does not allow overlap."""
+    workflow = state.sent_by(run)
+    for node in state.flows[run.id].ready:
+        job = state.jobs.get(job_named(state, job_run_by(workflow.spec, node)))
+        if job is not None and (open_ids := blockers(state, job, run)):
+            yield BlockedStep(node, job, open_ids)
+
+
+def find_deadlock(state: State) -> Deadlock | None:
+    """A deadlock, if there is any. The step of the run that started last is chosen to fail."""
+    graph = _wait_graph(state)
+    cycle = _cycle(graph, _able_to_end(graph))
+    if not cycle:
+        return None
+    runs = [state.executions[key] for key in cycle if key in state.executions]
+    waiting = [vertex for vertex in cycle if isinstance(vertex, Part)]
+    waiting += [run.part for run in runs if run.part and run.in_line]
+    step = max(waiting, key=lambda part: (state.executions[part.run].started_us, part))
+    # Jobs of other namespaces are not named: the error is visible to the owners of this workflow.
+    namespace = state.sent_by(state.executions[step.run]).namespace
+    jobs = (state.sent_by(run) for run in runs if not (run.part and run.in_line))
+    names = {job.name if job.namespace == namespace else "another namespace" for job in jobs}
+    error = (
+        f"deadlock: this step waits for a run that waits for it ({', '.join(sorted(names))}); "
+        "check their semaphores, dependencies and concurrency policies"
+    )
+    return Deadlock(step.run, step.node, error)
+
+
+def _wait_graph(state: State) -> WaitGraph:
+    """Everything that workflow runs wait for, directly or indirectly."""
+    graph: WaitGraph = {}
+    pending: list[Vertex] = [*state.flows]
+    while pending:
+        vertex = pending.pop()
+        if vertex in graph:
+            continue
+        assert isinstance(vertex, str)
+        groups: list[list[Vertex]] = []
+        execution = state.executions.get(vertex)
+        if execution is None:
+            groups = [[*holders]] if (holders := state.shares.holders.get(vertex)) else []
+        elif execution.after:
+            groups = [[*group] for group in awaited_runs(state, execution)]
+        elif execution.in_line:
+            groups = [[key] for key in exhausted(state, execution)]
+        elif execution.status is Status.RUNNING and vertex in state.flows:
+            groups = [[key] for key in state.flows[vertex].executions]
+            for step in blocked_steps(state, execution):
+                graph[Part(vertex, step.node)] = [[key] for key in step.blockers]
+                groups.append([Part(vertex, step.node)])
+                pending += step.blockers
+        graph[vertex] = groups
+        pending += [member for group in groups for member in group]
+    return graph
+
+
+def _able_to_end(graph: WaitGraph) -> set[Vertex]:
+    """The vertices that end sooner or later without intervention."""
+    unmet = {vertex: set(range(len(groups))) for vertex, groups in graph.items()}
+    waiters = defaultdict[Vertex, list[tuple[Vertex, int]]](list)
+    for vertex, groups in graph.items():
+        for index, group in enumerate(groups):
+            for member in group:
+                waiters[member].append((vertex, index))
+    ending = [vertex for vertex, groups in graph.items() if not groups]
+    for member in ending:  # the list grows while it is read
+        for vertex, index in waiters[member]:
+            if index in unmet[vertex]:
+                unmet[vertex].remove(index)
+                if not unmet[vertex]:
+                    ending.append(vertex)
+    return set(ending)
+
+
+def _cycle(graph: WaitGraph, ending: set[Vertex]) -> list[Vertex]:
+    """A cycle among the vertices that cannot end, or an empty list if all of them can."""
+    vertex = next((vertex for vertex in graph if vertex not in ending), None)
+    if vertex is None:
+        return []
+    path: dict[Vertex, int] = {}
+    while vertex not in path:
+        path[vertex] = len(path)
+        vertex = next(group[0] for group in graph[vertex] if ending.isdisjoint(group))
+    return [*path][path[vertex] :]
