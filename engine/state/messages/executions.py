@@ -147,7 +147,8 @@ class LoseAttempts(Command, frozen=True, kw_only=True):
 class ExecutionAdded(Event, frozen=True, kw_only=True):
     """An execution waits for its first attempt: asked for, or `claimed` for later in its window.
 
-    `next_us` is set when a fire was claimed.
+    `next_us` is set when a fire was claimed. With `covers_latest`, dependent jobs count the run
+    for the job's latest fire time, if that did not succeed.
     """
 
     KINDS = ("queued",)
@@ -155,6 +156,7 @@ class ExecutionAdded(Event, frozen=True, kw_only=True):
     execution: Execution
     claimed: bool = False
     next_us: Instant | None = None
+    covers_latest: bool = False
 
     def shown(self, reading: Reading) -> Document:
         """As in `Event`."""

@@ -91,9 +91,24 @@ def note_run(state: State, execution: Execution, *, claimed: bool) -> None:
             bool(execution.backfill) and execution.scheduled_us == fate.last_us
         )
         if is_again and fate.status is not Status.SUCCESS:
-            runs = (*fate.runs[:1], execution.id)
-            fates[place] = structs.replace(fate, status=Status.PENDING, runs=runs)
-            settle(state, execution.job_id, fate.fire_us)
+            _reopen(state, execution, place)
+
+
+def note_manual_run(state: State, execution: Execution) -> None:
+    """Count a manual run for the job's latest fire time, if that ended without success."""
+    fates = state.awaited.fates.get(execution.job_id, [])
+    index = place_of(fates, execution.scheduled_us)
+    if index >= 0 and fates[index].status not in (Status.SUCCESS, Status.PENDING):
+        _reopen(state, execution, index)
+
+
+def _reopen(state: State, execution: Execution, index: int) -> None:
+    """Let a later run decide the outcome of a fire time."""
+    fates = state.awaited.fates[execution.job_id]
+    fate = fates[index]
+    runs = (*fate.runs[:1], execution.id)
+    fates[index] = structs.replace(fate, status=Status.PENDING, runs=runs)
+    settle(state, execution.job_id, fate.fire_us)
 
 
 def note_skip(state: State, event: FiresSkipped) -> None:

@@ -24,7 +24,7 @@ from engine.state.messages.executions import (
     TriggerJob,
 )
 from engine.state.messages.workflows import FlowPrepared
-from engine.state.rules.awaited import change_wait, note_run, note_skip
+from engine.state.rules.awaited import change_wait, note_manual_run, note_run, note_skip
 from engine.state.rules.canaries import note_shared
 from engine.state.rules.cluster import fenced
 from engine.state.rules.dependencies import next_wait, waiting
@@ -316,7 +316,8 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
     )
     if command.inputs or command.kept:
         yield FlowPrepared(run=execution.id, inputs=command.inputs, kept=command.kept)
-    yield ExecutionAdded(execution=paced(state, execution, context.at))
+    covers_latest = context.level >= 4 and command.trigger is Trigger.MANUAL and job.enabled
+    yield ExecutionAdded(execution=paced(state, execution, context.at), covers_latest=covers_latest)
     return Accepted(value=command.execution_id)
 
 
@@ -340,6 +341,8 @@ def added(state: State, event: ExecutionAdded) -> None:
         note_shared(state, execution.job_id)
     if state.awaited.users:
         note_run(state, execution, claimed=event.claimed)
+        if event.covers_latest:
+            note_manual_run(state, execution)
 
 
 @decides(CancelExecution)

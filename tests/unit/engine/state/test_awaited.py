@@ -10,6 +10,8 @@ import pytest
 
 from engine.model.execution import AttemptOutcome, Status, Trigger
 from engine.state.awaited import next_asked
+from engine.state.entry import Entry
+from engine.state.machine import apply
 from engine.state.messages import Committed
 from engine.state.messages.executions import (
     AttemptBegun,
@@ -270,6 +272,47 @@ def test_a_run_that_is_run_again_counts_for_those_that_wait() -> None:
     end(log, "exe_again")
     ask(log)
     assert run_of(log).status is Status.RUNNING
+
+
+def run_by_hand(log: Log, run: str = "exe_hand") -> None:
+    log.now += SECOND
+    log.ok(TriggerJob(job_id="job_extract", execution_id=run))
+    log.ok(StartExecutions(epoch=log.state.epoch, begins=(Begin(run, 1),)))
+
+
+@pytest.mark.parametrize("was_skipped", [False, True])
+def test_a_manual_run_makes_up_for_the_latest_fire_time(was_skipped: bool) -> None:
+    log = started("extract", "extract")
+    if was_skipped:
+        skip(log, "extract")
+    else:
+        end(log, fire(log, "extract")[0], AttemptOutcome.CANCELLED)
+    run_by_hand(log)
+    fire(log, "report")
+    assert run_of(log).waits_for.startswith("default/extract of 1970")
+    end(log, "exe_hand")
+    ask(log)
+    assert run_of(log).status is Status.RUNNING
+
+
+def test_a_manual_run_neither_undoes_a_success_nor_replaces_an_open_run() -> None:
+    log = started("extract", "extract")
+    (scheduled,) = fire(log, "extract")
+    run_by_hand(log, "exe_during")
+    end(log, scheduled)
+    run_by_hand(log, "exe_after")
+    for run in ("exe_during", "exe_after"):
+        end(log, run, AttemptOutcome.CANCELLED)
+    assert len(fire(log, "report")) == 1
+
+
+def test_a_manual_run_in_an_old_log_does_not_count() -> None:
+    log = started("extract", "extract")
+    end(log, fire(log, "extract")[0], AttemptOutcome.CANCELLED)
+    log.index += 1
+    command = TriggerJob(job_id="job_extract", execution_id="exe_hand")
+    apply(log.state, log.index, Entry(at=T, actor="ann", request_id="", command=command, level=3))
+    assert [one.status for one in log.state.awaited.fates["job_extract"]] == [Status.CANCELLED]
 
 
 def test_it_asks_for_its_places_once_the_others_are_over() -> None:
