@@ -91,6 +91,8 @@ class Heard:
         match event:
             case ExecutionEnded(execution=run, job=job, status=status):
                 is_news = status in _FAILURES and not run.backfill and job.enabled
+                if is_news and run.is_reported:  # a paused heartbeat job is under maintenance
+                    is_news = self._view.pause_at(job, event.completed_us) is None
             case FiresSkipped(job=job, reason=reason):
                 is_news = reason.startswith(MISSED)
             case CanaryEnded(job=job, is_promoted=is_promoted):

@@ -78,16 +78,16 @@ class Leases:
         """Ask what is due to be asked, and end what is overdue now."""
         view, now, at = self._store.view, self._store.now_us(), self._clock.now_us()
         runs = view.open_executions()
+        is_new = self._clock.monotonic_us() - self._since_us < GRACE_US
         unheard = tuple(
             Ping(job_id=one.job_id, execution_id=one.id, signal=Signal.OVERDUE, at_us=at)
             for one in runs
             if one.is_reported and _is_unheard(view, one, at)
         )
-        if unheard:
+        if unheard and not is_new:
             await self._propose(RecordPings(pings=unheard[:BATCH_MAX]))
         leased = [one for one in runs if one.lease is not None]
         self._ask_some(leased, now)
-        is_new = self._clock.monotonic_us() - self._since_us < GRACE_US
         if is_new or now - at > AHEAD_US:
             return
         late = [one for one in leased if overdue(one, now)]

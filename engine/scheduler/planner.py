@@ -24,11 +24,15 @@ from engine.scheduler.lines import OVERLAP, Line, line_of, lines_up
 from engine.scheduler.regions import RegionTurns
 from engine.state.messages.executions import Begin, Fire, Skip, StartExecutions
 from engine.state.view import View
+from engine.timing.interval import shortest_interval
 from engine.timing.misfire import split_missed
 from engine.timing.schedule import Schedule
 
 GRACE_US = 10_000_000
 """Fire times this close before a takeover are late, not missed: a failover skips nothing."""
+
+PING_RETRY_US = 60_000_000
+"""The longest that a new leader waits for clients to send overdue pings again."""
 
 PAUSED_STRETCH_US = 60_000_000
 """So long the fire times of a paused job are gathered into one skip."""
@@ -174,7 +178,10 @@ def _decide(
     """What becomes of the job's due fire times, of the first in `line`; or when to look again."""
     pause = pause_of(pauses, job, first) if pauses else None
     if pause is None and (heartbeat := heartbeat_of(job.spec)):
-        return _unreported(job, view.fires(job), first, now, heartbeat.grace_us)
+        deadline = first + heartbeat.grace_us
+        pause = pause_of(pauses, job, deadline) if now >= deadline else None
+        if pause is None:
+            return _unreported(job, view.fires(job), first, now, since, heartbeat.grace_us)
     if pause is None:
         is_made_up = line is not None or first < since - GRACE_US
         if pauses and is_made_up and (held := pause_of(pauses, job, now)):
@@ -195,15 +202,29 @@ def _decide(
 
 
 def _unreported(
-    job: Job, schedule: Schedule, first: Instant, now: Instant, grace_us: int
+    job: Job, schedule: Schedule, first: Instant, now: Instant, since: Instant, grace_us: int
 ) -> _Decided | int:
-    """The fire times of a job elsewhere of whose runs nobody heard; or when to look again."""
-    if now < first + grace_us:
-        return first + grace_us
+    """Skip the fire times of a heartbeat job that got no ping, or return when to look again.
+
+    Pings cannot arrive without a leader. So a new leader first gives clients time to ping again,
+    and does not count a fire time as missed if its grace period ended during an outage.
+    """
+    deadline = first + grace_us
+    if first < since:
+        next_ping_us = grace_us + (shortest_interval(schedule) or PING_RETRY_US)
+        deadline = max(deadline, since + min(PING_RETRY_US, next_ping_us))
+    if now < deadline:
+        return deadline
+    end = now - grace_us
     reason = f"missed: no ping came within {format_duration(grace_us)}"
-    skip = skip_through(job, schedule, first, now - grace_us, reason)
+    if first + grace_us < since - GRACE_US:
+        end = since - GRACE_US - grace_us
+        reason = "not monitored: the cluster was down when the ping was due"
+    elif first < since:
+        reason += "; the cluster restarted or changed its leader meanwhile"
+    skip = skip_through(job, schedule, first, end, reason)
     if period_us := period_of(job.spec, schedule):
-        fires = (now - grace_us - first) // period_us + 1
+        fires = (end - first) // period_us + 1
         last = first + (fires - 1) * period_us
         skip = skip._replace(last_us=last, fires=fires, next_us=last + period_us)
     return [skip], []

@@ -49,7 +49,9 @@ def record(state: State, command: RecordPings, context: Context) -> Decision:
         job = state.jobs.get(ping.job_id)
         if job is not None and (job.spec.runs_elsewhere or ping.signal is Signal.OVERDUE):
             taken += 1
-            yield from _take(state, job, ping, min(ping.at_us, context.at))
+            at = min(ping.at_us, context.at)
+            if not (context.level >= 4 and _is_repeated_start(state, job, ping, at)):
+                yield from _take(state, job, ping, at)
     return Accepted(value=taken)
 
 
@@ -71,6 +73,20 @@ def _take(state: State, job: Job, ping: Ping, at: Instant) -> Generator[Event, N
     else:
         run = run or (yield from _begin(state, job, ping, at, started=False))
         yield from _end(job, run, ping, at)
+
+
+def _is_repeated_start(state: State, job: Job, ping: Ping, at: Instant) -> bool:
+    """Whether a start ping repeats that of the open run, as a client's retry does.
+
+    It starts a new run only if it is closer to the next fire time than to the open run's start.
+    """
+    run = _run_of(state, job, ping) if ping.signal is Signal.START else None
+    if run is None:
+        return False
+    if ping.fire is None:
+        return True
+    due_us = ping.skip.first_us if ping.skip else ping.fire.fire_us
+    return state.next_us.get(job.id) != due_us or at - run.attempt_started_us < due_us - at
 
 
 def _run_of(state: State, job: Job, ping: Ping) -> Execution | None:

@@ -15,11 +15,15 @@ from engine.model.circuit import Circuit
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.incident import Incident
 from engine.model.kinds import KINDS
+from engine.model.pause import Pause
+from engine.model.pause_document import parse_scope
 from engine.state.messages.canaries import EndCanary
 from engine.state.messages.cluster import ClaimLeadership, RegisterNode
 from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions, TriggerJob
 from engine.state.messages.incidents import AnswerIncident, RecordIncidents
 from engine.state.messages.jobs import UpdateJob
+from engine.state.messages.pauses import PauseJobs
+from engine.state.messages.pings import Ping, RecordPings, Signal
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.messages.targets import PutOff, PutOffAttempts, RecordTargets
 from engine.state.view import View
@@ -332,3 +336,20 @@ def test_runs_that_wait_for_a_target_are_an_incident_of_it_until_it_is_back() ->
     )
     log.ok(RecordExecutions(results=(result,)))
     assert story.round(SECOND) == RESOLVED
+
+
+def test_a_heartbeat_that_fails_during_a_pause_raises_no_alert() -> None:
+    story = Story("a", webhook=None, dispatch={"type": "heartbeat"})
+    log = story.log
+    until = log.now + HOUR
+    scope = parse_scope("all")
+    log.ok(
+        PauseJobs(
+            pause=Pause(id="pau_1", scope=scope, from_us=log.now, until_us=until, note="", by="ann")
+        )
+    )
+    for at, expected in ((log.now, []), (until, OPENED)):
+        log.now = at
+        ping = Ping(job_id="job_a", execution_id=f"exe_{at}", signal=Signal.FAIL, at_us=at)
+        story.heard.take(log.do(RecordPings(pings=(ping,))))
+        assert story.round() + story.round(GATHERED_US) == expected

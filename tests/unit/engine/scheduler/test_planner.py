@@ -248,3 +248,43 @@ def test_after_silence_a_period_goes_on_from_the_missed_moment() -> None:
     lead(log)
     (skip,) = planned(log, 20 * MINUTE).command.skips
     assert (skip.last_us, skip.fires, skip.next_us) == (17 * MINUTE, 2, 27 * MINUTE)
+
+
+def heartbeat(schedule: str, grace: str) -> Log:
+    """A heartbeat job whose next ping is due at 01:00."""
+    dispatch = {"type": "heartbeat", "heartbeat": {"grace": grace}}
+    job = new_job(next_us=60 * MINUTE, schedule=schedule, webhook=None, dispatch=dispatch)
+    log = Log().with_jobs(job)
+    lead(log)
+    return log
+
+
+def test_a_heartbeat_has_time_to_ping_again_after_an_outage() -> None:
+    log, back = heartbeat("@every 8s", "4s"), 60 * MINUTE + 53 * SECOND
+    waits = planned(log, back, since=back)
+    assert not waits.command.skips
+    assert waits.later == ((back + 12 * SECOND, JOB, 60 * MINUTE),)
+
+
+def test_only_pings_that_could_have_arrived_are_missed() -> None:
+    log, back = heartbeat("0 * * * *", "5m"), 181 * MINUTE
+    command = planned(log, back + MINUTE, since=back).command
+    (skip,) = command.skips
+    assert (skip.fires, skip.next_us) == (2, 180 * MINUTE)
+    assert skip.reason.startswith("not monitored")
+    log.ok(command)
+    (skip,) = planned(log, 185 * MINUTE, since=back).command.skips
+    assert skip.reason.startswith("missed: no ping came within 5m; the cluster restarted")
+
+
+def test_a_failover_at_the_deadline_does_not_hide_a_missed_ping() -> None:
+    log, back = heartbeat("0 * * * *", "5m"), 65 * MINUTE + 2 * SECOND
+    (skip,) = planned(log, back + MINUTE, since=back).command.skips
+    assert skip.reason.startswith("missed")
+
+
+def test_a_ping_is_not_missed_when_a_pause_begins_within_its_grace() -> None:
+    log = heartbeat("0 * * * *", "5m")
+    pausing(log, 62 * MINUTE)
+    (skip,) = planned(log, 65 * MINUTE).command.skips
+    assert skip.reason.startswith("paused")

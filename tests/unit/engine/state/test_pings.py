@@ -107,6 +107,23 @@ def test_a_start_without_an_end_is_over_when_the_next_run_starts() -> None:
     assert "nobody reported its end" in ended.result.error
 
 
+@pytest.mark.parametrize("schedule", ["0 * * * *", "@every 1h", "@manually"])
+def test_a_repeated_start_belongs_to_the_same_run(schedule: str) -> None:
+    log = elsewhere(schedule)
+    ping(log, Signal.START, HOUR)
+    assert ping(log, Signal.START, HOUR + 2 * SECOND) == []
+    (ended,) = ping(log, Signal.SUCCESS, HOUR + 3 * SECOND)
+    assert (ended.status, ended.execution.started_us) == (Status.SUCCESS, HOUR)
+    assert log.state.executions == {}
+
+
+def test_a_start_shortly_before_the_next_period_is_a_new_run() -> None:
+    log = elsewhere("@every 1h")
+    ping(log, Signal.START, HOUR)
+    (ended,) = ping(log, Signal.START, 2 * HOUR - MINUTE)
+    assert ended.status is Status.FAILED
+
+
 def test_a_run_that_ends_too_soon_has_failed() -> None:
     log = elsewhere(shortest="10s")
     ping(log, Signal.START, HOUR)
