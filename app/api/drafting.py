@@ -23,7 +23,7 @@ from app.workbench.assistant.sentences import Draft, changed_in, draft_of, missi
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
 from engine.model.document import job_document, parse_timing
-from engine.model.job import Document, Job, unsaved
+from engine.model.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT, Document, Job, unsaved
 from engine.timing.dialects import Dialect
 from engine.timing.explain import explain
 
@@ -72,6 +72,8 @@ async def parsed(request: Request, asked: Asked) -> Document:
         choices = tuple(one.phrase for one in quiet.slots)
         draft = draft._replace(question="when should it run?", choices=choices)
     job, plan = draft.job, None
+    if "dispatch" in job and not known:  # a new command
+        job = {"timeout": COMMAND_TIMEOUT, "retry_policy": {"max_attempts": COMMAND_ATTEMPTS}} | job
     if not (draft.question or draft.missing):
         document = {"namespace": asked.namespace, **job, "enabled": True}
         if known:

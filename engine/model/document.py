@@ -21,6 +21,8 @@ from engine.model.change import change_document, changed
 from engine.model.dependencies import FIELD, dependencies_document, read_dependencies
 from engine.model.execution import Execution, Status
 from engine.model.job import (
+    CALL_TIMEOUT_US_MAX,
+    COMMAND_PROTOCOLS,
     HEARTBEAT,
     WORKFLOW,
     AfterLastRun,
@@ -49,9 +51,8 @@ from engine.timing.parse import Timing, schedule_of
 from engine.timing.schedule import Schedule
 
 WINDOW_US_MAX = 24 * 3600 * 1_000_000
-TIMEOUT_US_MAX = 24 * 3600 * 1_000_000
-WORKFLOW_US_MAX = 366 * 24 * 3600 * 1_000_000
-"""A workflow may wait for people."""
+LONG_TIMEOUT_US_MAX = 366 * 24 * 3600 * 1_000_000
+"""The longest timeout of a command or a workflow."""
 ONCE = RetryPolicy(max_attempts=1)
 CATCH_UP_US_MAX = 366 * 24 * 3600 * 1_000_000
 ATTEMPTS_MAX = 200
@@ -110,9 +111,11 @@ def parse_job(
     if guarantee is Guarantee.EFFECT_ONCE and target and target.protocol != HEARTBEAT:
         reader.fault("guarantee", "can only ask a webhook's target", "at_least_once, at_most_once")
     is_workflow = target is not None and target.protocol == WORKFLOW
-    retries, timeout_us, most_us = defaults.retry_policy, defaults.timeout_us, TIMEOUT_US_MAX
+    retries, timeout_us, most_us = defaults.retry_policy, defaults.timeout_us, CALL_TIMEOUT_US_MAX
     if is_workflow:  # its steps have their own
-        retries, timeout_us, most_us = ONCE, TIMEOUT_US_MAX, WORKFLOW_US_MAX
+        retries, timeout_us, most_us = ONCE, CALL_TIMEOUT_US_MAX, LONG_TIMEOUT_US_MAX
+    elif target is not None and target.protocol in COMMAND_PROTOCOLS:
+        most_us = LONG_TIMEOUT_US_MAX
     spec = structs.replace(
         timed,
         guarantee=guarantee,
@@ -283,13 +286,16 @@ def _retry_policy(parent: Reader, default: RetryPolicy) -> RetryPolicy:
         return default
     reader = Reader(value, "retry_policy", parent.problems)
     initial = reader.duration(
-        "initial_interval", default.initial_interval_us, low=1000, high=TIMEOUT_US_MAX
+        "initial_interval", default.initial_interval_us, low=1000, high=CALL_TIMEOUT_US_MAX
     )
     policy = RetryPolicy(
         max_attempts=reader.number("max_attempts", default.max_attempts, 1, ATTEMPTS_MAX, int),
         initial_interval_us=initial,
         max_interval_us=reader.duration(
-            "max_interval", max(initial, default.max_interval_us), low=1000, high=TIMEOUT_US_MAX
+            "max_interval",
+            max(initial, default.max_interval_us),
+            low=1000,
+            high=CALL_TIMEOUT_US_MAX,
         ),
         multiplier=reader.number("multiplier", default.multiplier, 1.0, MULTIPLIER_MAX, float),
     )

@@ -26,6 +26,13 @@ HEARTBEAT: Final = "heartbeat"
 """The protocol of jobs that run elsewhere and report."""
 WORKFLOW: Final = "workflow"
 """The protocol of jobs whose runs are steps that follow each other."""
+COMMAND_PROTOCOLS: Final = frozenset({COMMAND, "ssh", "container", "kubernetes"})
+"""The protocols that start a process, which may run for days."""
+CALL_TIMEOUT_US_MAX: Final = 24 * 3600 * SECOND_US
+"""The longest timeout of a job that is neither a command nor a workflow."""
+COMMAND_ATTEMPTS: Final = 1
+COMMAND_TIMEOUT: Final = "24h"
+"""What the console and the assistant propose for a new command job; the REST API does not."""
 
 
 class Concurrency(StrEnum):

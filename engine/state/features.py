@@ -11,7 +11,7 @@ from __future__ import annotations
 from operator import attrgetter
 from typing import Final
 
-from engine.model.job import JobSpec
+from engine.model.job import CALL_TIMEOUT_US_MAX, JobSpec
 from engine.timing.dialects import Dialect, goes_around
 from engine.timing.parse import MANUALLY
 
@@ -65,4 +65,6 @@ def needed_by(spec: JobSpec) -> tuple[int, str]:
         found.append((3, "a target that works on after 202"))
     if any(step.semaphores for step in spec.steps.values()):
         found.append((4, "semaphores of a workflow step"))
+    if any(part.timeout_us > CALL_TIMEOUT_US_MAX for part in spec.parts):
+        found.append((4, "a timeout of more than 24 hours"))
     return max(found, default=(0, ""))

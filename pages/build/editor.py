@@ -23,6 +23,7 @@ from app.console.widgets.said import said_job, say_job, says_change
 from app.console.widgets.target import EMPTY_WEBHOOK, belongs, fault, tags_of, tags_text, target
 from app.console.widgets.telling import keep_telling, telling
 from engine.model.document import ATTEMPTS_MAX
+from engine.model.job import COMMAND_ATTEMPTS, COMMAND_PROTOCOLS, COMMAND_TIMEOUT, HEARTBEAT
 from engine.model.targets import PROTOCOLS
 
 PAGE = Page("Job editor", ":material/edit:", 0, "Build", hidden=True)
@@ -139,6 +140,7 @@ def render(console: Console) -> None:
     with header(f"Edit {base['name']}" if identity else "New job", "every field of the job"):
         if identity and st.button("As text", icon=":material/code:"):
             console.go("job_text", id=identity)
+        summary = st.empty()
         save = st.button(
             "Save",
             type="primary",
@@ -154,11 +156,15 @@ def render(console: Console) -> None:
     with left:
         document = _what_and_when(console, draft)
         document |= target(console, draft, document["namespace"])
-        document |= _behaviour(draft)
+        protocol = document.get("dispatch", {}).get("type", "http")
+        document |= _behaviour(draft, is_new_command=not identity and protocol in COMMAND_PROTOCOLS)
         told = telling(console, draft)
     with right:
         _preview(console, {name: document[name] for name in TIMING}, identity)
         _plan(console, document, identity)
+    if protocol != HEARTBEAT:
+        attempts = counted(document["retry_policy"]["max_attempts"], "attempt")
+        summary.caption(plain(f"{attempts}, stops after {document['timeout']}"), width="content")
     draft.drawn()
     if save:
         _save(console, stored, document, draft, told)
@@ -372,9 +378,25 @@ def _observance(console: Console, draft: Draft) -> dict[str, Any]:
     return {"calendar": calendar, "on_closed": on_closed}
 
 
-def _behaviour(draft: Draft) -> dict[str, Any]:
+def _field_for_target(draft: Draft, name: str, value: Any, command_value: Any) -> dict[str, Any]:
+    """Arguments of a field whose default depends on the target type.
+
+    `command_value` is the default for a new command job, and None for other jobs. It applies only
+    if the user has entered no other value.
+    """
+    field = draft.field(name)
+    if command_value is None:
+        return {"value": value, **field}
+    typed = st.session_state.get(field["key"], value)
+    return {"value": command_value if typed == value else typed, **draft.field(f"command_{name}")}
+
+
+def _behaviour(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
     stored = draft.base
     policy = stored["retry_policy"]
+    said = said_job()  # what the user's sentence set stays as it is
+    command_timeout = COMMAND_TIMEOUT if is_new_command and "timeout" not in said else None
+    command_attempts = COMMAND_ATTEMPTS if is_new_command and "retry_policy" not in said else None
     overlap = ["forbid", "allow", "replace"]
     missed = ["execute_one", "execute_all", "ignore"]
     about = "Behaviour: overlap, missed runs, time-out, retries"
@@ -411,7 +433,9 @@ def _behaviour(draft: Draft) -> dict[str, Any]:
             )
             fault(draft, "catch_up_window")
         with row[2]:
-            timeout = st.text_input("Timeout", stored["timeout"], **draft.field("timeout"))
+            timeout = st.text_input(
+                "Timeout", **_field_for_target(draft, "timeout", stored["timeout"], command_timeout)
+            )
             fault(draft, "timeout")
         ends = list(AFTER_LAST_RUN)
         after_last_run = row[3].selectbox(
@@ -427,8 +451,7 @@ def _behaviour(draft: Draft) -> dict[str, Any]:
             "Attempts",
             1,
             ATTEMPTS_MAX,
-            int(policy["max_attempts"]),
-            **draft.field("attempts"),
+            **_field_for_target(draft, "attempts", int(policy["max_attempts"]), command_attempts),
             help="As long as attempts and waits are the usual ones, a job is not tried again "
             "after an answer that will not change, such as 404.",
         )

@@ -13,7 +13,8 @@ from app.importers.files import File, documents_of
 from app.importers.importer import Found, Importer, Options, each, importers, refused
 from app.importers.oncalendar import YEARS, CalendarEvent, NoEvent, timing_of
 from app.importers.scripts import script_of
-from engine.model.job import Document
+from engine.model.document import LONG_TIMEOUT_US_MAX
+from engine.model.job import CALL_TIMEOUT_US_MAX, Document
 from engine.timing.parse import MANUALLY
 
 _LINE: Final = re.compile(r"global/schedule/-?\d+ - (\{.*\})\s*")
@@ -65,6 +66,7 @@ def _event(event: Document, titles: dict[Any, str], options: Options) -> Found:
     if does is None:
         hint = "save what it does as a program there, and run that"
         return refused(name, f"{title}: is run by {plugin}, as nothing here does", hint, shown)
+    longest_us = CALL_TIMEOUT_US_MAX if "webhook" in does else LONG_TIMEOUT_US_MAX
     differs = []
     for key, ending in (("chain", "succeeded"), ("chain_error", "failed")):
         if following := event.get(key):
@@ -80,7 +82,7 @@ def _event(event: Document, titles: dict[Any, str], options: Options) -> Found:
             "description": f"{title}: {event.get('notes') or 'from Cronicle'}",
             **when,
             **does,
-            "timeout": f"{min(int(event.get('timeout') or 86_400), 86_400)}s",
+            "timeout": f"{min(int(event.get('timeout') or 86_400), longest_us // 1_000_000)}s",
             "concurrency": "forbid" if event.get("max_children") == 1 else "allow",
             "missed_run_policy": "execute_all" if event.get("catch_up") else "ignore",
             "retry_policy": {

@@ -11,6 +11,7 @@ from typing import Any, Final
 from app.importers.files import File, documents_of
 from app.importers.importer import Found, Importer, Options, each, importers, refused
 from app.importers.secrets import Secrets
+from engine.model.document import LONG_TIMEOUT_US_MAX
 from engine.model.job import Document
 from engine.model.targets.kubernetes import containers_of
 from engine.model.targets.line import holds_secret
@@ -75,7 +76,7 @@ def _found(cronjob: Document, options: Options) -> Found:
             "type": "kubernetes",
             "kubernetes": {"connection": options.place.connection, "manifest": manifest},
         },
-        "timeout": f"{min(int(limit or _DAY_S), _DAY_S)}s",
+        "timeout": f"{min(int(limit or _DAY_S), LONG_TIMEOUT_US_MAX // 1_000_000)}s",
         "concurrency": _CONCURRENCY.get(policy, "allow"),
         "missed_run_policy": "execute_one",
         "retry_policy": {"max_attempts": 1},

@@ -152,6 +152,19 @@ def test_a_command_is_written_in_lines_and_saved(pages: Any, client: RecordingCl
     assert command["run"] == "cd /srv\n./dump"
     assert command["env"] == {"PATH": "/usr/bin"}
     assert "memory" not in command
+    assert (document["timeout"], document["retry_policy"]["max_attempts"]) == ("24h", 1)
+
+
+def test_defaults_follow_the_target_type_and_are_shown_beside_save(pages: Any) -> None:
+    def captions(at: Any) -> list[str]:
+        return [one.value for one in at.caption]
+
+    at = pages.open("build.editor")
+    assert "3 attempts, stops after 5m" in captions(at)
+    assert "1 attempt, stops after 24h" in captions(choose(at, "Commands"))
+    at = pages.open("build.editor")
+    field(at, "text_input", "Timeout").set_value("36h").run(timeout=30)
+    assert "1 attempt, stops after 36h" in captions(choose(at, "Commands"))
 
 
 def test_a_command_of_a_container_is_a_line_or_a_list(pages: Any, client: RecordingClient) -> None:

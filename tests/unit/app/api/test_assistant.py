@@ -205,3 +205,10 @@ async def test_it_knows_and_plans_no_more_than_who_asks_may(tmp_path: Path) -> N
         assert seen.status_code == 404
         said = await client.post(f"{url}/suggest-fix", json={"problem": "why does blue/pay fail"})
         assert said.json()["data"]["job"] == ""
+
+
+async def test_a_new_command_gets_one_attempt_and_a_long_timeout(client: httpx.AsyncClient) -> None:
+    draft = (await say(client, "run /srv/backup.sh every day at 02:30"))["draft"]
+    assert (draft["timeout"], draft["retry_policy"]) == ("24h", {"max_attempts": 1})
+    draft = (await say(client, "run /srv/backup.sh every day at 02:30, retry twice"))["draft"]
+    assert draft["retry_policy"] == {"max_attempts": 3}

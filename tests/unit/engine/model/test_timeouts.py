@@ -1,0 +1,28 @@
+"""The limits and defaults of a job's timeout, by target type."""
+
+from __future__ import annotations
+
+import pytest
+
+from engine.core.errors import InvalidDocument
+from engine.state.features import needed_by
+from tests.kit.jobs import SECOND, spec
+
+COMMAND = {"webhook": None, "dispatch": {"type": "command", "command": {"run": "sleep 360"}}}
+
+
+def test_a_command_may_run_for_days_once_all_nodes_are_upgraded() -> None:
+    command = spec(timeout="36h", **COMMAND)
+    assert command.timeout_us == 36 * 3600 * SECOND
+    assert needed_by(command) == (4, "a timeout of more than 24 hours")
+    assert needed_by(spec(timeout="24h", **COMMAND))[0] == 3
+
+
+def test_an_http_call_is_limited_to_a_day() -> None:
+    with pytest.raises(InvalidDocument, match="timeout"):
+        spec(timeout="36h")
+
+
+def test_a_command_document_keeps_the_released_defaults() -> None:
+    command = spec(**COMMAND)
+    assert (command.timeout_us, command.retry_policy.max_attempts) == (300 * SECOND, 3)
