@@ -36,6 +36,10 @@ class Gate(Protocol):
         """So many may be there at once."""
         ...
 
+    def defers(self, request: Request) -> bool:
+        """Take over an attempt that has to wait outside the queue; return whether it did."""
+        ...
+
     def lets(self) -> bool:
         """Whether one may leave now; else the target is offered again when it may."""
         ...
@@ -253,8 +257,12 @@ class Waiting:
                 continue
             execution = one.request.execution
             waits = self._live.get(execution.id) is one
-            if waits and target.guard is not None and not target.guard.lets():
-                continue
+            if waits and target.guard is not None:
+                if target.guard.defers(one.request):
+                    self.drop(execution.id)
+                    waits = False
+                elif not target.guard.lets():
+                    continue
             heappop(queue)
             runs = waits and (self._per_job_max <= 0 or self._enters_job(one))
             if runs:
@@ -325,18 +333,21 @@ class Waiting:
         if target is not None and target.waiting and target.running < target.bound:
             self._line_up(target)
 
-    def leave(self, name: str, most: int) -> list[Request]:
-        """Forget what waits for a target, but for the first `most`; what was forgotten."""
+    def leave(
+        self, name: str, most: int, matches: Callable[[Request], bool] = lambda _: True
+    ) -> list[Request]:
+        """Remove and return the matching attempts that wait for a target, but the first `most`."""
         target = self._targets.get(name)
         if target is None or len(target.waiting) <= most:
             return []
         live = self._live.get
         queue = sorted(one for one in target.waiting if live(one.request.execution.id) is one)
-        for one in queue[most:]:
-            self.drop(one.request.execution.id)
-        target.waiting = queue[:most]
+        removed = [taken.request for taken in queue if matches(taken.request)][most:]
+        for request in removed:
+            self.drop(request.execution.id)
+        target.waiting = [taken for taken in queue if taken.request.execution.id in self._live]
         self._offer(target)
-        return [one.request for one in queue[most:]]
+        return removed
 
     def _queue(self, one: Taken) -> None:
         target = one.target

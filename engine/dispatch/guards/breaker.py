@@ -5,10 +5,14 @@ closed ──► open ──► half-open ──► closed      after each failu
 
 What opens it is how many of its jobs fail, and not how many calls: a job that fails for a reason of
 its own counts once, however often it calls, and a handful of jobs never opens its target.
+
+An open breaker holds back only the jobs whose own latest attempt at the target failed. Other jobs
+may call a path that works, so they are sent as usual.
 """
 
 from __future__ import annotations
 
+from collections import OrderedDict
 from typing import Final
 
 from engine.core.clock import SECOND_US
@@ -30,6 +34,9 @@ PROBE_US: Final = 30 * SECOND_US
 """Probes that have had no answer for so long have failed; one that comes later still counts."""
 UNASKED_US: Final = 3600 * SECOND_US
 """Where nobody has called it for so long, what was wrong with it is old news."""
+FAILURE_TTL_US: Final = 300 * SECOND_US
+"""How long a failed attempt lets the breaker hold back its job. This bounds how long a job that has
+recovered can be held back by jobs that keep failing."""
 
 
 class Window:
@@ -63,7 +70,7 @@ class Breaker:
 
     __slots__ = (
         *("_left", "_probes", "_rounds", "_unasked_us", "_until_us", "_well", "_window"),
-        *("closed_us", "errors", "probes", "reason", "state"),
+        *("closed_us", "errors", "failed_jobs", "probes", "reason", "state"),
     )
 
     def __init__(self, probes: int, errors: float, now: int):
@@ -71,6 +78,8 @@ class Breaker:
         self.state, self.reason = State.CLOSED, ""
         self.closed_us: int | None = None
         """When it was well again."""
+        self.failed_jobs: OrderedDict[JobId, int] = OrderedDict()
+        """The jobs whose latest attempt failed, with the time of that failure, oldest first."""
         self._window = Window(now)
         self._rounds = self._left = self._well = self._until_us = self._unasked_us = 0
         self._probes: set[ExecutionId] = set()
@@ -82,18 +91,27 @@ class Breaker:
 
     @property
     def takes(self) -> bool:
-        """Whether an attempt may leave now."""
+        """Whether an attempt of a failing job may be sent now."""
         return self.state is State.CLOSED or self.left > 0
+
+    def record_failure(self, job: JobId, now: int) -> None:
+        """Remember that the latest attempt of a job failed."""
+        self.failed_jobs[job] = now
+        self.failed_jobs.move_to_end(job)
 
     def begun(self, identity: ExecutionId, now: int) -> None:
         """An attempt has left."""
-        if self.state is State.HALF_OPEN:
+        if self.left > 0:
             self._left -= 1
             self._probes.add(identity)
             self._until_us = self._until_us or now + PROBE_US
 
     def ended(self, identity: ExecutionId, job: JobId, fault: str, now: int) -> None:
         """What came of an attempt; `fault` says what was wrong with the target, if anything."""
+        if fault:
+            self.record_failure(job, now)
+        else:
+            self.failed_jobs.pop(job, None)
         if identity in self._probes:
             self._probes.remove(identity)
             if not fault:
@@ -122,6 +140,8 @@ class Breaker:
 
     def tick(self, now: int) -> None:
         """Time goes by: it is tried again, its probes were silent, or nobody called it any more."""
+        while self.failed_jobs and now - next(iter(self.failed_jobs.values())) >= FAILURE_TTL_US:
+            self.failed_jobs.popitem(last=False)
         if self.state is State.OPEN and now >= self._until_us:
             self.state, self._left = State.HALF_OPEN, self.probes
             self._well, self._until_us, self._unasked_us = 0, 0, now + UNASKED_US

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.durations import format_duration
-from engine.core.ids import ExecutionId
+from engine.core.ids import ExecutionId, JobId
 from engine.dispatch.dispatcher import Answered, Disturbed, Request
 from engine.dispatch.guards.breaker import Breaker
 from engine.dispatch.guards.budget import Budget, Pace
@@ -40,12 +40,16 @@ class Shown(NamedTuple):
         reason: why it is not closed.
         room: how many runs that wait for it may begin now, and
         retries: how many of these may be further attempts.
+        failed_jobs: the jobs that the breaker holds back; empty while it is closed.
+        exempt_room: how many runs of other jobs may begin now although it is not closed.
     """
 
     state: State
     reason: str
     room: int
     retries: int
+    failed_jobs: frozenset[JobId]
+    exempt_room: int
 
 
 class Aside(NamedTuple):
@@ -78,17 +82,25 @@ class Guard:
     """What holds for one target now; used by the dispatch thread."""
 
     __slots__ = (
-        *("_clock", "_pace", "_reactor", "_wake", "breaker", "budget"),
+        *("_clock", "_defer", "_pace", "_reactor", "_wake", "breaker", "budget"),
         *("limits", "name", "order", "seen_us"),
     )
 
     def __init__(
-        self, name: str, limits: Limits, clock: Clock, reactor: Reactor, wake: Callable[[], None]
+        self,
+        name: str,
+        limits: Limits,
+        clock: Clock,
+        reactor: Reactor,
+        *,
+        wake: Callable[[], None],
+        defer: Callable[[Guard, Request, str], None],
     ):
         self.name = name
         self._clock = clock
         self._reactor = reactor
         self._wake = wake
+        self._defer = defer
         self.seen_us = now = clock.monotonic_us()
         """When it was needed last."""
         self.order: Circuit | None = None
@@ -111,9 +123,21 @@ class Guard:
         """How many attempts may be there at once."""
         return self.limits.concurrency or ALL
 
+    def has_failed(self, request: Request) -> bool:
+        """Whether the request is a new attempt of a job whose latest one failed at this target."""
+        execution = request.execution
+        return execution.job_id in self.breaker.failed_jobs and execution.lease is None
+
+    def defers(self, request: Request) -> bool:
+        """Move an attempt that the breaker holds back to the log, so that it blocks no others."""
+        if self.breaker.takes or not self.has_failed(request):
+            return False
+        self._defer(self, request, self.breaker_reason)
+        return True
+
     def lets(self) -> bool:
         """Whether an attempt may leave now; else it is offered again when it may."""
-        if self.order.is_open if self.order else not self.breaker.takes:
+        if self.order is not None and self.order.is_open:
             return False
         now = self._clock.monotonic_us()
         if self.limits is not DEFAULT:
@@ -138,14 +162,12 @@ class Guard:
         elif request.execution.failures:
             self.budget.succeeded()
         if self.order is None and self.limits.has_breaker:
-            self.breaker.ended(request.execution.id, request.job.id, fault, now)
+            self.breaker.ended(request.execution.id, request.execution.job_id, fault, now)
 
     def keeps(self) -> int:
         """How many attempts may wait in memory; the log remembers the others."""
         if self.order is not None and self.order.is_open:
             return 0
-        if self.breaker.state is not State.CLOSED:
-            return self.breaker.left
         return self._pace.within(AHEAD_US) if self._pace else ALL
 
     def is_idle(self, now: int) -> bool:
@@ -159,22 +181,29 @@ class Guard:
         """As the log has to know it, while so many attempts wait here."""
         now, breaker = self._clock.monotonic_us(), self.breaker
         room = self.keeps()
-        if breaker.state is State.CLOSED and breaker.closed_us is not None:
+        if breaker.state is not State.CLOSED:
+            probes, failed_jobs = max(0, breaker.left - waiting), frozenset(breaker.failed_jobs)
+            exempt_room = max(0, room - waiting)
+            return Shown(breaker.state, breaker.reason, probes, probes, failed_jobs, exempt_room)
+        if breaker.closed_us is not None:
             seconds = (now - breaker.closed_us) // SECOND_US
             room = min(room, FIRST_BACK << seconds if seconds < BACK_S else ALL)
-        retries = self.budget.room(now) if breaker.state is State.CLOSED else room
-        state = State.CLOSED if self.order else breaker.state
-        return Shown(state, breaker.reason, max(0, room - waiting), retries)
+        return Shown(
+            State.CLOSED, "", max(0, room - waiting), self.budget.room(now), frozenset(), 0
+        )
+
+    @property
+    def breaker_reason(self) -> str:
+        """What a run waits for when the breaker holds it back."""
+        return f"{self.name} to recover: {self.breaker.reason}"
 
     @property
     def waited(self) -> str:
-        """What a run waits for that is not sent."""
-        if self.order is not None:
+        """What a run waits for when a user's order or the rate limit holds it back."""
+        if self.order is not None and self.order.is_open:
             until = rfc3339(self.order.until_us // SECOND_US * SECOND_US)
             reason = f": {self.order.reason}" if self.order.reason else ""
             return f"{self.name}, which {self.order.by} opened until {until}{reason}"
-        if self.breaker.state is not State.CLOSED:
-            return f"{self.name} to recover: {self.breaker.reason}"
         return f"its turn at {self.name}, which has a rate limit"
 
 
@@ -202,9 +231,14 @@ class Guards:
 
     # ---- from any thread ------------------------------------------------------------------------
 
-    def heed(self, circuits: Sequence[Circuit], book: LimitBook) -> None:
-        """Go by what the log says of targets, and by their limits."""
-        self._reactor.order(partial(self._heed, tuple(circuits), book))
+    def heed(
+        self, circuits: Sequence[Circuit], book: LimitBook, failed: Sequence[tuple[str, JobId]]
+    ) -> None:
+        """Apply what the log says of targets, and their limits.
+
+        `failed` pairs targets with their failing jobs; only a new leader needs it.
+        """
+        self._reactor.order(partial(self._heed, tuple(circuits), book, failed))
 
     def holds(self, attempt: tuple[ExecutionId, int]) -> bool:
         """Whether an attempt is set aside, and the log does not know yet."""
@@ -212,7 +246,9 @@ class Guards:
 
     # ---- in the dispatch thread -----------------------------------------------------------------
 
-    def _heed(self, circuits: Sequence[Circuit], book: LimitBook) -> None:
+    def _heed(
+        self, circuits: Sequence[Circuit], book: LimitBook, failed: Sequence[tuple[str, JobId]]
+    ) -> None:
         now, is_new = self._clock.monotonic_us(), not self._is_on
         self._is_on = True
         if book is not self._book:
@@ -227,6 +263,9 @@ class Guards:
                 guard = self._guards.get(one.target) or self._new(one.target)
                 if not one.by and guard.limits.has_breaker:
                     guard.breaker.open(one.reason, now)
+        for name, job in failed if is_new else ():
+            if name in self._guards:
+                self._guards[name].breaker.record_failure(job, now)
         for name, guard in self._guards.items():
             order = orders.get(name)
             if guard.order != order:
@@ -252,7 +291,8 @@ class Guards:
     def _new(self, name: str) -> Guard:
         limits = self._book.find(name) or DEFAULT
         wake = partial(self._waiting.offer, name)
-        guard = self._guards[name] = Guard(name, limits, self._clock, self._reactor, wake)
+        guard = Guard(name, limits, self._clock, self._reactor, wake=wake, defer=self._put_off)
+        self._guards[name] = guard
         self._waiting.guard(name, guard)
         return guard
 
@@ -291,6 +331,9 @@ class Guards:
         now, shown = self._clock.monotonic_us(), {}
         for name, guard in tuple(self._guards.items()):
             guard.breaker.tick(now)
+            if guard.breaker.state is not State.CLOSED:  # the queue of a full target does not move
+                for request in self._waiting.leave(name, guard.breaker.left, guard.has_failed):
+                    self._put_off(guard, request, guard.breaker_reason)
             if (most := guard.keeps()) < ALL:
                 for request in self._waiting.leave(name, most):
                     self._put_off(guard, request, guard.waited)

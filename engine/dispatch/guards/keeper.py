@@ -16,7 +16,7 @@ import structlog
 from engine.core.clock import SECOND_US
 from engine.core.containment import contained
 from engine.core.errors import ChronosError
-from engine.core.ids import Instant
+from engine.core.ids import Instant, JobId
 from engine.dispatch.guards.guard import ALL, Aside, Guards, Shown
 from engine.dispatch.guards.limits import LimitBook
 from engine.dispatch.reached import reached_by
@@ -128,7 +128,12 @@ class TargetKeeper:
             described = view.resources("target")
             self._book = LimitBook(described) if described or self._book else self._book
         self._told = news
-        self._guards.heed(news[0], self._book)
+        self._guards.heed(news[0], self._book, self._failed_jobs() if news[0] else ())
+
+    def _failed_jobs(self) -> list[tuple[str, JobId]]:
+        """The target and job of each waiting run whose job is failing."""
+        runs = self._store.view.open_executions()
+        return [(run.awaits, run.job_id) for run in runs if run.awaits and self._failures(run)]
 
     async def _put_off(self, epoch: int) -> None:
         """Have what was not sent wait in the log."""
@@ -195,13 +200,14 @@ class TargetKeeper:
     def _able(self, waiting: Sequence[Execution], shown: Mapping[str, Shown]) -> list[Execution]:
         """The runs for which their targets have room, and those whose jobs call others by now.
 
-        Where a target is tried, those come first whose jobs did well before: jobs that share a
-        fault must not keep it from the others.
+        The probes of a half-open breaker go to the jobs with the fewest failures. A job that the
+        breaker does not hold back may begin one new run in each round without being a probe.
         """
+        exempt: defaultdict[str, set[JobId]] = defaultdict(set)
         begun: defaultdict[tuple[str, bool], int] = defaultdict(int)
         able = []
         if tried := {name for name, one in shown.items() if one.state is State.HALF_OPEN}:
-            waiting = sorted(waiting, key=lambda one: one.awaits in tried and self._fails(one))
+            waiting = sorted(waiting, key=lambda run: run.awaits in tried and self._failures(run))
         for one in waiting:
             target, is_retry = shown.get(one.awaits), one.failures > 0
             room, retries = (target.room, target.retries) if target else (ALL, ALL)
@@ -209,13 +215,17 @@ class TargetKeeper:
             if all_begun < room and (not is_retry or begun[one.awaits, True] < retries):
                 begun[one.awaits, is_retry] += 1
                 able.append(one)
+            elif target and _is_exempt(one, target, exempt[one.awaits]):
+                exempt[one.awaits].add(one.job_id)
+                able.append(one)
             elif one.change is None and self._calls_another(one):
                 able.append(one)
         return able
 
-    def _fails(self, one: Execution) -> bool:
-        last = self._store.view.last_run(one.job_id)
-        return one.failures > 0 or (last is not None and last.failures > 0)
+    def _failures(self, run: Execution) -> int:
+        """The failed attempts of a run plus the consecutive failed runs of its job."""
+        last = self._store.view.last_run(run.job_id)
+        return run.failures + (last.failures if last else 0)
 
     def _calls_another(self, one: Execution) -> bool:
         view = self._store.view
@@ -224,6 +234,16 @@ class TargetKeeper:
             with contained("run", one.id):
                 return reached_by(view.asked(job, one.job_version).spec) != one.awaits
         return False
+
+
+def _is_exempt(run: Execution, target: Shown, begun: set[JobId]) -> bool:
+    """Whether a run may pass a breaker that is not closed, after those of the jobs in `begun`."""
+    return (
+        not run.failures
+        and run.job_id not in target.failed_jobs
+        and run.job_id not in begun
+        and len(begun) < target.exempt_room
+    )
 
 
 def _is_well(shown: Shown) -> bool:

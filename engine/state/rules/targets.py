@@ -9,7 +9,7 @@ from msgspec import structs
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.model.circuit import Circuit
-from engine.model.execution import Execution, Status
+from engine.model.execution import Execution, Status, Trigger
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.targets import (
     AttemptPutOff,
@@ -123,9 +123,10 @@ def waits(state: State, event: AttemptPutOff) -> None:
 
 @decides(GiveUpRuns)
 def give_up(state: State, command: GiveUpRuns, context: Context) -> Decision:
-    """Runs that waited for long enough have failed: their owners hear of them as of others.
+    """End the runs that have waited for their target for too long.
 
-    Where a person had them wait, those that never began are skipped, as by a pause.
+    A run that was never sent is skipped if the next fire time replaces it, or if a user opened the
+    target. Every other run fails, so that it is reported and can be replayed.
     """
     if refusal := fenced(state, command.epoch):
         return refusal
@@ -139,7 +140,9 @@ def give_up(state: State, command: GiveUpRuns, context: Context) -> Decision:
         attempt = "sent" if one.attempt == 1 else "tried again"
         reason = f"not {attempt}: it could wait until {until}"
         circuit = state.circuits.get(one.awaits)
-        is_meant = one.attempt == 1 and circuit is not None and circuit.is_open and circuit.by
-        status = Status.SKIPPED if is_meant else Status.FAILED
+        is_ordered = circuit is not None and circuit.is_open and bool(circuit.by)
+        is_replaced = context.level >= 4 and one.trigger is Trigger.SCHEDULE and one.lease is None
+        is_skipped = one.attempt == 1 and (is_ordered or is_replaced)
+        status = Status.SKIPPED if is_skipped else Status.FAILED
         yield end_execution(state.sent_by(one), one, status, reason, context.at)
     return Accepted(value=count)

@@ -7,7 +7,7 @@ from msgspec import structs
 from engine.core.version import LEVEL
 from engine.model.circuit import Circuit
 from engine.model.execution import Status
-from engine.state.messages.executions import Begin, StartExecutions
+from engine.state.messages.executions import Begin, StartExecutions, TriggerJob
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.messages.targets import (
     GiveUpRuns,
@@ -63,7 +63,7 @@ def test_only_the_attempt_that_was_begun_then_is_put_off_and_by_the_leader() -> 
     assert log.state.executions[key].status is Status.RUNNING
 
 
-def test_a_run_fails_once_it_has_waited_for_long_enough() -> None:
+def test_a_scheduled_run_that_was_never_sent_is_no_failure_of_its_job() -> None:
     log = Log().with_jobs(new_job())
     epoch = lead(log)
     log.now = 10 * SECOND
@@ -73,10 +73,22 @@ def test_a_run_fails_once_it_has_waited_for_long_enough() -> None:
     log.now = UNTIL
     assert log.ok(GiveUpRuns(epoch=epoch, executions=(key,))) == 1
     (ended,) = log.committed[-1].events
-    assert (ended.status, log.state.last_runs["job_backup"].failures) == ("failed", 1)
+    assert (ended.status, log.state.last_runs["job_backup"].failures) == ("skipped", 0)
     assert ended.reason == (
         "not sent: it could wait until 1970-01-01T01:00:00Z; waited for api:80 to recover"
     )
+
+
+def test_a_manual_run_that_was_never_sent_fails_because_no_other_run_replaces_it() -> None:
+    log = Log().with_jobs(new_job())
+    epoch = lead(log)
+    log.ok(TriggerJob(job_id="job_backup", execution_id="exe_1"))
+    log.ok(StartExecutions(epoch=epoch, begins=(Begin("exe_1", 1),)))
+    put_off(log, epoch, "exe_1")
+    log.now = UNTIL
+    log.ok(GiveUpRuns(epoch=epoch, executions=("exe_1",)))
+    (ended,) = log.committed[-1].events
+    assert ended.status == "failed"
 
 
 def test_a_target_that_is_tried_is_half_open_unless_a_person_opened_it() -> None:

@@ -19,6 +19,7 @@ from engine.core.version import LEVEL
 from engine.dispatch import worker as worker_module
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.guards import breaker as breaker_module
+from engine.dispatch.guards import guard as guard_module
 from engine.dispatch.guards.guard import Shown
 from engine.dispatch.guards.keeper import TargetKeeper
 from engine.dispatch.reached import reached_by
@@ -56,6 +57,8 @@ class Web:
 
     def __init__(self) -> None:
         self.down: set[str] = set()
+        self.healthy_jobs: set[str] = set()
+        """Jobs that succeed even while their target is down."""
         self.seen: Counter[str] = Counter()
         self._ended: list[AttemptResult] = []
 
@@ -67,7 +70,8 @@ class Web:
     def begin(self, request: Request) -> None:
         target, run = self.target(request), request.execution
         self.seen[target] += 1
-        outcome = AttemptOutcome.FAILED if target in self.down else AttemptOutcome.SUCCESS
+        is_down = target in self.down and run.job_id not in self.healthy_jobs
+        outcome = AttemptOutcome.FAILED if is_down else AttemptOutcome.SUCCESS
         at = run.attempt_started_us
         self._ended.append(
             AttemptResult(
@@ -76,8 +80,8 @@ class Web:
                 outcome=outcome,
                 started_us=at,
                 finished_us=at + 1,
-                status_code=503 if target in self.down else 200,
-                error="HTTP 503" if target in self.down else "",
+                status_code=503 if is_down else 200,
+                error="HTTP 503" if is_down else "",
             )
         )
 
@@ -217,16 +221,66 @@ def test_runs_wait_for_a_target_that_is_down_and_all_go_once_it_is_back(leader: 
     assert all(one.execution.failures < 5 for one in ended)
 
 
-def test_the_next_leader_does_not_storm_a_broken_target(
-    leader: Leader, monkeypatch: pytest.MonkeyPatch
-) -> None:
+@pytest.fixture
+def open_breaker(leader: Leader, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Jobs 0 to 11 have opened the breaker, which stays open. Job 12 is healthy and has not run."""
     for name in ("REST_US", "REST_US_MAX"):
         monkeypatch.setattr(breaker_module, name, 3600 * SECOND)
-    leader.jobs(12, DOWN)
+    leader.jobs(13, DOWN)
     leader.web.down.add(DOWN)
+    leader.web.healthy_jobs.add("job_down12")
     for number in range(12):
         leader.run(number, DOWN)
     leader.until(lambda: leader.view.circuits() and leader.waiting() == 12)
+
+
+def run_or_wait(leader: Leader, number: int) -> str:
+    """Start a run, and return its id once it has ended or waits for its target."""
+    run = leader.run(number, DOWN)
+    leader.until(lambda: run in leader.ended or leader.view.execution(run).awaits)
+    return run
+
+
+@pytest.mark.usefixtures("open_breaker")
+def test_an_open_breaker_holds_back_only_jobs_that_failed_there(leader: Leader) -> None:
+    for _ in range(2):  # under the leader that opened the breaker, and under the next one
+        failing, healthy = run_or_wait(leader, 0), run_or_wait(leader, 12)
+        assert leader.view.execution(failing).attempt == 1
+        assert (leader.ended[healthy].status, leader.ended[healthy].reason) == ("success", "")
+        assert [circuit.state for circuit in leader.view.circuits()] == [State.OPEN]
+        leader.worker.stop(SECOND)
+        leader.lead()
+
+
+@pytest.mark.usefixtures("open_breaker")
+def test_an_old_failure_no_longer_holds_back_a_new_run(
+    leader: Leader, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    run = run_or_wait(leader, 0)
+    leader.web.healthy_jobs.add("job_down0")
+    monkeypatch.setattr(breaker_module, "FAILURE_TTL_US", 0)
+    leader.until(lambda: run in leader.ended)
+    assert leader.ended[run].status is Status.SUCCESS
+    assert leader.waiting() == 12, "the retries keep their attempts until the target recovers"
+
+
+@pytest.mark.usefixtures("open_breaker")
+def test_a_rate_limit_does_not_leave_a_healthy_job_behind_the_breaker(
+    leader: Leader, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(guard_module, "AHEAD_US", 0)
+    written = KINDS["target"].read({"name": "d", "address": DOWN, "rate": "5/s"})
+    draft = Draft(kind="target", namespace="", name="d", body=written.body)
+    leader.store.apply(ApplyResources(save=(draft,)))
+    leader.turn()
+    runs = [leader.run(12, DOWN) for _ in range(4)]
+    leader.until(lambda: leader.ended.keys() >= {*runs})
+    assert {leader.ended[run].status for run in runs} == {Status.SUCCESS}
+    assert leader.waiting() == 12
+
+
+@pytest.mark.usefixtures("open_breaker")
+def test_the_next_leader_does_not_storm_a_broken_target(leader: Leader) -> None:
     leader.worker.stop(SECOND)
     leader.web.seen.clear()
     leader.lead()
@@ -335,7 +389,7 @@ def test_a_target_is_tried_first_by_jobs_that_did_well(leader: Leader) -> None:
     )
     leader.store.apply(PutOffAttempts(epoch=epoch, attempts=waiting))
 
-    shown = {DOWN: Shown(State.HALF_OPEN, "", 3, 3)}
+    shown = {DOWN: Shown(State.HALF_OPEN, "", 3, 3, frozenset(), 0)}
     guards: Any = SimpleNamespace(aside={}, heed=lambda *_: None, shown=shown)
     keeper = TargetKeeper("n1", leader.store, guards, epoch=lambda: epoch, level=lambda: LEVEL)
     asyncio.run(keeper.look(epoch))
