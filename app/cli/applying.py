@@ -12,8 +12,6 @@ from app.client.client import Client
 from app.client.errors import ApiError
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import new_request_id
-from engine.model.dependencies import in_order, read_dependencies
-from engine.model.reader import Reader
 
 Json = dict[str, Any]
 BATCH: Final = 500
@@ -53,24 +51,16 @@ def plan(client: Client, documents: Sequence[Json], *, detail: bool = False) -> 
 
 def write_changes(client: Client, documents: Sequence[Json], plans: Sequence[Json]) -> None:
     """Write the documents that would change something."""
+    from engine.model.job_references import creation_order  # slow to import
+
     changed = [
         document
         for document, one in zip(documents, plans, strict=True)
         if one["result"] != "unchanged"
     ]
-    for batch in _batches(_in_order(changed), "written"):
+    ordered = [changed[index] for index in creation_order(changed)]
+    for batch in _batches(ordered, "written"):
         _apply(client, batch, idempotency_key=new_request_id())
-
-
-def _in_order(documents: Sequence[Json]) -> list[Json]:
-    """Each behind those that it waits for, which may stand in another request."""
-    named = {reference(document): document for document in documents}
-    waits = {}
-    for name, document in named.items():
-        namespace, _, own = name.partition("/")
-        given = read_dependencies(Reader(document, "", []), namespace, own)
-        waits[name] = given.depends_on if given else ()
-    return [named[name] for name in in_order(waits)[0]]
 
 
 def _apply(client: Client, batch: list[Json], **how: Any) -> list[Json]:

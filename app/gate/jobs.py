@@ -13,7 +13,7 @@ from app.gate.fire_times import FireTimes
 from app.gate.level import ClusterLevel
 from app.gate.policies import Policies
 from app.gate.proposer import Proposer
-from app.gate.refused import known_job
+from app.gate.refused import Refused, known_job
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import JobId, job_id
@@ -22,7 +22,9 @@ from engine.model.canary import CanaryRule
 from engine.model.document import Defaults, parse_job
 from engine.model.job import Job, JobSpec
 from engine.model.targets.heartbeat import heartbeat_of, key_of
+from engine.model.workflow import jobs_run_by
 from engine.model.written import noted
+from engine.state.messages import Command
 from engine.state.messages.jobs import (
     CreateJobs,
     DeleteJob,
@@ -31,6 +33,7 @@ from engine.state.messages.jobs import (
     NewJob,
     UpdateJob,
 )
+from engine.state.origin import Region
 from engine.state.view import View
 
 JOBS_MAX: Final = 10_000
@@ -46,6 +49,10 @@ class Shared(NamedTuple):
     id: JobId
     generation: int
     written: tuple[str, ...] = ()
+
+
+class _UnknownStepJob(Refused):
+    """A workflow step runs a job that this node does not know."""
 
 
 class Jobs:
@@ -108,12 +115,14 @@ class Jobs:
                 written = [(new.spec, new.enabled) for new in command.jobs]
                 self._policies.check_jobs(written)
                 self._check(written)
+                if not dry_run:
+                    self._check_steps([new.spec for new in command.jobs], actor)
             return command
 
         if dry_run:
             command = await asyncio.to_thread(create)
             return [self._preview(new, actor) for new in command.jobs]
-        ids = await self._proposer.decide(create, actor, request_id)
+        ids = await self._decide(create, actor, request_id)
         return [known_job(self._view, new) for new in ids]
 
     async def update(
@@ -163,6 +172,8 @@ class Jobs:
 
         def edit() -> UpdateJob:
             present = known_job(self._view, job.id)
+            if not (dry_run or self._is_done(request_id)):
+                self._check_steps([spec], actor, present)
             keeps = spec.fires_like(present.spec) and enabled
             version = (if_version or present.version) + 1
             by_calendar = self._fires.by_calendar(spec)
@@ -186,7 +197,7 @@ class Jobs:
             same = spec == job.spec and enabled == job.enabled
             version = job.version if same else job.version + 1
             return structs.replace(job, spec=spec, enabled=enabled, version=version)
-        version = await self._proposer.decide(edit, actor, request_id)
+        version = await self._decide(edit, actor, request_id)
         edited = structs.replace(job, spec=spec, enabled=enabled, version=version)
         return self._view.job(job.id) or edited  # it was done, also if it is gone by now
 
@@ -218,21 +229,56 @@ class Jobs:
         await self._proposer.decide(switch, actor, request_id)
         return self._view.job(job.id) or structs.replace(job, enabled=enabled)
 
-    async def delete(self, ref: str, *, actor: str, request_id: str) -> Job:
-        """Delete a job and cancel what it has open.
+    async def delete(
+        self, ref: str, *, actor: str, request_id: str, deleted_with: tuple[JobId, ...] = ()
+    ) -> Job:
+        """Delete a job and cancel what it has open. `deleted_with` is as in `DeleteJob`.
 
         Raises:
-            Refused: there is no such job.
+            Refused: there is no such job, or something refers to it.
         """
         job = known_job(self._view, ref)
 
         def delete() -> DeleteJob:
             present = known_job(self._view, job.id)
             superseded = self._fires.due(present, f"the job was deleted by {actor}")
-            return DeleteJob(id=job.id, superseded=superseded, is_exact=self._level.is_exact)
+            return DeleteJob(
+                id=job.id,
+                superseded=superseded,
+                is_exact=self._level.is_exact,
+                deleted_with=deleted_with,
+            )
 
         await self._proposer.decide(delete, actor, request_id)
         return job
+
+    async def _decide(self, make: Callable[[], Command], actor: str, request_id: str) -> Any:
+        """Propose a command. A step's job may be missing only because this node lags behind."""
+        try:
+            return await self._proposer.decide(make, actor, request_id)
+        except _UnknownStepJob:
+            await self._proposer.barrier()
+            return await self._proposer.decide(make, actor, request_id)
+
+    def _check_steps(self, specs: Sequence[JobSpec], actor: str, before: Job | None = None) -> None:
+        """Reject a new workflow step whose job neither exists nor is among `specs`.
+
+        Dry runs skip this check, because `apply` validates its documents one at a time. So do
+        changes from other regions, which arrive in any order.
+
+        Raises:
+            Refused: there is such a step.
+        """
+        if isinstance(actor, Region):
+            return
+        known = {f"{spec.namespace}/{spec.name}" for spec in specs}
+        known.update(jobs_run_by(before.spec) if before else ())
+        for spec in specs:
+            for name in sorted(jobs_run_by(spec) - known):
+                if self._view.job(name) is None:
+                    reason = f"a step of the workflow {spec.name} runs {name}, which does not exist"
+                    hint = "create that job first, or apply both together"
+                    raise _UnknownStepJob("CONFLICT", reason, (Problem("nodes", reason, hint),))
 
     def _is_done(self, request_id: str) -> bool:
         """Whether a request was carried out before: its answer stands, whatever holds since."""

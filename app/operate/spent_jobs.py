@@ -37,13 +37,13 @@ class SpentJobs:
                 log.warning("jobs after their last run not deleted, tried again", error=str(error))
 
     async def look(self) -> None:
-        """Delete those whose last run is over; one that others wait for stays while they do."""
+        """Delete the jobs whose last run is over, unless something still refers to them."""
         view = self._store.view
         for job in await asyncio.to_thread(view.spent_jobs):
             is_deletable = False
             with contained("job", job.id):
                 # Where another region runs it, its last run may not be over there.
-                is_deletable = not view.waited_for_by(job.id) and not view.run_elsewhere(job)
+                is_deletable = not view.is_referenced(job) and not view.run_elsewhere(job)
             if is_deletable:
                 # Refused where somebody was quicker, and has it run again.
                 command = DeleteJob(id=job.id, is_exact=True, if_spent=True)

@@ -54,7 +54,7 @@ SHARED: Final = frozenset(
         *("calendars", "calendar", "last_import", "last_use", "ended_until"),
         *("history_quotas", "weight", "audit_head", "audit_signed"),
         *("workers", "has_workers", "worker", "silent_workers", "is_taken", "forgotten_events"),
-        *("heard_jobs", "register", "whereabouts", "barred", "run_elsewhere"),
+        *("heard_jobs", "register", "whereabouts", "barred", "run_elsewhere", "is_referenced"),
         *("fires", "fires_of", "jobs", "jobs_by_name", "replace_state"),
         *("held_at", "denial_at", "next_run", "runs_from", "asked", "shared_out"),
     }

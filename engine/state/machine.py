@@ -59,7 +59,8 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
         answer = OTHER_REQUEST if is_other else known.result
         repeat = _committed(index, state.now, entry, (), answer, person)
         return replace(repeat, repeated=True)
-    context = Context(index, state.now, entry.actor, entry.request_id, entry.level)
+    is_replicated = entry.origin.notes is not None
+    context = Context(index, state.now, entry.actor, entry.request_id, entry.level, is_replicated)
     events: list[Event] = []
     result: Result = OUTDATED
     if not is_outdated(state, entry):

@@ -21,6 +21,7 @@ from engine.core.errors import Incompatible
 from engine.core.ids import Instant, JobId
 from engine.model.job import Job
 from engine.model.sharing import share
+from engine.state.referrers import index_steps
 from engine.state.state import LastRun, State, full_name
 
 FORMAT: Final = 2
@@ -55,10 +56,11 @@ def encode_state(state: State, level: int = LEVEL_OF_FORMAT) -> Iterator[bytes]:
     if level < LEVEL_OF_FORMAT:
         parts = {one.name: getattr(state, one.name) for one in fields(state)}
         names = {full_name(job.namespace, job.name): key for key, job in state.jobs.items()}
-        yield _encoder.encode(_Whole(**parts | {"format": 1, "by_name": {}}, names=names)) + b"\n"
+        parts |= {"format": 1, "by_name": {}, "run_by": {}}
+        yield _encoder.encode(_Whole(**parts, names=names)) + b"\n"
         return
     form = WITH_RESOURCES if state.resources else FORMAT
-    head = replace(state, format=form, jobs={}, by_name={}, next_us={}, last_runs={})
+    head = replace(state, format=form, jobs={}, by_name={}, run_by={}, next_us={}, last_runs={})
     yield _encoder.encode(head) + b"\n"
     next_us, last_runs = state.next_us.get, state.last_runs.get
     kept = (_Kept(job, next_us(key), last_runs(key)) for key, job in state.jobs.items())
@@ -91,6 +93,8 @@ def decode_state(lines: Iterable[bytes]) -> State:
         key, spec = job.id, job.spec
         state.jobs[key] = job
         state.by_name.setdefault(spec.namespace, {})[spec.name] = key
+        if spec.target is not None:
+            index_steps(state, job)
         if at is not None:
             state.next_us[key] = moments.setdefault(at, at)
         if one.last is not None:

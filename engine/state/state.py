@@ -115,6 +115,8 @@ class State:
     `flows` has how far the runs of workflows are, by their executions. `register` is what this
     cluster agreed on with other regions. `level` is that of the entry being applied, or of the
     latest one, and 0 below level 4. Rules that have no `Context` read it.
+    `run_by` indexes workflows by the `namespace/name` of each job that their steps run. Like
+    `by_name`, it is rebuilt when a snapshot is read.
     """
 
     format: int = 2
@@ -126,6 +128,7 @@ class State:
     nodes: dict[str, NodeRegistered] = field(default_factory=dict)
     jobs: dict[JobId, Job] = field(default_factory=dict)
     by_name: dict[str, dict[str, JobId]] = field(default_factory=dict)
+    run_by: dict[str, set[JobId]] = field(default_factory=dict)
     former: dict[JobId, tuple[Job, ...]] = field(default_factory=dict)
     canaries: dict[JobId, Canary] = field(default_factory=dict)
     next_us: dict[JobId, Instant] = field(default_factory=dict)

@@ -49,6 +49,7 @@ from engine.state.flows import Flow, Progress
 from engine.state.messages import Result
 from engine.state.messages.cluster import NodeRegistered
 from engine.state.messages.time import TimeSetBack
+from engine.state.referrers import starters_of
 from engine.state.replicated import Replicated
 from engine.state.shares import Use, begun_this_minute, next_in_line, use_of, weight_of
 from engine.state.spent import is_spent
@@ -510,6 +511,12 @@ class View:
         with self._lock:
             users = self._state.awaited.users.get(job_id, ())
             return [self._state.jobs[user] for user in users]
+
+    def is_referenced(self, job: Job) -> bool:
+        """Whether a dependency, a workflow step or a trigger refers to a job."""
+        with self._lock:
+            state = self._state
+            return bool(state.awaited.users.get(job.id)) or any(starters_of(state, job))
 
     def use_of(self, semaphore: str, most: int) -> Use:
         """Who has a permit of a semaphore, by its key, and who waits for one; `most` of each."""

@@ -11,6 +11,7 @@ from app.api.paging import page_of
 from app.api.problems import Refusal, invalid
 from engine.core.clock import SECOND_US
 from engine.core.ids import part_of
+from engine.model.job_references import deletion_order
 from engine.model.kinds import KINDS
 from engine.model.resource import NAMESPACE, Resource, as_written, key_of
 
@@ -87,7 +88,7 @@ async def delete_schedule_group(call: Call, asked: OneGroup) -> Said:
     if others := [job.name for job in jobs if carried_by(job) is None]:
         reason = f"{asked.name} has jobs that are no schedules, such as {others[0]}"
         raise Refusal("CONFLICT", f"{reason}: delete or move them first")
-    for number, job in enumerate(jobs, 1):
+    for number, job in enumerate(deletion_order(jobs), 1):
         key = part_of(call.key, number)
         await services.gate.jobs.delete(job.id, actor=call.actor, request_id=key)
     await services.gate.resources.delete(group, actor=call.actor, request_id=call.key)

@@ -25,9 +25,9 @@ from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
 from engine.core.ids import JobId, part_of
 from engine.history.habits import noted_versions
-from engine.model.dependencies import in_order
 from engine.model.document import job_document
 from engine.model.job import Document, Job
+from engine.model.job_references import deletion_order
 from engine.model.pause_document import parse_pause
 
 router = ApiRouter(
@@ -241,11 +241,9 @@ def _chosen(services: Services, refs: list[Any]) -> tuple[list[tuple[str, Job]],
 
 
 def _users_first(jobs: list[tuple[str, Job]]) -> list[tuple[str, Job]]:
-    """Jobs before those that they wait for, which stay while they are named."""
-    named = {f"{one[1].namespace}/{one[1].name}": one for one in jobs}
-    waits = {name: job.spec.depends_on for name, (_, job) in named.items()}
-    users = [named[name] for name in reversed(in_order(waits)[0]) if waits[name]]
-    return users + [one for name, one in named.items() if not waits[name]]
+    """Sort pairs of a reference and its job into the order in which they can be deleted."""
+    refs = {job.id: ref for ref, job in jobs}
+    return [(refs[job.id], job) for job in deletion_order(job for _, job in jobs)]
 
 
 async def _deleted_before(services: Services, skipped: list[Document], key: str) -> list[Document]:

@@ -23,6 +23,7 @@ from engine.core.durations import parse_duration
 from engine.core.errors import Problem
 from engine.core.ids import part_of
 from engine.model.job import Document
+from engine.model.job_references import deletion_order
 
 if TYPE_CHECKING:
     from app.services import Services
@@ -68,7 +69,7 @@ async def clear_demo(request: Request, key: Key) -> Response:
     services = services_of(request)
     label, value = LABEL
     jobs = [job for job in services.view.jobs() if job.spec.tags.get(label) == value]
-    for job in jobs:
+    for job in deletion_order(jobs):
         await services.gate.jobs.delete(
             job.id, actor=actor_of(request), request_id=part_of(key, job.id)
         )

@@ -22,6 +22,7 @@ from app.cli.output import Form, Output, columns_of, fields, rows, show, write
 from app.cli.session import REFUSED, WRONG_USAGE, connected, refuse
 from app.files.workflow_text import text_of
 from engine.core.errors import InvalidDocument, Problem
+from engine.model.job_references import creation_order
 from engine.model.kinds import KINDS
 from engine.model.reader import one_of
 
@@ -84,7 +85,11 @@ def _batches(files: Iterable[Path]) -> Iterator[list[dict[str, Any]]]:
     """The documents of files, as many as one request takes."""
     documents = [one for path in _files(files) for one in read_documents(path, "thing")]
     # What others name comes first, as it may be in another request.
-    documents.sort(key=lambda one: one.get("kind", "job") in ("job", "workflow"))
+    job_kinds = ("job", "workflow")
+    jobs = [document for document in documents if document.get("kind", "job") in job_kinds]
+    if len(documents) > AT_ONCE:
+        jobs = [jobs[index] for index in creation_order(jobs)]
+    documents = [item for item in documents if item.get("kind", "job") not in job_kinds] + jobs
     for first in range(0, len(documents), AT_ONCE):
         yield documents[first : first + AT_ONCE]
 

@@ -132,6 +132,7 @@ class DeleteJob(Command, frozen=True, kw_only=True):
     """Forget a job and cancel what it has open; its history stays.
 
     `superseded` as in `UpdateJob`. With `if_spent` it is refused while the job can run again.
+    `deleted_with` lists workflows that are deleted next, so their steps may still refer to the job.
     """
 
     ABOUT = "id"
@@ -144,6 +145,7 @@ class DeleteJob(Command, frozen=True, kw_only=True):
     superseded: Skip | None = None
     is_exact: bool = False
     if_spent: bool = False
+    deleted_with: tuple[JobId, ...] = ()
 
 
 class EnableJob(Command, frozen=True, kw_only=True):

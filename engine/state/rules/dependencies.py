@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from msgspec import structs
 
 from engine.core.durations import format_duration
-from engine.core.ids import Instant
+from engine.core.ids import Instant, JobId
 from engine.model.dependencies import FIELD, circle_through, circle_words, in_order
 from engine.model.execution import Execution, Status
 from engine.model.job import Job, JobSpec, WhenFull
@@ -20,6 +20,7 @@ from engine.state.messages.executions import (
     ExecutionQueued,
 )
 from engine.state.messages.jobs import NewJob
+from engine.state.referrers import starters_of
 from engine.state.rules.endings import end_execution
 from engine.state.rules.registry import Context
 from engine.state.rules.shares import paced
@@ -40,10 +41,10 @@ def behind(state: State, jobs: Sequence[NewJob]) -> Sequence[NewJob] | Rejected:
     return refusal or (_round(circle) if circle else [named[name] for name in order])
 
 
-def refused(state: State, job: Job, spec: JobSpec) -> Rejected | None:
-    """Why a job cannot become what a spec says: by whom it waits for, or who waits for it."""
+def refused(state: State, job: Job, spec: JobSpec, context: Context) -> Rejected | None:
+    """Reject an edit that would break a reference to the job, or add a broken dependency."""
     name = full_name(spec.namespace, spec.name)
-    if name != full_name(job.namespace, job.name) and (refusal := needed(state, job)):
+    if name != full_name(job.namespace, job.name) and (refusal := needed(state, job, context)):
         return refusal
     if spec.dependencies is None or spec.dependencies == job.spec.dependencies:
         return None
@@ -56,15 +57,35 @@ def refused(state: State, job: Job, spec: JobSpec) -> Rejected | None:
     return _round(circle) if circle else None
 
 
-def needed(state: State, job: Job) -> Rejected | None:
-    """The refusal to take a job from others that name it."""
+def needed(
+    state: State, job: Job, context: Context, deleted_with: Collection[JobId] = ()
+) -> Rejected | None:
+    """Reject the deletion or renaming of a job that a dependency, step or trigger refers to.
+
+    The steps of the workflows in `deleted_with` do not count.
+    """
     users = state.awaited.users.get(job.id)
     if not users:
-        return None
+        # Changes from other regions arrive in any order, and have to converge.
+        is_checked = context.level >= 4 and not context.is_replicated
+        return _started_by_others(state, job, deleted_with) if is_checked else None
     first = state.jobs[next(iter(users))]
     more = f" and {len(users) - 1:,} more" if len(users) > 1 else ""
     message = f"the job {full_name(first.namespace, first.name)}{more} waits for {job.name}"
     return Rejected(code="CONFLICT", message=message, field="name", hint="change that first")
+
+
+def _started_by_others(state: State, job: Job, ignored: Collection[JobId]) -> Rejected | None:
+    starter = next(starters_of(state, job, ignored), None)
+    if starter is None:
+        return None
+    kind = "workflow" if isinstance(starter, Job) else "trigger"
+    if starter.namespace == job.namespace:
+        message = f"the {kind} {full_name(starter.namespace, starter.name)} starts {job.name}"
+    else:  # the caller may not be allowed to read that namespace
+        message = f"a {kind} in the namespace {starter.namespace} starts {job.name}"
+    hint = f"change or delete that {kind} first"
+    return Rejected(code="CONFLICT", message=message, field="name", hint=hint)
 
 
 def _missing(state: State, waits: Mapping[str, Sequence[str]]) -> Rejected | None:

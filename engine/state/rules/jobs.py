@@ -22,6 +22,7 @@ from engine.state.messages.jobs import (
     JobUpdated,
     UpdateJob,
 )
+from engine.state.referrers import index_steps, unindex_steps
 from engine.state.rules.awaited import follow, forget, note_switch, settle
 from engine.state.rules.dependencies import behind, needed, refused
 from engine.state.rules.endings import (
@@ -59,6 +60,7 @@ def _holder(state: State, spec: JobSpec) -> JobId | None:
 def _unname(state: State, job: Job) -> None:
     names = state.by_name[job.namespace]
     del names[job.name]
+    unindex_steps(state, job)
     if not names:
         del state.by_name[job.namespace]
 
@@ -133,6 +135,8 @@ def _store(state: State, job: Job, next_us: Instant | None) -> None:
         note_switch(state, job)
     state.jobs[job.id] = share(job)
     state.by_name.setdefault(job.namespace, {})[job.name] = job.id
+    if job.spec.target is not None:
+        index_steps(state, job)
     if next_us is None:
         state.next_us.pop(job.id, None)
     else:
@@ -153,7 +157,8 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
     if _holder(state, command.spec) not in (None, job.id):
         return _taken(full_name(command.spec.namespace, command.spec.name), "name")
     refusal = _unobservable(state, command.spec.calendar, command.by_calendar)
-    refusal = refusal or missing_named(state, command.spec) or refused(state, job, command.spec)
+    refusal = refusal or missing_named(state, command.spec)
+    refusal = refusal or refused(state, job, command.spec, context)
     if command.spec.namespace != job.namespace:
         refusal = refusal or beyond_quota(state, [command.spec])
     if refusal:
@@ -287,7 +292,7 @@ def delete(state: State, command: DeleteJob, context: Context) -> Decision:
         return missing(command.id)
     if command.if_spent and not is_spent(state, job):
         return Rejected(code="CONFLICT", message=f"{job.name} can run again", field="id")
-    if refusal := needed(state, job):
+    if refusal := needed(state, job, context, command.deleted_with):
         return refusal
     if command.is_exact and (refusal := leaves_due(state, job, command.superseded, context.at)):
         return refusal

@@ -20,7 +20,8 @@ from engine.state.state import State
 class Context:
     """What the entry says beside its command; `at` already is the machine's own time.
 
-    A rule that came with a level later than 2 asks whether `level` has it.
+    A rule that came with a level later than 2 asks whether `level` has it. `is_replicated`
+    means that another region has already accepted the change.
     """
 
     index: int
@@ -28,6 +29,7 @@ class Context:
     actor: str
     request_id: RequestId
     level: int
+    is_replicated: bool = False
 
 
 Decision: TypeAlias = Generator[Event, None, Result]

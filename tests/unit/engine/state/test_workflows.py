@@ -11,6 +11,8 @@ from engine.core.errors import InvalidDocument
 from engine.model.document import parse_job
 from engine.model.execution import Status, Trigger
 from engine.model.workflow_document import as_job
+from engine.state.entry import Entry
+from engine.state.machine import apply
 from engine.state.messages import Rejected
 from engine.state.messages.executions import CancelExecution, Lost
 from engine.state.messages.jobs import DeleteJob, UpdateJob
@@ -286,6 +288,7 @@ def test_a_step_runs_another_job_or_workflow_with_inputs():
             {"name": "inner", "nodes": {"deep": http("${{ inputs.day }}")}, "inputs": {"day": ""}}
         )
     )
+    elsewhere = flows.job(name="elsewhere", webhook={"url": "http://h/elsewhere"})
     flows.workflow(
         {
             "one": {
@@ -301,6 +304,11 @@ def test_a_step_runs_another_job_or_workflow_with_inputs():
         *("one -> two", "two -> none"),
         inputs={"day": "Mon"},
     )
+    # Log entries of earlier releases could delete a job that a step runs.
+    deletion = Entry(
+        at=flows.now, actor="", request_id="", command=DeleteJob(id=elsewhere), level=3
+    )
+    apply(flows.state, flows.index, deletion)
     end = flows.run()
     assert seen == {"load": "Mon", "deep": "Tue"}
     assert "none: there is no job default/elsewhere" in end.reason
