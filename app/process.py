@@ -22,6 +22,7 @@ from app.ports import check_ports
 from engine.core.additions import installed
 from engine.core.clock import SystemClock
 from engine.core.registry import add_installed
+from engine.dispatch.commands.orphans import wait_for_orphans
 
 log = structlog.get_logger(__name__)
 
@@ -75,6 +76,7 @@ def _add_installed() -> None:
 
 async def _run(config: Config) -> int:
     """Serve until a signal or a fatal error; the exit code, or `AGAIN`."""
+    await wait_for_orphans(config.cluster.data_dir)
     node = Node(config, SystemClock())
     loop, stop = asyncio.get_running_loop(), asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):

@@ -9,6 +9,7 @@ from analytics.reports.registry import kinds
 from app.config import Config
 from engine.core.version import LEVEL, VERSION
 from engine.dispatch.commands.order import CommandSettings
+from engine.dispatch.commands.orphans import lock_file_in
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.outbound import HttpSettings
 from engine.history.retention import Retention, Rule
@@ -91,6 +92,7 @@ def command_settings(config: Config) -> CommandSettings:
         modes=allowed.modes,
         users=allowed.users,
         own=tuple(str(path.absolute()) for path in own if path is not None),
+        lock_file=lock_file_in(config.cluster.data_dir),
     )
 
 

@@ -20,6 +20,7 @@ from app.worker.link import Denied, Link
 from app.worker.program import NameTaken, Settings, WorkerProgram
 from engine.core.clock import SystemClock
 from engine.dispatch.commands import CommandSettings, OnOutput, Order, Ran, run
+from engine.dispatch.commands.orphans import lock_file_in, wait_for_orphans
 
 log = structlog.get_logger(__name__)
 
@@ -59,6 +60,7 @@ def serve(wanted: Wanted) -> int:
 
 
 async def _serve(wanted: Wanted, journal: Journal) -> int:
+    await wait_for_orphans(wanted.data_dir)
     allowed = _allowed(wanted)
 
     async def run_here(order: Order, on_output: OnOutput) -> Ran:
@@ -98,4 +100,5 @@ def _allowed(wanted: Wanted) -> CommandSettings:
         modes=commands.modes,
         users=commands.users,
         own=tuple(str(path.absolute()) for path in own),
+        lock_file=lock_file_in(wanted.data_dir),
     )

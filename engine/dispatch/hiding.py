@@ -82,6 +82,9 @@ def _forms(value: str) -> Iterator[str]:
         return
     yield from (value, json.dumps(value)[1:-1], json.dumps(value, ensure_ascii=False)[1:-1])
     yield from (quote(value, safe=""), quote(value), quote_plus(value))
+    # A shell splits an unquoted variable into words, and `echo` joins these with single spaces.
+    if len(joined := " ".join(value.split())) >= SHORTEST:
+        yield joined
     data = value.encode(errors="replace")
     for before in range(3):  # what precedes it decides by which of three texts it is written
         first = -(-before * 8 // 6)

@@ -47,6 +47,11 @@ class Cgroup:
             self.close()
             raise
 
+    @property
+    def members_file(self) -> str:
+        """The file to which a process writes its id to join the group."""
+        return str(self._path / "cgroup.procs")
+
     def take(self, process: int) -> None:
         """Bound a process, and all that it starts from now on."""
         self._write("cgroup.procs", process)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
-import signal
+import re
 from functools import lru_cache
 from pathlib import Path
 from typing import Final
@@ -15,10 +15,9 @@ import structlog
 from msgspec import structs
 
 from engine.dispatch.commands.cgroup import Cgroup, folder_for_groups, remove_left_over
-from engine.dispatch.commands.launch import SHELL
 from engine.dispatch.commands.order import CommandSettings, Order, Ran
-from engine.dispatch.commands.process import Process
-from engine.dispatch.commands.processes import descendants, send, used_below
+from engine.dispatch.commands.process import StartProcess
+from engine.dispatch.commands.processes import used_below
 from engine.dispatch.commands.sandbox import in_sandbox
 from engine.model.targets.command import Command
 
@@ -26,8 +25,10 @@ log = structlog.get_logger(__name__)
 
 LOOK_S: Final = 0.2
 REASON_MAX: Final = 500
-_HELD: Final = 'read -r _; exec "$@" <"$0"'
-"""Waits until it is in its control group; all that it starts is in there as well."""
+_EXHAUSTED: Final = re.compile(
+    r"memory|alloc|fork|thread|no space left|temporarily unavailable", re.IGNORECASE
+)
+"""Words in the messages of programs that are refused memory, processes or disk space."""
 
 
 class Contained:
@@ -37,7 +38,9 @@ class Contained:
         Refused: there can be none.
     """
 
-    def __init__(self, order: Order, command: Command, settings: CommandSettings, stdin: int):
+    def __init__(
+        self, order: Order, command: Command, settings: CommandSettings, start: StartProcess
+    ):
         self._command = command
         self._seconds = command.cpus * order.timeout_us / 1e6
         self._group = _group(f"{order.execution_id}.{order.attempt}", command)
@@ -45,31 +48,20 @@ class Contained:
         self._memory_bytes = 0
         self._said, saying = os.pipe()
         os.set_blocking(self._said, False)
-        files = [saying]
         try:
             launch = in_sandbox(order, command, settings, saying, self._group is not None)
-            files += launch.files
-            launch = launch._replace(files=tuple(files))
-            if self._group is None:
-                self.process = Process(launch, stdin)
-                return
-            held = [SHELL, "-c", _HELD, f"/proc/self/fd/{stdin}", *launch.arguments]
-            waiting, going = os.pipe()
-            files += [waiting, going]
-            launch = launch._replace(arguments=held, files=(*launch.files, stdin))
-            self.process = Process(launch, waiting)
-            try:
-                self._group.take(self.process.id)
-            except OSError:
-                self.process.close()
-                raise
-            os.write(going, b"\n")
+        except BaseException:
+            os.close(saying)
+            self.close()
+            raise
+        members = self._group.members_file if self._group else ""
+        try:
+            self.process = start(
+                launch._replace(files=(saying, *launch.files), cgroup_file=members)
+            )
         except BaseException:
             self.close()
             raise
-        finally:
-            for file in files:
-                os.close(file)
 
     async def over(self) -> None:
         """Wait until it is; without a control group, end it once its processes use too much."""
@@ -89,11 +81,7 @@ class Contained:
                 self._reason = self._too_large
             elif used.cpu_s > self._seconds:
                 self._reason = f"it used more than {self._seconds:.1f} s of processor time"
-        self.process.close()
-
-    def ask_to_end(self) -> None:
-        """Ask what runs inside: with bubblewrap itself all would end at once."""
-        send(signal.SIGTERM, descendants(self.process.id))
+        self.process.kill()
 
     def came_to(self, ran: Ran) -> Ran:
         """What the process outside came to, as it was inside."""
@@ -104,10 +92,28 @@ class Contained:
         limits = "rlimits" if self._group is None else "cgroup"
         ran = structs.replace(ran, memory_bytes=self._memory_bytes, limits=limits)
         status = self._status()
-        if status is None and not (ran.signal or ran.timed_out or self._reason):
-            reason = f"there is no sandbox: {ran.output.strip()[:REASON_MAX]}"
-            return Ran(began=False, error=reason, is_final=True, limits=ran.limits)
-        return structs.replace(ran, exit_status=status, error=self._reason)
+        if status is None and not (ran.signal or ran.timed_out or ran.error or self._reason):
+            return Ran(began=False, error=self._setup_error(ran), is_final=True, limits=limits)
+        error = ran.error or self._reason
+        return structs.replace(ran, exit_status=status, error=error, hint=self._limit_hint(ran))
+
+    def _setup_error(self, ran: Ran) -> str:
+        if "Can't chdir to" in ran.output:
+            return (
+                f"the sandbox cannot enter the directory {self._command.directory}; "
+                "list it under read or write, and check its permissions"
+            )
+        return f"there is no sandbox: {ran.output.strip()[:REASON_MAX]}"
+
+    def _limit_hint(self, ran: Ran) -> str:
+        """The limits, if the output suggests that the command ran into any of them."""
+        if not _EXHAUSTED.search(ran.output):
+            return ""
+        memory, processes = self._command.memory, self._command.processes
+        return (
+            f"the sandbox is limited to {memory} MiB of memory, {processes} processes "
+            f"and {memory // 2} MiB in /tmp"
+        )
 
     def close(self) -> None:
         """Give back what its run needed."""

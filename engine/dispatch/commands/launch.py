@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import pwd
 import re
+import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -18,6 +19,8 @@ PATH: Final = "/usr/bin:/bin"
 """Of Debian's cron, where a crontab sets none."""
 _MACHINES: Final = ("/etc/environment", "/etc/default/locale")
 _SETTING: Final = re.compile(r"\s*(?:export\s+)?([A-Za-z_][A-Za-z0-9_]*)=(.*?)\s*")
+_SHEBANG: Final = re.compile(r"#![ \t]*(/\S+)[ \t]*(.*?)[ \t\r]*\n")
+"""An interpreter and, as on Linux, at most one argument."""
 
 # A node may open many files at once, which programs that watch them by `select` cannot.
 _FILES: Final = "ulimit -S -n 1024 2>/dev/null; "
@@ -44,12 +47,17 @@ class Account(NamedTuple):
 
 
 class Launch(NamedTuple):
-    """What is started: `environment` is all that it gets, and `files` stay open for it."""
+    """What is started: `environment` is all that it gets, and `files` stay open for it.
+
+    The process joins a control group by writing its id to `cgroup_file`, if there is one.
+    """
 
     arguments: list[str]
     environment: dict[str, str]
     account: Account
     files: tuple[int, ...] = ()
+    is_sandbox: bool = False
+    cgroup_file: str = ""
 
 
 def own_account() -> Account:
@@ -94,8 +102,21 @@ def on_host(order: Order, command: Command, settings: CommandSettings) -> Launch
     environment = variables(order, command, account)
     script = IN_FOLDER if command.directory else AT_HOME
     folder = command.directory or environment["HOME"]
-    line = [SHELL, "-c", script, "chronos", folder, command.shell, "-c", command.run]
-    return Launch(line, environment, account)
+    program, files = program_of(command)
+    line = [SHELL, "-c", script, "chronos", folder, *program]
+    return Launch(line, environment, account, files)
+
+
+def program_of(command: Command) -> tuple[list[str], tuple[int, ...]]:
+    """The arguments that run a command, and the descriptors they name, which the caller closes.
+
+    A script with a shebang line is run by that interpreter, unless the job names another shell.
+    """
+    shebang = _SHEBANG.match(command.run) if command.shell == SHELL else None
+    if shebang is None:
+        return [command.shell, "-c", command.run], ()
+    script = in_memory(command.run.encode())
+    return [*filter(None, shebang.groups()), f"/dev/fd/{script}"], (script,)
 
 
 def variables(order: Order, command: Command, account: Account) -> dict[str, str]:
@@ -125,7 +146,11 @@ def _settings(path: Path) -> Iterator[tuple[str, str]]:
 
 def in_memory(data: bytes) -> int:
     """A file that has no name, to be read by who gets its descriptor."""
-    file = os.memfd_create("chronos")
+    if hasattr(os, "memfd_create"):
+        file = os.memfd_create("chronos")
+    else:
+        file, path = tempfile.mkstemp()
+        os.unlink(path)
     os.write(file, data)
     os.lseek(file, 0, os.SEEK_SET)
     return file

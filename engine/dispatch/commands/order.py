@@ -65,7 +65,9 @@ class Ran(msgspec.Struct, frozen=True, kw_only=True):
     what it wrote to standard output and standard error, without secrets; of more than the order
     keeps, its beginning and its end. `written` counts all of its bytes. `is_final`: another attempt
     would come to the same. Of a sandbox only, `memory_bytes` is the most that it had, and `limits`
-    says what held it to its bounds: `cgroup` or `rlimits`.
+    says what held it to its bounds: `cgroup` or `rlimits`. `hint` is a likely cause, which is added
+    to the error if the command failed. `is_lost` means that it was terminated because its lease
+    expired, which is no failure of the command.
     """
 
     began: bool
@@ -79,6 +81,8 @@ class Ran(msgspec.Struct, frozen=True, kw_only=True):
     cpu_us: int = 0
     memory_bytes: int = 0
     limits: str = ""
+    hint: str = ""
+    is_lost: bool = False
 
 
 class CommandSettings(msgspec.Struct, frozen=True, kw_only=True):
@@ -86,12 +90,13 @@ class CommandSettings(msgspec.Struct, frozen=True, kw_only=True):
 
     `modes` are those in which it runs commands: none by default. `users` are whom commands may run
     as beside whoever runs this program; `*` is anybody. `own` are files and folders of this
-    program, which no sandbox sees.
+    program, which no sandbox sees. `lock_file` is locked while any command runs; see `orphans.py`.
     """
 
     modes: tuple[str, ...] = ()
     users: tuple[str, ...] = ()
     own: tuple[str, ...] = ()
+    lock_file: str = ""
 
 
 RunOrder: TypeAlias = Callable[[Order, OnOutput], Awaitable[Ran]]

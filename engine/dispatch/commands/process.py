@@ -1,107 +1,195 @@
-"""A process with a group of its own, from its start until all of it is over."""
+"""A command's process tree as the node or worker sees it: run and terminated through a shim."""
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
+import marshal
+import math
 import os
 import signal
+import socket
 import subprocess
+import sys
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any, Final, NamedTuple, TypeAlias
 
-from engine.dispatch.commands.launch import Launch
-from engine.dispatch.commands.processes import runs_in_group
+from engine.dispatch.commands import shim
+from engine.dispatch.commands.launch import Launch, in_memory
 
-LOOK_S: Final = 0.05
-GRACE_S: Final = 3.0
-"""Between SIGTERM and SIGKILL: a node gives up on an attempt five seconds after its time-out."""
+RENEW_S: Final = 0.5
+"""How often the shim is sent the end of the command's lease."""
+
+LeaseEnd: TypeAlias = Callable[[], float]
+"""Returns the value of `time.monotonic()` until which a command may run."""
+
+
+def no_lease() -> float:
+    """The `LeaseEnd` of a command that no other machine will take over."""
+    return math.inf
+
+
+class Exit(NamedTuple):
+    """How a command ended, as its shim reports it.
+
+    `status` is the exit status, or the negated number of a signal. `reason` says why the shim
+    terminated the command, and `error` why it could not start it.
+    """
+
+    status: int | None = None
+    cpu_s: float = 0.0
+    reason: str = ""
+    error: str = ""
+    has_survivors: bool = False
+
+    @property
+    def is_timeout(self) -> bool:
+        """Whether the command ran longer than its timeout."""
+        return self.reason == shim.TIMEOUT
+
+    @property
+    def is_expired(self) -> bool:
+        """Whether the command's lease expired."""
+        return self.reason == shim.EXPIRED
+
+    @property
+    def problem(self) -> str:
+        """The error that the exit status does not explain, if there is one."""
+        if self.has_survivors:
+            return "some of its processes may still be running, as they could not be terminated"
+        return "terminated because its node lost contact with the cluster" * self.is_expired
 
 
 class Process:
-    """Started at once, on the event loop that runs.
+    """A command that is started at once, on the running event loop.
 
     Args:
-        launch: what is started.
+        launch: what is started. Its `files` are closed here.
         stdin: where it reads from.
+        timeout_s: after which it is terminated.
+        lock_file: is locked until it has ended, unless it is empty.
+        lease: the command is terminated when this expires, even if this program is suspended.
 
     Raises:
         OSError: it cannot be started.
 
     Attributes:
-        reading: the end of the pipe into which it writes, for whoever made it.
-        status: once it is over its exit status, or the number of a signal with a minus before it.
-        cpu_us: the time on processors that it and its children took, microseconds.
+        id: of the shim, from which all processes of the command descend.
+        reading: the end of the pipe into which it writes; the caller closes it.
+        exit: how it ended, once it has.
     """
 
-    def __init__(self, launch: Launch, stdin: int):
+    def __init__(
+        self, launch: Launch, stdin: int, timeout_s: float, lock_file: str, lease: LeaseEnd
+    ):
         self._loop = asyncio.get_running_loop()
         self._over = asyncio.Event()
-        self.status = self.cpu_us = 0
-        account = launch.account
-        who: dict[str, Any] = {}
-        if account.is_other:
-            groups = os.getgrouplist(account.name, account.gid)
-            who = {"user": account.uid, "group": account.gid, "extra_groups": groups}
-        self.reading, writing = os.pipe()
-        try:
-            self._process = subprocess.Popen(  # it is what people asked for
-                launch.arguments,
+        self._lease = lease
+        self._report = b""
+        self._renewal: asyncio.TimerHandle | None = None
+        self.exit = Exit()
+        with contextlib.ExitStack() as always, contextlib.ExitStack() as on_error:
+            for file in launch.files:
+                always.callback(os.close, file)
+            self.reading, writing = os.pipe()
+            on_error.callback(os.close, self.reading)
+            always.callback(os.close, writing)
+            if launch.account.is_other:  # or it could not open /dev/stdout and /dev/stderr
+                os.fchown(writing, launch.account.uid, launch.account.gid)
+            self._control, remote = socket.socketpair()
+            on_error.enter_context(self._control)
+            always.enter_context(remote)
+            limits = {"timeout_s": timeout_s, "lock_file": lock_file, "lease_until": lease()}
+            spec = in_memory(marshal.dumps(_spec(launch) | limits))
+            always.callback(os.close, spec)
+            self._shim = subprocess.Popen(
+                [sys.executable, "-I", "-S", shim.__file__, str(remote.fileno()), str(spec)],
                 stdin=stdin,
                 stdout=writing,
                 stderr=writing,
-                env=launch.environment,
                 cwd="/",
-                umask=0o022,
                 start_new_session=True,
-                pass_fds=launch.files,
-                **who,
+                pass_fds=(remote.fileno(), spec, *launch.files),
             )
-        except BaseException:
-            os.close(self.reading)
-            raise
-        finally:
-            os.close(writing)
-        self.id = self._process.pid
-        self._handle = os.pidfd_open(self.id)
-        self._loop.add_reader(self._handle, self._reap)
+            on_error.pop_all()
+        self.id = self._shim.pid
+        self._control.setblocking(False)
+        self._loop.add_reader(self._control, self._receive)
+        if lease is not no_lease:
+            self._renew()
 
     async def over(self) -> None:
-        """Wait until it is."""
+        """Wait until the command has ended."""
         await self._over.wait()
 
-    async def end(self, ask: Callable[[], None] | None = None) -> None:
-        """Ask it and its group to end, and end what has not after a while.
-
-        Args:
-            ask: how; by SIGTERM if nothing else is said.
-        """
-        (ask or self._ask)()
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(GRACE_S):
-                await self._over.wait()
-                while runs_in_group(self.id):  # noqa: ASYNC110  # nobody reports the others' end
-                    await asyncio.sleep(LOOK_S)
-        self._signal(signal.SIGKILL)
+    async def terminate(self) -> None:
+        """Terminate all its processes, and wait until they have ended."""
+        self._send(shim.TERMINATE)
         await self._over.wait()
+
+    def kill(self) -> None:
+        """Send SIGKILL to all its processes."""
+        if not self._over.is_set():
+            shim.send(shim.descendants(self.id), signal.SIGKILL)
 
     def close(self) -> None:
-        """End what still runs where nobody can wait for it any more."""
+        """Kill what still runs when the caller can no longer wait for it."""
         if not self._over.is_set():
-            self._signal(signal.SIGKILL)
-            self._reap()
+            self.kill()
+            self._finish()
 
-    def _ask(self) -> None:
-        self._signal(signal.SIGTERM)
+    def _renew(self) -> None:
+        self._send(b"%f\n" % self._lease())
+        self._renewal = self._loop.call_later(RENEW_S, self._renew)
 
-    def _signal(self, number: int) -> None:
-        with contextlib.suppress(OSError):  # nobody is left
-            os.killpg(self.id, number)
+    def _send(self, message: bytes) -> None:
+        with contextlib.suppress(OSError):  # the shim has exited
+            self._control.send(message)
 
-    def _reap(self) -> None:
-        self._loop.remove_reader(self._handle)
-        os.close(self._handle)
-        _, status, used = os.wait4(self.id, 0)
-        self.status = self._process.returncode = os.waitstatus_to_exitcode(status)
-        self.cpu_us = round((used.ru_utime + used.ru_stime) * 1e6)
+    def _receive(self) -> None:
+        try:
+            data = self._control.recv(1 << 16)
+        except BlockingIOError:
+            return
+        except ConnectionError:  # it exited without reading our last message
+            data = b""
+        self._report += data
+        if not data:
+            self._finish()
+
+    def _finish(self) -> None:
+        self._loop.remove_reader(self._control)
+        self._control.close()
+        if self._renewal is not None:
+            self._renewal.cancel()
+        if self._report:
+            self.exit = Exit(**marshal.loads(self._report))  # noqa: S302  # written by the shim
+        else:
+            self._kill_session()
+            self.exit = Exit(status=-signal.SIGKILL)
+        self._shim.wait()
         self._over.set()
+
+    def _kill_session(self) -> None:
+        """Kill the shim's session. Its id cannot be reused, as the shim is not reaped yet."""
+        os.kill(self.id, signal.SIGKILL)
+        members = {pid: stat for pid, stat in shim.processes().items() if stat.session == self.id}
+        shim.send(members, signal.SIGKILL)
+
+
+StartProcess: TypeAlias = Callable[[Launch], Process]
+
+
+def _spec(launch: Launch) -> dict[str, Any]:
+    account, user = launch.account, None
+    if account.is_other:
+        user = account.uid, account.gid, os.getgrouplist(account.name, account.gid)
+    return {
+        "arguments": launch.arguments,
+        "environment": launch.environment,
+        "files": launch.files,
+        "user": user,
+        "is_sandbox": launch.is_sandbox,
+        "cgroup_file": launch.cgroup_file,
+        "parent": os.getpid(),
+    }

@@ -1,4 +1,4 @@
-"""The processes that a command has started: how many, how large, and signals to them."""
+"""The processes that a command has started: how much memory and CPU time they use."""
 
 from __future__ import annotations
 
@@ -49,21 +49,3 @@ def used_below(process: int) -> Use:
             fields = (_PROC / str(one) / "stat").read_text().rpartition(")")[2].split()
             ticks += sum(map(int, fields[11:15]))
     return Use(memory, ticks / _TICKS)
-
-
-def runs_in_group(group: int) -> bool:
-    """Whether a process of a group still runs; one that has ended may be listed for a while."""
-    for one in os.listdir(_PROC):
-        if one.isdecimal():
-            with contextlib.suppress(OSError):
-                state, _, of = (_PROC / one / "stat").read_text().rpartition(")")[2].split()[:3]
-                if int(of) == group and state != "Z":
-                    return True
-    return False
-
-
-def send(signal: int, processes: Iterator[int]) -> None:
-    """Send a signal to those that are still there."""
-    for one in tuple(processes):
-        with contextlib.suppress(OSError):
-            os.kill(one, signal)

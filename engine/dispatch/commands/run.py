@@ -10,10 +10,10 @@ from contextlib import contextmanager
 from typing import Final
 
 from engine.dispatch.commands.contained import Contained
-from engine.dispatch.commands.launch import Refused, in_memory, on_host
+from engine.dispatch.commands.launch import Launch, Refused, in_memory, on_host
 from engine.dispatch.commands.order import CommandSettings, OnOutput, Order, Ran
 from engine.dispatch.commands.output import Output
-from engine.dispatch.commands.process import Process
+from engine.dispatch.commands.process import LeaseEnd, Process, no_lease
 from engine.model.references import with_values
 from engine.model.targets.command import Command
 
@@ -21,25 +21,31 @@ LAST_WORDS_S: Final = 0.5
 """So long output is waited for once a command is over: what it left behind may keep it open."""
 
 
-async def run(order: Order, settings: CommandSettings, on_output: OnOutput) -> Ran:
+async def run(
+    order: Order, settings: CommandSettings, on_output: OnOutput, lease: LeaseEnd = no_lease
+) -> Ran:
     """What came of an order; nothing that a command does raises here.
 
-    A command that is not over by `order.timeout_us` gets SIGTERM with its whole process group, and
-    SIGKILL three seconds later. So does one whose call is cancelled, before the cancellation goes
-    on.
+    If a command is not over by `order.timeout_us`, all its processes get SIGTERM, and SIGKILL three
+    seconds later. The same happens when the call is cancelled, before the cancellation continues.
 
     Args:
         order: what to run.
         settings: what this machine allows; what it does not is refused as `Ran`.
         on_output: takes the output as it comes.
+        lease: returns until when the command may run.
     """
     try:
         command = _allowed(order, settings)
         with _input(order, command) as stdin:
+
+            def start(launch: Launch) -> Process:
+                return Process(launch, stdin, order.timeout_us / 1e6, settings.lock_file, lease)
+
             if command.mode == "sandbox":
-                box = Contained(order, command, settings, stdin)
+                box = Contained(order, command, settings, start)
                 return await _until_over(order, command, on_output, box.process, box)
-            process = Process(on_host(order, command, settings), stdin)
+            process = start(on_host(order, command, settings))
             return await _until_over(order, command, on_output, process)
     except (Refused, ValueError) as no:  # also options of a later release
         return Ran(began=False, error=str(no), is_final=True)
@@ -65,35 +71,36 @@ async def _until_over(
     box: Contained | None = None,
 ) -> Ran:
     output = Output(command.output, on_output, order.secrets.values())
-    ask = box.ask_to_end if box else None
-    timed_out = False
     try:
         reading = os.fdopen(process.reading, "rb", buffering=0)
         loop = asyncio.get_running_loop()
         transport, _ = await loop.connect_read_pipe(lambda: output, reading)
         try:
-            async with asyncio.timeout(order.timeout_us / 1e6):
-                await (box or process).over()
-        except TimeoutError:
-            timed_out = True
-            await process.end(ask)
+            await (box or process).over()
         except asyncio.CancelledError:
             try:
-                await process.end(ask)
+                await process.terminate()
             finally:
                 transport.close()
             raise
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(LAST_WORDS_S):
                 await output.closed.wait()
+        ended = process.exit
+        if ended.error:
+            error = f"it could not be started: {ended.error}"
+            return Ran(began=False, error=error, is_lost=ended.is_expired)
         ran = Ran(
             began=True,
-            exit_status=process.status if process.status >= 0 else None,
-            signal=max(0, -process.status),
+            exit_status=ended.status if ended.status is None or ended.status >= 0 else None,
+            signal=max(0, -(ended.status or 0)),
             output=output.over(),
-            timed_out=timed_out,
+            error=ended.problem,
+            timed_out=ended.is_timeout,
+            is_final=ended.has_survivors,
+            is_lost=ended.is_expired and not ended.has_survivors,
             written=output.written,
-            cpu_us=process.cpu_us,
+            cpu_us=round(ended.cpu_s * 1e6),
         )
         return box.came_to(ran) if box else ran
     finally:

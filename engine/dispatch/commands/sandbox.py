@@ -19,6 +19,7 @@ from engine.dispatch.commands.launch import (
     account_of,
     in_memory,
     own_account,
+    program_of,
     variables,
 )
 from engine.dispatch.commands.order import CommandSettings, Order
@@ -82,12 +83,13 @@ def in_sandbox(
     calls = in_memory(system_calls())
     # In a file, as arguments are seen by everybody, and these hold the environment.
     arguments = in_memory("\0".join(options).encode())
+    program, scripts = program_of(command)
     line = [
         *(wrap, "--args", str(arguments), "--seccomp", str(calls), "--json-status-fd", str(status)),
         *("--", *_limited(command, is_bounded)),
-        *(command.shell, "-c", command.run),
+        *program,
     ]
-    return Launch(line, {"PATH": PROGRAMS}, account, (arguments, calls))
+    return Launch(line, {"PATH": PROGRAMS}, account, (arguments, calls, *scripts), is_sandbox=True)
 
 
 def _account(user: str, settings: CommandSettings) -> Account:

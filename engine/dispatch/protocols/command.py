@@ -109,7 +109,7 @@ def error_of(ran: Ran, success_codes: Collection[int], timeout_us: int) -> str:
     if ran.exit_status in success_codes:
         return ""
     after = f", as after {name}" if (name := _name(ran.exit_status - 128)) else ""
-    return f"exit status {ran.exit_status}{after}"
+    return f"exit status {ran.exit_status}{after}" + (f"; {ran.hint}" if ran.hint else "")
 
 
 def _name(number: int) -> str:

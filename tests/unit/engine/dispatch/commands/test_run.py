@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 import os
 import pwd
+import shlex
 import signal
+import time
 from pathlib import Path
 
 import pytest
@@ -135,11 +137,97 @@ async def test_a_cancelled_run_leaves_nothing_behind(tmp_path: Path) -> None:
     assert not _runs(file)
 
 
+ESCAPES = [
+    "timeout 50 sh -c {child}; echo",
+    "setsid sh -c {child} & wait",
+    "(env -i setsid sh -c {child} &); sleep 60",
+    "bash -c 'set -m; sh -c \"$0\" & wait' {child}",
+]
+"""Ways in which a child leaves the command's process group."""
+
+
+@pytest.mark.parametrize("line", ESCAPES)
+async def test_cancelling_terminates_children_outside_the_process_group(
+    line: str, tmp_path: Path
+) -> None:
+    file = tmp_path / "child"
+    child = shlex.quote(f"echo $$ > {file}.new; mv {file}.new {file}; exec sleep 60")
+    running = asyncio.create_task(run(order(line.format(child=child)), ALL, print))
+    await appeared(file)
+    running.cancel()
+    await asyncio.gather(running, return_exceptions=True)
+    assert not _runs(file)
+
+
+async def test_a_timeout_kills_a_detached_child_that_ignores_sigterm(tmp_path: Path) -> None:
+    child = f"echo $$ > {tmp_path}/child; exec sleep 60"
+    result = await ran(f"(trap '' TERM; setsid sh -c '{child}' &); sleep 60", timeout_s=1)
+    assert result.timed_out
+    assert not _runs(tmp_path / "child")
+
+
+async def test_a_command_that_signals_its_process_group_does_not_hit_the_shim() -> None:
+    result = await ran("trap 'exit 7' USR1; kill -USR1 0")
+    assert result.exit_status == 7
+
+
+@pytest.mark.parametrize(
+    ("script", "output"),
+    [
+        ("#!/bin/bash\n[[ -d / ]] && cat", "input"),
+        ("#!/usr/bin/env bash\n[[ -d / ]] && cat", "input"),
+        ("#! /bin/sh -e\necho first; false; echo second", "first\n"),
+    ],
+)
+async def test_a_script_is_run_by_the_interpreter_in_its_shebang_line(
+    script: str, output: str
+) -> None:
+    assert (await ran(script, input="input")).output == output
+
+
+async def test_a_secret_with_line_breaks_is_masked_when_the_shell_splits_it() -> None:
+    secret = '{\n  "type": "account",\n\t"key":  "hunter2"\n}\n'
+    result = await ran("echo $J", env={"J": "${secret:a}"}, secrets={"default/a": secret})
+    assert result.output.strip() == "***"
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("runner", [ran, boxed])
+async def test_another_user_can_open_the_standard_streams_and_a_script(runner) -> None:
+    require_root()
+    script = "#!/bin/bash\n[[ -d / ]] && echo error > /dev/stderr; cat /dev/stdin > /dev/stdout"
+    result = await runner(script, user="nobody", input="input")
+    assert (result.exit_status, result.output) == (0, "error\ninput")
+
+
+async def test_a_command_is_terminated_when_its_lease_expires(tmp_path: Path) -> None:
+    file = tmp_path / "own"
+    until = [0.0]
+
+    def lease() -> float:
+        if not file.exists():
+            until[0] = time.monotonic() + 3
+        return until[0]
+
+    result = await run(order(f"echo $$ > {file}; exec sleep 60"), ALL, print, lease)
+    assert (result.is_lost, result.timed_out) == (True, False)
+    assert not _runs(file)
+
+
+async def test_a_command_ends_when_its_shim_is_killed(tmp_path: Path) -> None:
+    shim = f"[ $PPID != {os.getpid()} ] && kill -9 $PPID"
+    result = await ran(f"echo $$ > {tmp_path}/own; {shim} && exec sleep 60")
+    assert (result.began, result.signal) == (True, signal.SIGKILL)
+    async with asyncio.timeout(20):
+        while _runs(tmp_path / "own"):  # noqa: ASYNC110  # it is no child of this process
+            await asyncio.sleep(0.01)
+
+
 def _runs(file: Path) -> bool:
     """Whether the process still does anything whose number is in a file."""
     try:
         status = Path(f"/proc/{file.read_text().strip()}/stat").read_text()
-    except FileNotFoundError:
+    except (FileNotFoundError, ProcessLookupError):
         return False
     return status.rpartition(")")[2].split()[0] != "Z"
 

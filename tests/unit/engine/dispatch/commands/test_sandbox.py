@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from engine.dispatch.commands import CommandSettings
+from engine.dispatch.protocols.command import error_of
 from tests.kit.commands import ALL, boxed, ran
 from tests.kit.programs import require_program
 
@@ -269,6 +270,13 @@ async def test_a_sandbox_is_bounded(line: str, options: dict[str, Any], word: st
     assert "OUT" not in result.output
     assert word in result.output + result.error
     assert result.limits in ("rlimits", "cgroup")
+    assert result.error or "the sandbox is limited to" in error_of(result, (0,), 0)
+
+
+async def test_a_directory_that_the_sandbox_cannot_see_must_be_listed(place: Place) -> None:
+    result = await boxed("true", directory=str(place.folder / "other"))
+    assert (result.began, result.is_final) == (False, True)
+    assert "list it under read or write" in result.error
 
 
 def _is_there(command: str) -> bool:
