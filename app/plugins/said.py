@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 import msgspec
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from app.plugins.terms import ANSWER
 from engine.core.clock import rfc3339
@@ -149,7 +149,7 @@ def with_answer(job: Job, result: AttemptResult, said: Judged, plugin: str) -> A
         error = "" if succeeded(status, job.spec.webhook.success_codes) else f"HTTP {status}"
     known = structs.asdict(result) | {"status_code": status}
     if said.body is not None:
-        known["response"] = said.body
+        known |= {"response": said.body, "output": UNSET}  # later steps get the new body
     if error is None:
         return structs.replace(result, **known)
     if not error:

@@ -61,7 +61,7 @@ class Api:
         async with asking as answer:
             async for part in answer.aiter_bytes():
                 content += part
-                if len(content) >= READ_BYTES_MAX:
+                if len(content) > READ_BYTES_MAX:
                     break
         return Answer(answer.status_code, bytes(content), answer.headers)
 

@@ -26,10 +26,11 @@ from engine.model.execution import AttemptResult, Execution
 from engine.model.hosts import Bound
 from engine.model.job import Job
 from engine.model.reach import Reach
+from engine.model.step_output import OUTPUT_BYTES_MAX
 from engine.model.targets import Options
 
-HANDED_ON: Final = 64 * 1024
-"""The most that a step of a workflow can hand on to others; it goes through the log."""
+STEP_RESPONSE_MAX: Final = 64 * 1024
+"""How much of a workflow step's response is stored for users to read."""
 
 
 class Request(Record, frozen=True, kw_only=True):
@@ -76,10 +77,11 @@ class WorkerLimits:
     ca_file: Path | None = None
 
     def kept_of(self, execution: Execution) -> int:
-        """How many bytes of an answer are kept: of a step of a workflow, what others read."""
-        return (
-            max(self.response_bytes_max, HANDED_ON) if execution.part else self.response_bytes_max
-        )
+        """How many bytes of a response to read into memory for an execution."""
+        if execution.part is None:
+            return self.response_bytes_max
+        needed = OUTPUT_BYTES_MAX if execution.captures_output else STEP_RESPONSE_MAX
+        return max(self.response_bytes_max, needed)
 
 
 class Ended(msgspec.Struct, frozen=True, gc=False):

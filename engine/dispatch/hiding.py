@@ -24,6 +24,13 @@ def without_values(text: str, values: Iterable[str]) -> str:
     return _hider(tuple(filter(None, values)))(text)
 
 
+def without_whole_values(text: str, values: tuple[str, ...]) -> str:
+    """Redact a text that is not truncated, so an ending that resembles a secret's start stays."""
+    for form in forms_of(values):
+        text = text.replace(form, HIDDEN)
+    return text
+
+
 def without_secrets(result: AttemptResult, values: tuple[str, ...]) -> AttemptResult:
     """A report in which none of these values stands."""
     if not values:
@@ -32,7 +39,8 @@ def without_secrets(result: AttemptResult, values: tuple[str, ...]) -> AttemptRe
     if any(mark in trace for mark in _marks(values)):
         trace = msgspec.json.encode(_each_text(msgspec.json.decode(trace), hide)).decode()
     error, response = hide(result.error), hide(result.response)
-    return structs.replace(result, error=error, response=response, trace=trace)
+    output = result.output and without_whole_values(result.output, values)
+    return structs.replace(result, error=error, response=response, trace=trace, output=output)
 
 
 @lru_cache(maxsize=1024)

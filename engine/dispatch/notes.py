@@ -89,15 +89,16 @@ def text_of(body: bytes, notes: Notes, most: int) -> str:
         most: so many bytes of a compressed body are unpacked.
     """
     if notes.coding:
-        unpacked = _unpacked(body, notes.coding, most)
-        if unpacked is None:
+        plain = unpacked(body, notes.coding, most)
+        if plain is None:
             coding = notes.coding[:40].replace("\x00", "\ufffd")
             return f"({len(body)} bytes, compressed as {coding})" if body else ""
-        body = unpacked
-    return _decoded(body, notes.charset).replace("\x00", "\ufffd")
+        body = plain
+    return decoded(body, notes.charset).replace("\x00", "\ufffd")
 
 
-def _decoded(body: bytes, charset: str) -> str:
+def decoded(body: bytes, charset: str) -> str:
+    """A body as text, in its declared character set or in a guessed one."""
     charset = charset or _guessed(body)
     if charset != UTF_8:
         if charset in ("iso-8859-1", "latin1", "us-ascii"):
@@ -122,7 +123,7 @@ def _guessed(body: bytes) -> str:
     return UTF_8
 
 
-def _unpacked(body: bytes, coding: str, most: int) -> bytes | None:
+def unpacked(body: bytes, coding: str, most: int) -> bytes | None:
     """The beginning of what was compressed; None where it cannot be read."""
     bits = _ZLIB.get(coding)
     if bits is None:
@@ -138,17 +139,17 @@ def _unpacked(body: bytes, coding: str, most: int) -> bytes | None:
 def _by_arrow(body: bytes, codec: str, most: int) -> bytes | None:
     import pyarrow as pa
 
-    unpacked = bytearray()
+    plain = bytearray()
     with pa.CompressedInputStream(pa.BufferReader(body), codec) as stream:
-        while len(unpacked) < most:
+        while len(plain) < most:
             try:
-                piece = stream.read(min(_PIECE, most - len(unpacked)))
+                piece = stream.read(min(_PIECE, most - len(plain)))
             except OSError:  # it was cut, or is none
                 break
             if not piece:
                 break
-            unpacked += piece
-    return bytes(unpacked) or None
+            plain += piece
+    return bytes(plain) or None
 
 
 def asked_wait_us(notes: Notes, now_us: Instant) -> int:

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from itertools import chain
 
 import structlog
+from msgspec import UNSET
 
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import ChronosError
@@ -80,7 +81,8 @@ class Batches:
 
 def bytes_max(result: AttemptResult) -> int:
     """So long is a result in an entry at most: JSON makes up to six bytes of a character."""
-    return 6 * (len(result.response) + len(result.trace) + len(result.error)) + 256
+    texts = len(result.response) + len(result.trace) + len(result.error)
+    return 6 * (texts if result.output is UNSET else texts + len(result.output)) + 256
 
 
 class Outbox:

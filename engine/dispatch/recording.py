@@ -15,6 +15,7 @@ from engine.dispatch.notes import NOTHING_NOTED, Notes, asked_wait_us, text_of
 from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.prepared import Prepared
 from engine.dispatch.redirects import REDIRECTS, follows
+from engine.dispatch.step_outputs import http_output, with_output
 from engine.model.execution import AttemptOutcome, AttemptResult, Lease
 from engine.model.redaction import redacted_url
 from engine.model.steps import Step, opening_steps
@@ -121,7 +122,7 @@ def attempt_result(
             now_us=finished_us,
         )
     execution = request.execution
-    return AttemptResult(
+    result = AttemptResult(
         execution_id=execution.id,
         attempt=execution.attempt,
         outcome=outcome,
@@ -135,6 +136,9 @@ def attempt_result(
         retry_after_us=again_us,
         lease=lease,
     )
+    if execution.captures_output:
+        return with_output(result, http_output(received.body, received.notes, received.total))
+    return result
 
 
 def _refusal(received: Received, prepared: Prepared, settings: HttpSettings) -> str:

@@ -11,17 +11,22 @@ from typing import Any, Final, NamedTuple
 from engine.core.clock import Clock
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.prepared import BODY_SHOWN
+from engine.dispatch.step_outputs import reply_output, with_output
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.redaction import redacted_body, redacted_headers
 from engine.model.steps import Step, steps_of
 
 
 class Reply(NamedTuple):
-    """What a target answered; `detail` is noted in the trace."""
+    """What a target answered; `detail` is noted in the trace.
+
+    `output` is the encoded value for later workflow steps. By default it is the whole of `text`.
+    """
 
     text: str | bytes = ""
     status_code: int = 0
     detail: Mapping[str, Any] = MappingProxyType({})
+    output: str = ""
 
 
 NOTHING: Final = Reply()
@@ -101,7 +106,7 @@ class Progress:
         outcome = outcome or (AttemptOutcome.FAILED if error else AttemptOutcome.SUCCESS)
         kept = reply.text[: self._kept_max]
         text = kept if isinstance(kept, str) else kept.decode(errors="replace")
-        return AttemptResult(
+        result = AttemptResult(
             execution_id=execution.id,
             attempt=execution.attempt,
             outcome=outcome,
@@ -114,6 +119,9 @@ class Progress:
             reached=self.reached,
             retry_after_us=None if is_final else wait_us,
         )
+        if execution.captures_output:
+            return with_output(result, reply.output or reply_output(reply.text))
+        return result
 
     def _trace(self, reply: Reply, error: str, took_us: int) -> str:
         request, spec = self._request, self._request.job.spec

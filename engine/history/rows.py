@@ -312,7 +312,8 @@ def _step(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> Ro
     item = None if part.item < 0 else part.item
     started = execution.started_us or None
     values = (part.run, event.job.namespace, part.node, item, execution.id, event.status.value)
-    return _row(head, position, (*values, started, event.completed_us, "", error, ""))
+    output = _clean(event.result.output or "") if event.result else ""
+    return _row(head, position, (*values, started, event.completed_us, output, error, ""))
 
 
 def _settled(head: tuple[int, Instant], position: int, event: StepSettled) -> Row:

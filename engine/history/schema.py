@@ -261,7 +261,7 @@ WORKFLOW_STEPS: Final = Table(
         Column("status", "VARCHAR", "success, failed, cancelled or unknown"),
         Column("started_at", "TIMESTAMP", "When it began, UTC"),
         Column("completed_at", "TIMESTAMP", "When it ended, UTC"),
-        Column("output", "VARCHAR", "What came of it, if it has no execution that says so"),
+        Column("output", "VARCHAR", "Its output; for an execution, only if a step refers to it"),
         Column("error", "VARCHAR", "Why it failed"),
         Column("changed_by", "VARCHAR", "Who approved it, or did not"),
     ),

@@ -106,7 +106,8 @@ class Execution(Record, frozen=True, kw_only=True):
     `wants` are the labels of the worker that it waits for; `awaits` is the target that takes no
     runs, while it waits for that, until `due_us` at most; `after` are the jobs of which it waits
     for a run, as long. A pending one waits for one of these at a time, or for `due_us`. `waited`
-    says what it had to wait for. `part` says of which run it is a step.
+    says what it had to wait for. `part` says of which run it is a step, and `captures_output`
+    whether another step refers to its output.
     """
 
     id: ExecutionId
@@ -137,6 +138,7 @@ class Execution(Record, frozen=True, kw_only=True):
     awaits: str = ""
     part: Part | None = None
     after: tuple[JobId, ...] = ()
+    captures_output: bool = False
 
     @property
     def in_line(self) -> bool:
@@ -172,7 +174,8 @@ class AttemptResult(Record, frozen=True, kw_only=True):
     or its target says so.
     `retry_after_us` is how long the target asks to be left alone after a failure, microseconds;
     None where its answer will not change, so that it is not tried again. With a `lease` the
-    attempt is not over: its target works on.
+    attempt is not over: its target works on. `output` is the value for later steps, encoded as in
+    `step_output.py`; it is set only if the execution has `captures_output`.
     """
 
     execution_id: ExecutionId
@@ -187,6 +190,7 @@ class AttemptResult(Record, frozen=True, kw_only=True):
     reached: bool = True
     retry_after_us: int | None = 0
     lease: Lease | UnsetType = UNSET
+    output: str | UnsetType = UNSET
 
     @property
     def is_doubtful(self) -> bool:

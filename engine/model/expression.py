@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from datetime import datetime, timedelta
 from functools import cache, lru_cache, partial
 from typing import TYPE_CHECKING, Any, Final
@@ -17,6 +17,7 @@ from urllib.parse import quote
 
 from engine.core.clock import from_datetime, rfc3339
 from engine.core.durations import format_duration
+from engine.model.value_selection import Key, Selection, Variable, selected, selection_of
 
 if TYPE_CHECKING:
     from cel_expr_python.cel import Env, Expression
@@ -30,7 +31,11 @@ LOOPED_MAX: Final = 1_000
 _PART: Final = r"""\.[A-Za-z_]\w*|\[(?:\d{1,9}|"[^"\\]*"|'[^'\\]*')\]"""
 _PATH: Final = re.compile(rf"\s*({'|'.join(NAMES)})((?:{_PART})*)\s*")
 _PARTS: Final = re.compile(_PART)
-_NAMED: Final = re.compile(rf"(?<![\w.])({'|'.join(NAMES)})\b")
+_REFERENCE: Final = re.compile(
+    rf"(?<![\w.])({'|'.join(NAMES)})\b((?:{_PART}|\[(?:item|index)\])*)(\s*(?:\(|//))?"
+)
+"""A name, the path that follows it, and what shows that the path's last part may be a method."""
+_REFERENCE_PARTS: Final = re.compile(rf"{_PART}|\[(?:item|index)\]")
 _LOOPS: Final = re.compile(r"\.\s*(?:all|exists|exists_one|existsOne|map|filter|sortBy)\s*\(")
 _PLACE: Final = re.compile(r"\$\{\{(.*?)\}\}", re.DOTALL)
 _CODES: Final = re.compile(r"^([A-Z_]+: )+(<input>:[\d:]+ )?|\s*\[[A-Z_]+\]$| \(in container ''\)")
@@ -66,14 +71,14 @@ def evaluate(text: str, known: Mapping[str, Any]) -> Any:
     Raises:
         Faulty: it is none, names what is not there, or takes too long.
     """
-    path, names, loops, splits = _read(text)
+    path, selection, loops, splits = _read(text)
     if path:
         return _found(path, known)
     program = _compiled(text)
     most = LOOPED_MAX if loops else VALUES_MAX
     room = [most]
     try:
-        named = {name: _plain(known[name], room, splits) for name in names if name in known}
+        named = _plain(selected(known, selection, known), room, splits)
     except _TooMany:
         message = f"{text[:60]!r} would go through more than {most:,} values; name one of them"
         raise Faulty(message) from None
@@ -158,10 +163,32 @@ def _env() -> Env:
 
 
 @lru_cache(4_096)
-def _read(text: str) -> tuple[re.Match[str] | None, list[str], bool, bool]:
+def _read(text: str) -> tuple[re.Match[str] | None, Selection, bool, bool]:
     """The path that an expression is; else what it names, and whether it loops or splits texts."""
     path, loops = _PATH.fullmatch(text), _LOOPS.search(text)
-    return path, _NAMED.findall(text), loops is not None, ".split(" in text
+    selection = selection_of(_paths(text, has_loops=loops is not None))
+    return path, selection, loops is not None, ".split(" in text
+
+
+def _paths(text: str, *, has_loops: bool) -> Iterator[list[Key]]:
+    """The paths that an expression refers to, each as far as it is known before evaluation."""
+    for name, rest, call in _REFERENCE.findall(text):
+        parts = _REFERENCE_PARTS.findall(rest)
+        path: list[Key] = [name]
+        for part in parts[:-1] if call else parts:
+            inner = part[1:] if part[0] == "." else part[1:-1]
+            if part[0] == ".":
+                path.append(inner)
+            elif inner[0] in "\"'":
+                path.append(inner[1:-1])
+            elif inner.isdigit():
+                path.append(int(inner))
+            else:
+                yield [inner]
+                if has_loops:  # a loop variable can have the same name
+                    break
+                path.append(Variable(inner))
+        yield path
 
 
 @lru_cache(4_096)
@@ -200,7 +227,13 @@ def _found(path: re.Match[str], known: Mapping[str, Any]) -> Any:
             pass
         raise Faulty(f"{name} has no {key}")
     # `steps` is a lazy mapping, which cannot be encoded as JSON.
-    return dict(value) if type(value) is not dict and isinstance(value, Mapping) else value
+    return _loaded(value)
+
+
+def _loaded(value: Any) -> Any:
+    if type(value) is dict or not isinstance(value, Mapping):
+        return value
+    return {key: _loaded(child) for key, child in value.items()}
 
 
 def _plain(value: Any, room: list[int], splits: bool) -> Any:

@@ -20,6 +20,7 @@ from engine.model.checked import problem_of
 from engine.model.execution import Change
 from engine.model.expression import (
     Faulty,
+    as_text,
     check,
     evaluate,
     expressions_in,
@@ -78,7 +79,7 @@ def with_values(spec: JobSpec, known: Mapping[str, Any]) -> Change | None:
     if kind is None:
         raise Faulty(f"this node does not know the protocol {spec.target.protocol}")
     options = {
-        name: value if name in (*PLACE, *CODE) else _filled(value, known)
+        name: value if name in (*PLACE, *CODE) else _filled(value, known, name in kind.TYPED)
         for name, value in spec.target.options.items()
     }
     try:
@@ -131,11 +132,14 @@ def _body(body: str, headers: Mapping[str, str], known: Mapping[str, Any]) -> st
     return filled(body, known, writer_of(body, headers))
 
 
-def _filled(value: Any, known: Mapping[str, Any]) -> Any:
+def _filled(value: Any, known: Mapping[str, Any], is_typed: bool = False) -> Any:
     if isinstance(value, str):
+        if is_typed and (alone := _ALONE.fullmatch(value)) is not None:
+            result = evaluate(alone[1], known)
+            return result if result is None or isinstance(result, bool) else as_text(result)
         return filled_json(value, known) if value.lstrip()[:1] in "{[" else filled(value, known)
     if isinstance(value, Mapping):
-        return {name: _filled(one, known) for name, one in value.items()}
+        return {name: _filled(one, known, is_typed) for name, one in value.items()}
     if isinstance(value, list | tuple):
         return [*map(partial(_filled, known=known), value)]
     return value

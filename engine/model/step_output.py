@@ -1,4 +1,9 @@
-"""Reads the output of a workflow step, which is whatever its target responded."""
+"""The output of a workflow step: a typed value, stored as a string in the log and the history.
+
+The string is the value as JSON, or plain text that is not valid JSON. An output that could not be
+captured whole is stored as a marker with the reason. The step that produced it still succeeds,
+because its work is done and must not be repeated. Any step that refers to it fails.
+"""
 
 from __future__ import annotations
 
@@ -6,16 +11,65 @@ from typing import Any, Final
 
 import msgspec
 
+OUTPUT_BYTES_MAX: Final = 1 << 20
+"""The largest output of one step or list entry. Outputs are replicated through the log."""
 DEPTH_MAX: Final = 200
 """The deepest nesting of an output that is read as JSON.
 
 Values from outputs are written to the log, to snapshots and to API responses. A fixed limit keeps
 them within what every encoder and decoder can handle, however deep its call stack is.
 """
+_MARKER: Final = "$chronos.unavailable"
 
 
 class NestedTooDeeply(ValueError):
     """An output has more than `DEPTH_MAX` levels of arrays and objects."""
+
+
+def value_output(value: Any) -> str:
+    """Encode a JSON value as an output."""
+    data = msgspec.json.encode(value)
+    return TOO_LARGE if len(data) > OUTPUT_BYTES_MAX else data.decode()
+
+
+def text_output(text: str) -> str:
+    """Encode a target's text as an output. A number stays text if parsing would change its digits.
+
+    >>> [parse_output(text_output(text)) for text in ("3", "1.5", "1.10", "1e3", "[1.10]", "")]
+    [3, 1.5, '1.10', '1e3', [1.1], None]
+    """
+    if not text:
+        return "null"
+    if text.lstrip()[:1] not in "-0123456789":
+        return text
+    try:
+        number = msgspec.json.decode(text)
+    except msgspec.DecodeError:
+        return text
+    return text if str(number) == text.strip() else value_output(text)
+
+
+def unavailable(reason: str) -> str:
+    """The marker for an output that is not passed on. `reason` follows "the output of step X"."""
+    return msgspec.json.encode({_MARKER: reason}).decode()
+
+
+TOO_LARGE: Final = unavailable(
+    f"exceeds the limit of {OUTPUT_BYTES_MAX >> 20} MiB and would be truncated; "
+    "store the data elsewhere and pass on its location"
+)
+
+
+def unavailable_reason(value: Any) -> str:
+    """The reason if a parsed output is a marker, or a list of outputs that contains one.
+
+    >>> unavailable_reason([1, parse_output(unavailable("is lost"))]), unavailable_reason({})
+    ('is lost', '')
+    """
+    for output in value if type(value) is list else (value,):
+        if type(output) is dict and _MARKER in output:
+            return str(output[_MARKER])
+    return ""
 
 
 def parse_output(output: str) -> Any:

@@ -138,11 +138,19 @@ def _request(name: str, node: Node, namespace: str, read: ReadJob) -> JobSpec:
     return structs.replace(spec, concurrency=Concurrency.ALLOW)
 
 
+def _without_key(options: Mapping[str, Any]) -> Document:
+    return {name: value for name, value in options.items() if name != "key"}
+
+
 def _secrets(spec: JobSpec) -> Iterator[str]:
     """Where a request holds a secret itself: its document would show it."""
     if spec.target is not None:
-        shown = shown_options(spec.target.options)
-        yield from (name for name, value in spec.target.options.items() if shown[name] != value)
+        # The key of a Kafka message, a Redis key and a SQL parameter `key` are not credentials.
+        options = _without_key(spec.target.options)
+        if spec.protocol == "sql":
+            options["parameters"] = _without_key(options.get("parameters", {}))
+        shown = shown_options(options)
+        yield from (name for name, value in options.items() if shown[name] != value)
         return
     for name, value in webhook_document(spec.webhook).items():
         if name != "body" and HIDDEN in str(value):

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
+from concurrent.futures import Executor
+from functools import partial
 
 import structlog
 
@@ -22,6 +25,7 @@ from engine.scheduler.queue import DueQueue
 from engine.scheduler.redrives import plan_redrives
 from engine.scheduler.regions import RegionTurns
 from engine.scheduler.steps_due import StepsDue
+from engine.scheduler.workflows import plan_workflows
 from engine.state.messages import Committed, Event
 from engine.state.messages.backfills import BeginBackfill
 from engine.state.messages.executions import ExecutionEnded
@@ -77,7 +81,7 @@ class Agenda:
         self._queue = DueQueue(view)
         book = Book(view.resources, lambda: view.resource_changes)
         self._policies = RunPolicies(book, self._queue.soonest_first)
-        self._steps = StepsDue(view)
+        self.workflows = StepsDue(view)
         self._lines: dict[JobId, Line] = {}
         self._watch = ClockWatch(clock)
         self._epoch = 0
@@ -104,7 +108,7 @@ class Agenda:
         self.ahead.drop()
         self._lines.clear()
         self._queue.rebuild()
-        self._steps.rebuild()
+        self.workflows.rebuild()
 
     # ---- what happens -------------------------------------------------------------------------
 
@@ -113,7 +117,7 @@ class Agenda:
         if self._lines:
             self._note_ends(committed)
         self._queue.take(committed)
-        self._steps.take(committed)
+        self.workflows.take(committed)
         self._note_jobs(committed)
         self._set_right(committed.events[0])
         if self.ahead.is_changed_by(committed):
@@ -168,7 +172,7 @@ class Agenda:
 
     def wait_us(self, now: Instant, log_now: Instant) -> int | None:
         """How long until something is due; 0 or less: it is."""
-        waits = [self._queue.wait_us(now, log_now), self._steps.wait_us(log_now)]
+        waits = [self._queue.wait_us(now, log_now)]
         if self.ahead.at is not None:
             waits.append(self.ahead.at - now)
         return min((one for one in waits if one is not None), default=None)
@@ -243,9 +247,24 @@ class Agenda:
         for job, error in planned.faults:
             self._fault(job, error)
 
-    def plan_steps(self, log_now: Instant) -> AdvanceWorkflows | None:
-        """What the runs of workflows go on with."""
-        return self._steps.plan(log_now, epoch=self._epoch, policies=self._policies or None)
+    async def plan_steps(self, log_now: Instant, executor: Executor) -> AdvanceWorkflows | None:
+        """Plan the next steps of workflow runs in a thread, because expressions can be slow."""
+        if deadlocked := self.workflows.check_deadlock(log_now, self._epoch):
+            return deadlocked
+        runs = self.workflows.pop_due(log_now)
+        if not runs:
+            return None
+        plan_runs = partial(
+            plan_workflows,
+            self._view,
+            runs,
+            epoch=self._epoch,
+            now=log_now,
+            policies=self._policies or None,
+            monotonic_us=self._clock.monotonic_us,
+        )
+        loop = asyncio.get_running_loop()
+        return self.workflows.note(await loop.run_in_executor(executor, plan_runs))
 
     def plan_past(self, now: Instant) -> Sequence[BeginBackfill | BeginRedrive]:
         """What there is room for of backfills and redrives."""

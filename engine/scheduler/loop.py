@@ -8,6 +8,8 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
+from concurrent.futures import Executor, ThreadPoolExecutor
+from contextlib import suppress
 
 import structlog
 
@@ -76,6 +78,7 @@ class Scheduler:
         )
         self._arrived: deque[Committed] = deque()
         self._wake = asyncio.Event()
+        self._wake_workflows = asyncio.Event()
         self._loop: asyncio.AbstractEventLoop | None = None
         self.is_claiming = False
         """Whether attempts are about to begin."""
@@ -100,10 +103,39 @@ class Scheduler:
             if not await self._recover(epoch):
                 return
             self._agenda.rebuild()
-            while await self._tick(epoch):
-                pass
+            await self._schedule(epoch)
         finally:
             self._loop = None
+
+    async def _schedule(self, epoch: int) -> None:
+        """Run the ticks and, beside them, the workflow steps, until either is fenced or fails."""
+        executor = ThreadPoolExecutor(1, "workflows")  # its thread starts with the first run
+        workflows = asyncio.ensure_future(self._advance_workflows(executor))
+        workflows.add_done_callback(lambda _: self._wake.set())
+        try:
+            while await self._tick(epoch):
+                if workflows.done():
+                    workflows.result()  # raises its error, if any
+                    return
+        finally:
+            workflows.cancel()
+            executor.shutdown(wait=False)
+
+    async def _advance_workflows(self, executor: Executor) -> None:
+        """Plan and propose workflow steps. The ticks never wait for this."""
+        due = self._agenda.workflows
+        while True:
+            self._wake_workflows.clear()
+            steps = await self._agenda.plan_steps(self._store.now_us(), executor)
+            if steps is not None:
+                if not await self._propose(steps):
+                    return
+                await asyncio.sleep(0)
+                continue
+            wait_us = due.wait_us(self._store.now_us())
+            with suppress(TimeoutError):
+                async with asyncio.timeout(wait_us and min(wait_us, self._tick_us) / 1e6):
+                    await self._wake_workflows.wait()
 
     async def _recover(self, epoch: int) -> bool:
         """Have the attempts of earlier epochs tried again; False: fenced."""
@@ -121,6 +153,8 @@ class Scheduler:
         self._wake.clear()
         while self._arrived:
             agenda.take(self._arrived.popleft())
+        if agenda.workflows.has_work:
+            self._wake_workflows.set()
         if self._store.view.epoch != epoch:  # or it would be noticed when something is due
             return False
         now = agenda.look_at_clock()
@@ -129,9 +163,6 @@ class Scheduler:
         if was_due and not await self._propose_due(now):
             return False
         if not await self._begin_waiting(epoch):  # after what is due, which is on time
-            return False
-        steps = agenda.plan_steps(self._store.now_us())
-        if steps is not None and not await self._propose(steps):
             return False
         # The end of a run wakes the loop, and leaves room for others of the past.
         past = [self._propose(command) for command in agenda.plan_past(now)]

@@ -10,7 +10,7 @@ from engine.core.clock import SECOND_US
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.policy.runs import RunPolicies
 from engine.model.execution import ELSEWHERE
-from engine.scheduler.workflows import plan_workflows
+from engine.scheduler.workflows import Next, plan_workflows
 from engine.state.messages import Committed
 from engine.state.messages.executions import AttemptBegun, ExecutionEnded
 from engine.state.messages.workflows import (
@@ -68,12 +68,23 @@ class StepsDue:
         """How long until a step that waits for its time goes on; None where none does."""
         return self._later[0][0] - log_now if self._later else None
 
+    @property
+    def has_work(self) -> bool:
+        """Whether any run has changed, or waits and must be checked again."""
+        return bool(self._moved or self._held or self._behind or self._view.has_queued_runs)
+
     def plan(
         self, log_now: Instant, *, epoch: int, policies: RunPolicies | None
     ) -> AdvanceWorkflows | None:
-        """What to propose for them; None where there is nothing."""
-        while self._later and self._later[0][0] <= log_now:
-            self._moved[heapq.heappop(self._later)[1]] = None
+        """Plan the due runs in the calling thread; None if there is nothing to propose."""
+        if deadlocked := self.check_deadlock(log_now, epoch):
+            return deadlocked
+        runs = self.pop_due(log_now)
+        found = plan_workflows(self._view, runs, epoch=epoch, now=log_now, policies=policies)
+        return self.note(found)
+
+    def check_deadlock(self, log_now: Instant, epoch: int) -> AdvanceWorkflows | None:
+        """Periodically look for a deadlock, and return the command that breaks it."""
         if (self._behind or self._view.has_queued_runs) and log_now >= self._next_check_us:
             self._next_check_us = log_now + DEADLOCK_CHECK_US
             # An edit, or a change in what the other run waits for, can also unblock a step.
@@ -81,15 +92,25 @@ class StepsDue:
             self._behind.clear()
             if deadlock := self._view.deadlock():
                 return AdvanceWorkflows(epoch=epoch, deadlocked=(deadlock.run,))
-        self._moved |= dict.fromkeys(self._held)
-        if not self._moved:
-            return None
-        moved, self._moved = self._moved, {}
-        found = plan_workflows(self._view, moved, epoch=epoch, now=log_now, policies=policies)
+        return None
+
+    def pop_due(self, log_now: Instant) -> list[ExecutionId]:
+        """Remove and return the runs to plan. Pass the resulting plan to `note`."""
+        while self._later and self._later[0][0] <= log_now:
+            self._moved[heapq.heappop(self._later)[1]] = None
+        runs = [*self._moved | dict.fromkeys(self._held)]
+        self._moved, self._held = {}, set()
+        return runs
+
+    def note(self, found: Next) -> AdvanceWorkflows | None:
+        """Record what the planned runs wait for, and return the command to propose, if any."""
         self._held = set(found.held)
         self._moved |= dict.fromkeys(found.cut)
         for at, run in found.later:
             heapq.heappush(self._later, (at, run))
         for job, run in found.behind:
-            self._behind[job].add(run)
+            if self._view.is_busy(job):
+                self._behind[job].add(run)
+            else:  # the job's run ended while the plan was being made
+                self._moved[run] = None
         return None if found.is_empty else found.command

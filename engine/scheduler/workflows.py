@@ -6,8 +6,8 @@ whether a pause or a policy holds a step, and when those go on that wait for a t
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
-from functools import cached_property, lru_cache
+from collections.abc import Callable, Iterable, Mapping
+from functools import cached_property
 from itertools import islice
 from typing import Any, Final, NamedTuple
 
@@ -23,7 +23,6 @@ from engine.model.execution import Change
 from engine.model.expression import Faulty, as_text, evaluate
 from engine.model.inputs import resolved, with_values
 from engine.model.job import Concurrency, Job
-from engine.model.step_output import DEPTH_MAX, NestedTooDeeply, parse_output
 from engine.model.targets.workflow import (
     Approval,
     Condition,
@@ -34,13 +33,13 @@ from engine.model.targets.workflow import (
 )
 from engine.model.workflow import (
     Graph,
-    Step,
     StepStatus,
     graph_of,
     is_own,
     step_job,
     step_job_id,
 )
+from engine.scheduler.step_values import StepValues
 from engine.state.flows import ITEMS_MAX, Items, Progress
 from engine.state.messages.workflows import AdvanceWorkflows, Going, Settled, Spread
 from engine.state.view import View
@@ -48,7 +47,8 @@ from engine.timing.moments import parse_moment
 
 BATCH_MAX: Final = 1_000
 """The most steps that begin in one entry."""
-_OUTPUTS_KEPT: Final = 2_048
+SLICE_US: Final = 50_000
+"""How long one run may be planned before the other runs get their turn."""
 
 
 class Next(NamedTuple):
@@ -60,7 +60,7 @@ class Next(NamedTuple):
     held: tuple[ExecutionId, ...]
     """Those that a pause or a policy holds."""
     cut: tuple[ExecutionId, ...]
-    """Those for which there was no room."""
+    """Those for which there was no room or no time, the least served first."""
 
     @property
     def is_empty(self) -> bool:
@@ -76,6 +76,7 @@ def plan_workflows(
     epoch: int,
     now: Instant,
     policies: RunPolicies | None = None,
+    monotonic_us: Callable[[], int] = lambda: 0,
 ) -> Next:
     """What some runs go on with.
 
@@ -85,9 +86,10 @@ def plan_workflows(
         epoch: the leadership under which it is proposed.
         now: microseconds UTC, of the log.
         policies: which hold steps as a pause does.
+        monotonic_us: the clock that limits each run to `SLICE_US`.
     """
     plans = [
-        _Plan(view, progress, now, policies)
+        _Plan(view, progress, now, policies, monotonic_us)
         for run in runs
         if (progress := view.flow(run)) is not None
     ]
@@ -106,14 +108,23 @@ def plan_workflows(
         tuple((at, plan.run) for plan in plans for at in plan.later),
         tuple((job, plan.run) for plan in plans for job in plan.behind),
         tuple(plan.run for plan in plans if plan.is_held),
-        tuple(plan.run for plan in plans if plan.is_cut),
+        tuple(plan.run for plan in sorted(plans, key=lambda plan: len(plan.going)) if plan.is_cut),
     )
 
 
 class _Plan:
     """Of one run."""
 
-    def __init__(self, view: View, progress: Progress, now: Instant, policies: RunPolicies | None):
+    def __init__(
+        self,
+        view: View,
+        progress: Progress,
+        now: Instant,
+        policies: RunPolicies | None,
+        monotonic_us: Callable[[], int],
+    ):
+        self._monotonic_us = monotonic_us
+        self._deadline_us = 0
         self._view = view
         self._progress = progress
         self._now = now
@@ -130,6 +141,7 @@ class _Plan:
 
     def make(self, room: int) -> int:
         """Plan what is ready, as far as there is room; how many steps begin."""
+        self._deadline_us = self._monotonic_us() + SLICE_US
         for name, due_us in self._progress.waits.items():
             try:
                 if due_us and due_us <= self._now:
@@ -142,7 +154,7 @@ class _Plan:
             try:
                 if self._is_workflow_held:
                     break
-                if len(self.going) >= room:
+                if len(self.going) >= room or self._is_slice_over():
                     self.is_cut = True
                     break
                 self._go_on(name, self._graph.nodes[name], room - len(self.going))
@@ -151,6 +163,11 @@ class _Plan:
             except Exception as error:
                 self._fail_step(name, error)
         return len(self.going)
+
+    def _is_slice_over(self) -> bool:
+        """Whether this run has used up its time. It always makes some progress first."""
+        has_progress = bool(self.going or self.settled or self.spreads)
+        return has_progress and self._monotonic_us() > self._deadline_us
 
     def _fail_step(self, name: str, error: Exception) -> None:
         """Fail one step because of an unexpected error."""
@@ -231,6 +248,9 @@ class _Plan:
                 known = {**known, "item": items.values[place], "index": place}
             change, inputs = self._given(node, job, known)
             self.going.append(Going(self.run, name, place, job.id, change, inputs))
+            if self._is_slice_over():
+                self.is_cut = True
+                break
 
     def _job_of(self, name: str, node: Node) -> Job:
         workflow = self._progress.workflow
@@ -284,7 +304,7 @@ class _Plan:
         }
         known["inputs"] = resolved(options.inputs, known) | self._progress.inputs
         known["variables"] = resolved(options.variables, known)
-        known["steps"] = Outputs(self._progress.steps, self._progress.items)
+        known["steps"] = StepValues(self._progress.steps, self._progress.items)
         return known
 
     def _holds(self, job: Job) -> bool:
@@ -300,38 +320,6 @@ class _Plan:
         self, name: str, status: StepStatus, *, output: str = "", error: str = "", due_us: int = 0
     ) -> None:
         self.settled.append(Settled(self.run, name, status, output, error, due_us))
-
-
-class Outputs(Mapping[str, Any]):
-    """What expressions know of the steps that have begun: status, error and output of each."""
-
-    def __init__(self, steps: Mapping[str, Step], items: Mapping[str, Items]):
-        self._steps = steps
-        self._items = items
-
-    def __getitem__(self, name: str) -> dict[str, Any]:
-        """Of one step; an output of JSON is a value."""
-        step, items = self._steps[name], self._items.get(name)
-        try:
-            output = _value(step.output)
-            if items is not None:
-                said = items.outputs
-                output = [_value(said.get(place, "")) for place in range(len(items.values))]
-        except NestedTooDeeply:
-            reason = f"the output of step {name} is nested more than {DEPTH_MAX} levels deep"
-            raise Faulty(reason) from None
-        return {"status": str(step.status), "error": step.error, "output": output}
-
-    def __iter__(self) -> Iterator[str]:
-        """Their names."""
-        return iter(self._steps)
-
-    def __len__(self) -> int:
-        """How many there are."""
-        return len(self._steps)
-
-
-_value = lru_cache(_OUTPUTS_KEPT)(parse_output)
 
 
 def _text(value: Any) -> str:

@@ -67,4 +67,13 @@ def needed_by(spec: JobSpec) -> tuple[int, str]:
         found.append((4, "semaphores of a workflow step"))
     if any(part.timeout_us > CALL_TIMEOUT_US_MAX for part in spec.parts):
         found.append((4, "a timeout of more than 24 hours"))
+    if spec.target is not None and _has_typed_parameters(spec):
+        found.append((4, "a SQL parameter that is null or a boolean"))
     return max(found, default=(0, ""))
+
+
+def _has_typed_parameters(spec: JobSpec) -> bool:
+    if spec.target is not None and spec.protocol == "sql":
+        parameters = spec.target.options.get("parameters", {})
+        return not all(isinstance(value, str) for value in parameters.values())
+    return any(map(_has_typed_parameters, spec.steps.values()))

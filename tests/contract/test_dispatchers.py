@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import threading
 import time
 from collections.abc import Iterator
@@ -16,8 +17,9 @@ from engine.dispatch.resolver import Resolver
 from engine.dispatch.secrets import Secret
 from engine.dispatch.worker import Worker
 from engine.model.connection import Connection
-from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
-from tests.contract.targets import KEPT, SECRET, Target, peers, settled, target_of
+from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Part, Status, Trigger
+from engine.model.step_output import parse_output
+from tests.contract.targets import KEPT, LARGE, SECRET, Target, peers, settled, target_of
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND, known, spec
 
@@ -57,6 +59,7 @@ class Bench:
     def __init__(self, target: Target) -> None:
         self.results: list[AttemptResult] = []
         self.connection = Connection("")
+        self.captures_output = False
         self.worker = Worker(
             limits=WorkerLimits(response_bytes_max=KEPT),
             clock=SystemClock(),
@@ -79,6 +82,8 @@ class Bench:
             scheduled_us=1,
             status=Status.RUNNING,
             attempt=attempt,
+            part=Part("exe_run", "a") if self.captures_output else None,
+            captures_output=self.captures_output,
         )
         self.worker.submit([Request(execution=run, job=job)])
 
@@ -86,6 +91,14 @@ class Bench:
         self.send("exe_1", document)
         wait_for(lambda: self.results)
         return self.results[0]
+
+    def output(self, document: dict[str, Any]) -> Any:
+        """Run a job as a workflow step that succeeds, and return the value that it passes on."""
+        self.captures_output = True
+        self.results.clear()
+        result = self.one(document)
+        assert result.error == ""
+        return parse_output(result.output)
 
 
 @pytest.fixture
@@ -114,6 +127,24 @@ def test_a_target_that_is_absent_fails_the_attempt(bench: Bench, target: Target)
     result = bench.one(target.absent())
     assert result.outcome is AttemptOutcome.FAILED
     assert result.error
+
+
+@pytest.mark.target_has("talkative")
+def test_a_step_output_arrives_whole(bench: Bench, target: Target) -> None:
+    output = json.dumps(bench.output(target.talkative()))
+    assert re.search(f"x{{{LARGE}}}|0{{{LARGE}}}", output), output[:200]
+
+
+@pytest.mark.target_has("warning")
+def test_a_step_output_is_standard_output_only(bench: Bench, target: Target) -> None:
+    assert bench.output(target.warning()) == "1.10"
+    assert sorted(bench.results[0].response.split()) == ["1.10", "deprecated"]
+
+
+@pytest.mark.target_has("talkative")
+def test_a_step_output_contains_no_secret(bench: Bench, target: Target) -> None:
+    bench.captures_output = True
+    assert SECRET not in str(bench.one(target.secretive()).output)
 
 
 @pytest.mark.target_has("untrusted")

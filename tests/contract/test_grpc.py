@@ -9,13 +9,17 @@ from collections.abc import Iterator
 import pytest
 from google.protobuf.descriptor_pb2 import FileDescriptorSet
 
+from engine.core.clock import SystemClock
+from engine.dispatch.checking import try_server
+from engine.dispatch.dispatcher import WorkerLimits
 from engine.model.connection import Connection
+from engine.model.step_output import unavailable_reason
 from tests.contract.targets.grpc import GrpcTarget, target
 from tests.contract.test_dispatchers import Bench
 from tests.kit.certificates import Authority
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND
-from tests.kit.servers.grpc import GrpcServer, described
+from tests.kit.servers.grpc import TOKEN, GrpcServer, described
 
 FILES = FileDescriptorSet(file=described())
 del FILES.file[1].dependency[:]  # as the reflection of Node's servers has them
@@ -106,5 +110,48 @@ def test_descriptors_stand_for_reflection(
         bench.send("exe_2", job)
         wait_for(lambda: len(bench.results) == 2)
         assert json.loads(bench.results[1].response) == {"text": "done"}
+    finally:
+        server.stop()
+
+
+def test_a_step_output_has_default_values_and_64_bit_integers(bench, server):
+    body = json.dumps({"big_id": 2**60 + 1, "text": "7"})
+    output = bench.output(server.job("jobs.Reports/Echo", body=body))
+    assert output == {"rowCount": 0, "bigId": 2**60 + 1, "text": "7"}
+
+
+def test_the_type_of_an_any_is_found_through_reflection(bench, server):
+    detail = {"@type": "type.googleapis.com/other.Progress", "ids": [3]}
+    output = bench.output(server.job("jobs.Reports/Echo", body=json.dumps({"detail": detail})))
+    assert output["detail"] == detail
+    unknown = bench.output(server.job("jobs.Reports/Unknown"))
+    assert "the type other.Lost is unknown" in unavailable_reason(unknown)
+
+
+def test_a_large_response_is_passed_on_whole_or_not_at_all(bench, server):
+    def output(size):
+        return bench.output(server.job("jobs.Reports/Fill", body=json.dumps({"row_count": size})))
+
+    assert output(200_000)["text"] == "x" * 200_000
+    assert "exceeds the limit of 1 MiB" in unavailable_reason(output(2_000_000))
+
+
+def test_a_response_over_the_size_limit_is_not_retried(bench, server):
+    result = bench.one(server.job("jobs.Reports/Fill", body='{"row_count": 5000000}'))
+    assert result.error.startswith("RESOURCE_EXHAUSTED")
+    assert result.retry_after_us is None
+
+
+def test_reflection_and_the_connection_test_send_the_credentials(bench, tmp_path):
+    server = GrpcServer(tmp_path / "server", Authority(tmp_path / "tls").issue("a"), token=TOKEN)
+    server.start()
+    try:
+        bench.connection = Connection(f"grpc://127.0.0.1:{server.port}", password=TOKEN)
+        options = {"connection": "jobs", "method": "jobs.Jobs/Run"}
+        job = {"webhook": None, "dispatch": {"type": "grpc", "grpc": options}}
+        assert bench.one(job).error == ""
+        assert try_server(bench.connection, WorkerLimits(), SystemClock()).fault == ""
+        wrong = bench.connection._replace(password="expired")
+        assert "UNAUTHENTICATED" in try_server(wrong, WorkerLimits(), SystemClock()).fault
     finally:
         server.stop()

@@ -9,6 +9,7 @@ import pytest
 
 from engine.dispatch.headers import traceparent
 from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.step_output import unavailable_reason
 from tests.contract.targets import target_of
 from tests.contract.targets.sql import Database
 from tests.contract.test_dispatchers import Bench
@@ -59,6 +60,39 @@ def test_of_many_rows_the_first_are_shown(bench: Bench, database: Database) -> N
     result = bench.one(database.job(many))
     assert result.response.startswith("900 rows\ni\n---\n1\n2\n")
     assert len(result.response) <= 1000
+
+
+def test_a_step_passes_on_typed_rows(bench: Bench, database: Database) -> None:
+    statement = (
+        "SELECT 1 AS id, 'Ann' AS name, 1.50 AS price, DATE '2026-01-31' AS day "
+        "UNION ALL SELECT 20, NULL, 2, NULL ORDER BY id"
+    )
+    first = {"id": 1, "name": "Ann", "price": 1.5, "day": "2026-01-31"}
+    second = {"id": 20, "name": None, "price": 2, "day": None}
+    assert (
+        bench.output(database.job(statement)) == {"rows": [first, second], "row_count": 2} | first
+    )
+    assert bench.output(database.job("SELECT 1 FROM runs")) == {"rows": [], "row_count": 0}
+    assert bench.output(database.good()) == {"rows": [], "row_count": 1}
+    if database.SCHEME == "postgresql":
+        statement = "SELECT json_agg(7) AS ids, ARRAY[true] AS flags, interval '1 mon' AS age"
+        rows = bench.output(database.job(statement))["rows"]
+        assert rows == [{"ids": [7], "flags": [True], "age": "1 mon"}]
+
+
+def test_rows_are_passed_on_whole_or_not_at_all(bench: Bench, database: Database) -> None:
+    numbers = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 40) "
+    assert bench.output(database.job(f"{numbers} SELECT a.i FROM n a, n b"))["row_count"] == 1_600
+    wide = bench.output(database.job(f"{numbers} SELECT repeat('x', 30000) FROM n"))
+    assert "exceeds the limit of 1 MiB" in unavailable_reason(wide)
+    ambiguous = bench.output(database.job("SELECT 1 AS a, 2 AS a"))
+    assert "two columns with the same name" in unavailable_reason(ambiguous)
+
+
+def test_null_and_booleans_are_bound_as_such(bench: Bench, database: Database) -> None:
+    statement = "SELECT COALESCE(:note, 'none') AS note, CASE WHEN :flag THEN 1 ELSE 0 END AS flag"
+    output = bench.output(database.job(statement, parameters={"note": None, "flag": True}))
+    assert output["rows"] == [{"note": "none", "flag": 1}]
 
 
 def test_a_change_says_how_many_rows_it_changed(bench: Bench, database: Database) -> None:

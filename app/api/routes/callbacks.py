@@ -23,6 +23,7 @@ from app.leases.callbacks import Attempt, attempt_of
 from app.services import Services
 from engine.core.errors import Problem
 from engine.dispatch.later import TOKEN_HEADER
+from engine.dispatch.step_outputs import reply_output, with_output
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.job import Document
 from engine.state.messages.workers import Said
@@ -62,6 +63,9 @@ async def complete_execution(request: Request, execution_id: str) -> Response:
         error=(told.get("error") or "its target reported a failure")[:SAID_MAX] if failed else "",
         response=told.get("output", "")[-SAID_MAX:],
     )
+    execution = services.view.execution(execution_id)
+    if execution is None or execution.captures_output:  # a follower may not know the run yet
+        result = with_output(result, reply_output(told.get("output", "")))
     if await services.target_reports.take(result):
         return _noted(attempt, status)
     return await _late(services, attempt, status)

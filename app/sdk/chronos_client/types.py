@@ -6972,7 +6972,9 @@ class Sql(TypedDict):
     :job_id, :attempt, :scheduled_time, :traceparent.
     """
     parameters: NotRequired[dict[str, Any]]
-    """Values by their names: days stands for :days. They are sent apart from the statement."""
+    """Values by their names: days stands for :days. They are sent apart from the statement. A
+    null is sent as NULL.
+    """
     search_path: NotRequired[str]
     """Schemas of PostgreSQL, with commas between them."""
     read_only: NotRequired[bool]

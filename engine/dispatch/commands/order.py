@@ -24,7 +24,8 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
 
     `options` are those of the job, as the log has them. They name secrets, and `secrets` says what
     these are, by `namespace/name`: whoever runs it puts them in place, and out of the output. So
-    nothing but `secrets` must be kept from logs.
+    nothing but `secrets` must be kept from logs. With `captures_output`, standard output is also
+    returned separately, for later workflow steps.
     """
 
     execution_id: ExecutionId
@@ -37,6 +38,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     options: dict[str, Any]
     secrets: dict[str, str] = {}
     is_sampled: bool = True
+    captures_output: bool = False
 
     @property
     def command(self) -> Command:
@@ -67,7 +69,8 @@ class Ran(msgspec.Struct, frozen=True, kw_only=True):
     would come to the same. Of a sandbox only, `memory_bytes` is the most that it had, and `limits`
     says what held it to its bounds: `cgroup` or `rlimits`. `hint` is a likely cause, which is added
     to the error if the command failed. `is_lost` means that it was terminated because its lease
-    expired, which is no failure of the command.
+    expired, which is no failure of the command. `step_output` is the encoded standard output, if
+    the order asked for it.
     """
 
     began: bool
@@ -83,6 +86,7 @@ class Ran(msgspec.Struct, frozen=True, kw_only=True):
     limits: str = ""
     hint: str = ""
     is_lost: bool = False
+    step_output: str = ""
 
 
 class CommandSettings(msgspec.Struct, frozen=True, kw_only=True):
@@ -119,4 +123,5 @@ def order_of(request: Request) -> Order:
         options=spec.target.options,
         secrets=dict(request.secrets),
         is_sampled=request.is_sampled,
+        captures_output=execution.captures_output,
     )

@@ -63,26 +63,31 @@ class Output(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         """As in `asyncio.Protocol`."""
-        self._wait_if_flooded(len(data))
-        if self._is_over:  # of what still runs in the background, which must not break on its pipe
-            return
-        self.written += len(data)
-        self._take(self._hiding.take(self._decode(data)))
+        self.throttle(self._source, len(data))
+        if not self._is_over:  # background processes may still write, and their pipe must not break
+            self.append(self._hiding.take(self._decode(data)), len(data))
 
     def connection_lost(self, exc: Exception | None) -> None:
         """As in `asyncio.Protocol`."""
         self.closed.set()
 
-    def _wait_if_flooded(self, size: int) -> None:
+    def throttle(self, source: Source | None, size: int) -> None:
+        """Count `size` bytes from a source, and pause it if this second's allowance is used up."""
         now = self._loop.time()
         if now - self._second >= 1:
             self._read, self._second = 0, now
         self._read += size
-        if self._read > READ_A_SECOND and self._source is not None:
-            self._source.pause_reading()
-            self._loop.call_at(self._second + 1, self._source.resume_reading)
+        if self._read > READ_A_SECOND and source is not None:
+            source.pause_reading()
+            self._loop.call_at(self._second + 1, source.resume_reading)
 
     # ---- the text -----------------------------------------------------------------------------
+
+    def append(self, text: str, size: int) -> None:
+        """Add redacted text that was decoded from `size` bytes."""
+        if not self._is_over:
+            self.written += size
+            self._take(text)
 
     def _take(self, text: str) -> None:
         text = text.replace("\x00", "\ufffd")

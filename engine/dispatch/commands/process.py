@@ -69,6 +69,7 @@ class Process:
         timeout_s: after which it is terminated.
         lock_file: is locked until it has ended, unless it is empty.
         lease: the command is terminated when this expires, even if this program is suspended.
+        separate_stdout: whether standard output gets its own pipe.
 
     Raises:
         OSError: it cannot be started.
@@ -76,11 +77,19 @@ class Process:
     Attributes:
         id: of the shim, from which all processes of the command descend.
         reading: the end of the pipe into which it writes; the caller closes it.
+        stdout: the same for standard output, if that is separate.
         exit: how it ended, once it has.
     """
 
     def __init__(
-        self, launch: Launch, stdin: int, timeout_s: float, lock_file: str, lease: LeaseEnd
+        self,
+        launch: Launch,
+        stdin: int,
+        timeout_s: float,
+        lock_file: str,
+        lease: LeaseEnd,
+        *,
+        separate_stdout: bool = False,
     ):
         self._loop = asyncio.get_running_loop()
         self._over = asyncio.Event()
@@ -91,11 +100,17 @@ class Process:
         with contextlib.ExitStack() as always, contextlib.ExitStack() as on_error:
             for file in launch.files:
                 always.callback(os.close, file)
-            self.reading, writing = os.pipe()
-            on_error.callback(os.close, self.reading)
-            always.callback(os.close, writing)
-            if launch.account.is_other:  # or it could not open /dev/stdout and /dev/stderr
-                os.fchown(writing, launch.account.uid, launch.account.gid)
+
+            def pipe() -> tuple[int, int]:
+                reading, writing = os.pipe()
+                on_error.callback(os.close, reading)
+                always.callback(os.close, writing)
+                if launch.account.is_other:  # or it could not open /dev/stdout and /dev/stderr
+                    os.fchown(writing, launch.account.uid, launch.account.gid)
+                return reading, writing
+
+            self.reading, stderr = pipe()
+            self.stdout, stdout = pipe() if separate_stdout else (None, stderr)
             self._control, remote = socket.socketpair()
             on_error.enter_context(self._control)
             always.enter_context(remote)
@@ -105,8 +120,8 @@ class Process:
             self._shim = subprocess.Popen(
                 [sys.executable, "-I", "-S", shim.__file__, str(remote.fileno()), str(spec)],
                 stdin=stdin,
-                stdout=writing,
-                stderr=writing,
+                stdout=stdout,
+                stderr=stderr,
                 cwd="/",
                 start_new_session=True,
                 pass_fds=(remote.fileno(), spec, *launch.files),

@@ -14,6 +14,7 @@ from engine.dispatch.commands.launch import Launch, Refused, in_memory, on_host
 from engine.dispatch.commands.order import CommandSettings, OnOutput, Order, Ran
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.process import LeaseEnd, Process, no_lease
+from engine.dispatch.commands.stdout import StdoutReader
 from engine.model.references import with_values
 from engine.model.targets.command import Command
 
@@ -40,7 +41,8 @@ async def run(
         with _input(order, command) as stdin:
 
             def start(launch: Launch) -> Process:
-                return Process(launch, stdin, order.timeout_us / 1e6, settings.lock_file, lease)
+                limits = order.timeout_us / 1e6, settings.lock_file, lease
+                return Process(launch, stdin, *limits, separate_stdout=order.captures_output)
 
             if command.mode == "sandbox":
                 box = Contained(order, command, settings, start)
@@ -72,20 +74,26 @@ async def _until_over(
 ) -> Ran:
     output = Output(command.output, on_output, order.secrets.values())
     try:
-        reading = os.fdopen(process.reading, "rb", buffering=0)
-        loop = asyncio.get_running_loop()
-        transport, _ = await loop.connect_read_pipe(lambda: output, reading)
+        transports = [await _connect(process.reading, output)]
+        stdout = None
+        if process.stdout is not None:
+            stdout = StdoutReader(output, order.secrets.values())
+            transports.append(await _connect(process.stdout, stdout))
         try:
             await (box or process).over()
         except asyncio.CancelledError:
             try:
                 await process.terminate()
             finally:
-                transport.close()
+                for transport in transports:
+                    transport.close()
             raise
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(LAST_WORDS_S):
                 await output.closed.wait()
+                if stdout:
+                    await stdout.closed.wait()
+        step_output = stdout.finish() if stdout else ""
         ended = process.exit
         if ended.error:
             error = f"it could not be started: {ended.error}"
@@ -101,12 +109,19 @@ async def _until_over(
             is_lost=ended.is_expired and not ended.has_survivors,
             written=output.written,
             cpu_us=round(ended.cpu_s * 1e6),
+            step_output=step_output,
         )
         return box.came_to(ran) if box else ran
     finally:
         process.close()
         if box:
             box.close()
+
+
+async def _connect(pipe: int, reader: asyncio.Protocol) -> asyncio.ReadTransport:
+    file = os.fdopen(pipe, "rb", buffering=0)
+    transport, _ = await asyncio.get_running_loop().connect_read_pipe(lambda: reader, file)
+    return transport
 
 
 @contextmanager

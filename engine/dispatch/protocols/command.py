@@ -14,8 +14,10 @@ from engine.dispatch.looped import Looped
 from engine.dispatch.prepared import BODY_SHOWN
 from engine.dispatch.reached import reached_by
 from engine.dispatch.reactor import Reactor
+from engine.dispatch.step_outputs import with_output
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.redaction import redacted_body
+from engine.model.step_output import unavailable
 from engine.model.steps import Step, steps_of
 from engine.model.targets.command import Command
 from engine.model.targets.line import Line
@@ -23,6 +25,7 @@ from engine.model.targets.line import Line
 OnLive: TypeAlias = Callable[[ExecutionId, int, str], None]
 """Takes what an attempt writes while it runs."""
 _NOTHING: Final = CommandSettings()
+_TRUNCATED_BY_WORKER: Final = unavailable("was truncated by an outdated worker; upgrade the worker")
 
 
 @dispatchers.register("command")
@@ -73,7 +76,7 @@ def result_of_run(
     status = _status(ran)
     error = error_of(ran, command.success_codes, order.timeout_us)
     outcome = AttemptOutcome.FAILED if error else AttemptOutcome.SUCCESS
-    return AttemptResult(
+    result = AttemptResult(
         execution_id=order.execution_id,
         attempt=order.attempt,
         outcome=AttemptOutcome.TIMEOUT if ran.timed_out else outcome,
@@ -87,6 +90,11 @@ def result_of_run(
         reached=ran.began,
         retry_after_us=None if ran.is_final else 0,
     )
+    if not order.captures_output:
+        return result
+    # A worker of an earlier release reports only the log, which is usable if it is complete.
+    log = ran.output if ran.written <= command.output else _TRUNCATED_BY_WORKER
+    return with_output(result, ran.step_output or log)
 
 
 def _status(ran: Ran) -> int:

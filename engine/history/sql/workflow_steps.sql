@@ -6,7 +6,7 @@ SELECT
     s.status,
     epoch_us(s.started_at),
     epoch_us(s.completed_at),
-    coalesce(e.response, s.output),
+    coalesce(nullif(s.output, ''), e.response, ''),
     s.error,
     s.changed_by,
     coalesce(e.attempts, 0)

@@ -30,6 +30,8 @@ class Options(Checked):
 
     METHOD: ClassVar[str] = ""
     """What stands for the method in the history."""
+    TYPED: ClassVar[tuple[str, ...]] = ()
+    """Options in which a lone expression keeps a null or boolean value instead of becoming text."""
 
     @property
     def address(self) -> str:

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Annotated, ClassVar, Final, Self
 from urllib.parse import parse_qsl, urlsplit
 
-from pydantic import Field, field_validator, model_validator
+from pydantic import Field, StrictBool, field_validator, model_validator
 
 from engine.model.connection import Connection, connection_of
 from engine.model.placeholders import NAME, for_mysql, for_postgresql
@@ -57,6 +57,7 @@ class Sql(Server):
     """A statement, and the values that go with it."""
 
     METHOD: ClassVar[str] = "EXECUTE"
+    TYPED: ClassVar[tuple[str, ...]] = ("parameters",)
     PORTS: ClassVar[Mapping[str, int]] = {
         "postgresql": 5432,
         "postgres": 5432,
@@ -77,12 +78,14 @@ class Sql(Server):
     parameters: Annotated[
         dict[
             Annotated[str, Field(pattern=f"^{NAME}$", max_length=60)],
-            Annotated[str, Field(coerce_numbers_to_str=True, max_length=BODY_MAX)],
+            Annotated[str, Field(coerce_numbers_to_str=True, max_length=BODY_MAX)]
+            | StrictBool
+            | None,
         ],
         Field(
             max_length=PARAMETERS_MAX,
             description="Values by their names: days stands for :days. They are sent apart from "
-            "the statement.",
+            "the statement. A null is sent as NULL.",
         ),
     ] = Field(default_factory=dict)
     search_path: Annotated[

@@ -14,6 +14,7 @@ from msgspec import structs
 from engine.core.ids import ExecutionId, Instant
 from engine.model.execution import Execution, Status
 from engine.model.job import Job
+from engine.model.step_output import unavailable
 from engine.model.workflow import Beside, Graph, Step, StepStatus, graph_of, passes
 from engine.state.flows import KEPT_BYTES_MAX, Flow, Items
 from engine.state.messages import Event
@@ -27,6 +28,9 @@ FINAL: Final = frozenset(
 _FAILED: Final = frozenset({StepStatus.FAILED, StepStatus.CANCELLED})
 _READY: Final = Step(status=StepStatus.READY)
 _SKIPPED: Final = Step(status=StepStatus.SKIPPED)
+_OVER_RUN_LIMIT: Final = unavailable(
+    f"was dropped because the outputs of this run exceed {KEPT_BYTES_MAX >> 20} MiB in total"
+)
 _AS_ENDED: Final = {Status.SUCCESS: StepStatus.SUCCESS, Status.CANCELLED: StepStatus.CANCELLED}
 
 
@@ -90,6 +94,8 @@ def _kept(flow: Flow, graph: Graph, name: str, step: Step) -> Step:
         return step
     if name not in graph.read:
         return structs.replace(step, output="")
+    if step.output == _OVER_RUN_LIMIT:
+        return step
     flow.kept += len(step.output)
     if flow.kept <= KEPT_BYTES_MAX:
         return step
@@ -154,6 +160,12 @@ def step_over(state: State, event: ExecutionEnded) -> None:
     status = _AS_ENDED.get(event.status, StepStatus.FAILED)
     result = event.result
     output = result.response if result and status is StepStatus.SUCCESS else ""
+    if event.execution.captures_output and result and status is StepStatus.SUCCESS:
+        output = result.output or output
+        if flow.kept + len(output) > KEPT_BYTES_MAX:
+            output = _OVER_RUN_LIMIT
+        elif part.item >= 0:  # `settle` counts the output of a whole step
+            flow.kept += len(output)
     error = (result.error if result else "") or event.reason
     if part.item < 0:
         step = structs.replace(

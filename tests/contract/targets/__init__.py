@@ -50,6 +50,7 @@ class Target(Protocol):
 
     # Optional methods. Tests marked `target_has("method")` exist only for targets that have it.
     # `talkative()`: a job whose target responds with `LARGE` bytes.
+    # `warning()`: a job that prints `1.10`, and `deprecated` on standard error.
     # `untrusted()`: a job whose target presents a certificate from an unknown authority.
     # `connected()`: a job and the connection it names, with a user, a password and a TLS authority.
     # `tried()`: more jobs, each with a part of its expected error (empty if it succeeds).

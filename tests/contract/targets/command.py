@@ -61,6 +61,9 @@ class CommandTarget:
     def talkative(self) -> dict[str, Any]:
         return self._job(f"; head -c {LARGE} /dev/zero | tr '\\0' x", output=KEPT)
 
+    def warning(self) -> dict[str, Any]:
+        return self._job("; echo 1.10; echo deprecated >&2")
+
     def absent(self) -> dict[str, Any]:
         return self._job("-of-nobody")
 

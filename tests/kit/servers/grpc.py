@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import grpc
-from google.protobuf import timestamp_pb2
+from google.protobuf import any_pb2, timestamp_pb2
 from google.protobuf.descriptor_pb2 import FieldDescriptorProto, FileDescriptorProto
 from google.protobuf.descriptor_pool import DescriptorPool
 from google.protobuf.json_format import MessageToJson
@@ -26,16 +26,19 @@ from tests.kit.servers import Server
 ROOT = Path(__file__).parents[3]
 SERVICE = "jobs.Jobs"
 LARGE = 64 << 10
+TOKEN = "token-of-the-server"
 
 
 class GrpcServer(Server):
-    """`secured` is the port where it speaks TLS, `seen` the file of what arrived."""
+    """`secured` is its TLS port, `seen` the file of what arrived. `token` is required if given."""
 
-    def __init__(self, folder: Path, tls: tuple[Path, Path], *, reflects: bool = True):
+    def __init__(
+        self, folder: Path, tls: tuple[Path, Path], *, reflects: bool = True, token: str = ""
+    ):
         port, self.secured = free_ports(2)
         self.seen = folder / "seen"
         command = [sys.executable, "-m", __name__, str(port), str(self.secured), *map(str, tls)]
-        command += [str(self.seen), "reflects" if reflects else ""]
+        command += [str(self.seen), "reflects" if reflects else "", token]
         super().__init__(command, port, folder, {"PYTHONPATH": str(ROOT)})
 
 
@@ -59,6 +62,56 @@ def described() -> list[FileDescriptorProto]:
     stamps = FileDescriptorProto()
     timestamp_pb2.DESCRIPTOR.CopyToProto(stamps)
     return [stamps, file]
+
+
+def report_files() -> list[FileDescriptorProto]:
+    """The service `jobs.Reports`, and a type for its `Any` field that it does not import."""
+    types = FieldDescriptorProto
+    file = FileDescriptorProto(name="reports.proto", package="jobs", syntax="proto3")
+    file.dependency.append("google/protobuf/any.proto")
+    fields = file.message_type.add(name="Report").field
+    fields.add(name="row_count", number=1, type=types.TYPE_INT32, label=1)
+    fields.add(name="big_id", number=2, type=types.TYPE_INT64, label=1)
+    fields.add(name="text", number=3, type=types.TYPE_STRING, label=1)
+    fields.add(name="detail", number=4, type=types.TYPE_MESSAGE, label=1)
+    fields[-1].type_name = ".google.protobuf.Any"
+    service = file.service.add(name="Reports")
+    for name in ("Echo", "Fill", "Unknown"):
+        service.method.add(name=name, input_type=".jobs.Report", output_type=".jobs.Report")
+    detail = FileDescriptorProto(name="progress.proto", package="other", syntax="proto3")
+    detail.message_type.add(name="Progress").field.add(
+        name="ids", number=1, type=types.TYPE_INT64, label=types.LABEL_REPEATED
+    )
+    return [FileDescriptorProto.FromString(any_pb2.DESCRIPTOR.serialized_pb), file, detail]
+
+
+def reports_handler(pool: DescriptorPool) -> grpc.GenericRpcHandler:
+    """`Fill` returns `row_count` characters, and `Unknown` an `Any` of an undescribed type."""
+    report = GetMessageClass(pool.FindMessageTypeByName("jobs.Report"))
+    methods = {
+        "Echo": lambda request, _: request,
+        "Fill": lambda request, _: report(text="x" * request.row_count),
+        "Unknown": lambda *_: report(detail={"type_url": "type.googleapis.com/other.Lost"}),
+    }
+    codec = report.FromString, report.SerializeToString
+    return grpc.method_handlers_generic_handler(
+        "jobs.Reports",
+        {name: grpc.unary_unary_rpc_method_handler(call, *codec) for name, call in methods.items()},
+    )
+
+
+class RequireToken(grpc.ServerInterceptor):
+    """Rejects every call without the bearer token, including reflection."""
+
+    def __init__(self, token: str):
+        self._header = ("authorization", f"Bearer {token}")
+
+    def intercept_service(self, continuation: Any, details: Any) -> Any:
+        if self._header in details.invocation_metadata:
+            return continuation(details)
+        return grpc.unary_unary_rpc_method_handler(
+            lambda _, context: context.abort(grpc.StatusCode.UNAUTHENTICATED, "wrong token")
+        )
 
 
 class Jobs(grpc.GenericRpcHandler):
@@ -92,13 +145,17 @@ class Jobs(grpc.GenericRpcHandler):
         )
 
 
-def serve(port: str, secured: str, certificate: str, key: str, seen: str, reflects: str) -> None:
+def serve(
+    port: str, secured: str, certificate: str, key: str, seen: str, reflects: str, token: str
+) -> None:
     """Until the process is ended."""
     pool = DescriptorPool()
-    for file in described():
+    for file in (*described(), *report_files()):
         pool.Add(file)
-    server = grpc.server(ThreadPoolExecutor(16))
-    server.add_generic_rpc_handlers((Jobs(pool, Path(seen)),))
+    server = grpc.server(
+        ThreadPoolExecutor(16), interceptors=[RequireToken(token)] if token else []
+    )
+    server.add_generic_rpc_handlers((Jobs(pool, Path(seen)), reports_handler(pool)))
     health_pb2_grpc.add_HealthServicer_to_server(health.HealthServicer(), server)
     if reflects:
         for name in (health_pb2.DESCRIPTOR, reflection_pb2.DESCRIPTOR):

@@ -6,7 +6,7 @@ import math
 import socket
 import ssl
 from base64 import urlsafe_b64encode
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncGenerator, AsyncIterator, Iterator
 from contextlib import asynccontextmanager
 from datetime import datetime, timedelta
 from email.utils import parsedate_to_datetime
@@ -221,10 +221,10 @@ class Engine:
                 if (status := said.get("status")) and not said.get("progressDetail"):
                     yield " ".join(filter(None, (said.get("id"), status)))
 
-    async def log(self, container: str) -> AsyncIterator[bytes]:
-        """What it has written and writes, both streams together, until it ends."""
+    async def log(self, container: str, *, stderr: bool = True) -> AsyncGenerator[bytes, None]:
+        """Stream its standard output, by default together with standard error, until it ends."""
         path = f"{self._version}/containers/{container}/logs"
-        asked = {"follow": "true", "stdout": "true", "stderr": "true"}
+        asked = {"follow": "true", "stdout": "true", "stderr": str(stderr).lower()}
         pieces = Pieces()
         async with self._asked("GET", path, params=asked) as answer:
             async for data in answer.aiter_raw():

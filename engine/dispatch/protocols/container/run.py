@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack, suppress
+from contextlib import AsyncExitStack, aclosing, suppress
 from datetime import timedelta
 from typing import Any, Final
 
@@ -12,11 +12,13 @@ import structlog
 
 from engine.dispatch.commands import OnOutput, Ran, order_of
 from engine.dispatch.commands.output import Output
+from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.followed import AGAIN_S, Work, name_of
 from engine.dispatch.protocols.command import error_of
 from engine.dispatch.protocols.container.engine import NOT_FOUND, Container, Engine, Refused
 from engine.dispatch.replies import Refusal, Reply
+from engine.model.step_output import unavailable
 from engine.model.targets.container import Container as Options
 from engine.model.targets.container import arguments_of
 
@@ -130,8 +132,23 @@ class Run(Work[str]):
             raise Refusal(reason, self.so_far(), is_doubtful=True)
         reply = self.so_far(found.exit_status)
         if self._is_success(found):
+            if self._request.execution.captures_output:
+                return reply._replace(output=await self._step_output(handle))
             return reply
         raise Refusal(self._fault_of(found), reply, is_doubtful=True)
+
+    async def _step_output(self, container: str) -> str:
+        """Read the standard output of a container that has ended."""
+        stdout = StdoutBuffer(self._request.secrets.values())
+        try:
+            async with aclosing(self._engine.log(container, stderr=False)) as chunks:
+                async for chunk in chunks:
+                    stdout.add(chunk)
+                    if stdout.is_overflowing:
+                        break
+        except (Refused, OSError) as error:
+            return unavailable(f"could not be read from the container's log: {error}")
+        return stdout.step_output()
 
     async def stop(self, handle: str) -> None:
         """As in `Work`; nothing is left that the next attempt could take for well done."""

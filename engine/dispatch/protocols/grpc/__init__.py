@@ -2,19 +2,27 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 from base64 import b64decode
-from typing import Any, Final
+from typing import Final
 
 import grpc
 from google.protobuf.json_format import ParseError
 from grpc import ChannelConnectivity, StatusCode
+from grpc_reflection.v1alpha.reflection_pb2 import ServerReflectionRequest
 
 from engine.dispatch.carrier import Carrier
 from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.headers import USER_AGENT, auth_header
-from engine.dispatch.protocols.grpc.methods import Method, find_method
-from engine.dispatch.replies import Refusal, Reply
+from engine.dispatch.protocols.grpc.methods import (
+    VERSIONS,
+    Metadata,
+    Method,
+    Reflection,
+    find_method,
+)
+from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.dispatch.tls import authorities
 from engine.model.connection import Connection
 from engine.model.job import WebhookAuth
@@ -35,6 +43,11 @@ FINAL: Final = frozenset(
 """The same call gets the same answer until somebody changes something."""
 REFUSED: Final = FINAL | {StatusCode.ABORTED}
 """Said by a server that did nothing. The others also come from a client that lost its server."""
+LOOKUP_S: Final = 5.0
+"""The timeout of a call that the job did not ask for: a type lookup or a login check."""
+_TOO_LARGE: Final = "message larger than max"
+"""How gRPC describes a message over a size limit. It shares its status code with rate limits."""
+_HEALTH: Final = "/grpc.health.v1.Health/Check"
 
 _OPTIONS: Final = (
     ("grpc.primary_user_agent", USER_AGENT),
@@ -62,7 +75,10 @@ class GrpcClient:
 
     async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
         """Call the method, with the job's time-out as deadline."""
-        method, message = await self._packed(options)
+        loop = asyncio.get_running_loop()
+        deadline = loop.time() + request.job.spec.timeout_us / 1e6
+        reflection = Reflection(self._channel, _metadata(self._login | options.headers))
+        method, message = await self._packed(options, reflection)
         call = self._channel.unary_unary(f"/{options.method}")
         try:
             answer = await call(
@@ -72,22 +88,44 @@ class GrpcClient:
             )
         except grpc.aio.AioRpcError as error:
             raise _refusal(error) from None
-        return Reply(method.shown(answer))
+        # A slow type lookup must not turn a call that has succeeded into a timeout.
+        reflection = reflection._replace(timeout_s=min(LOOKUP_S, (deadline - loop.time()) / 4))
+        captures_output = request.execution.captures_output
+        return await method.reply(answer, reflection, captures_output=captures_output)
 
-    async def _packed(self, options: Options) -> tuple[Method, bytes]:
+    async def check_login(self) -> None:
+        """Call the standard services with the credentials, because connecting does not send them.
+
+        Raises:
+            NotSent: the server rejects the credentials.
+        """
+        listing = ServerReflectionRequest(list_services="*").SerializeToString()
+        calls = {_HEALTH: b""} | {
+            f"/grpc.reflection.{version}.ServerReflection/ServerReflectionInfo": listing
+            for version in VERSIONS
+        }
+        for path, message in calls.items():
+            call = self._channel.unary_unary(path)
+            try:
+                await call(message, metadata=_metadata(self._login), timeout=LOOKUP_S / len(calls))
+            except grpc.aio.AioRpcError as error:
+                if error.code() is StatusCode.UNAUTHENTICATED:
+                    raise NotSent(f"the login failed: {_refusal(error)}") from None
+
+    async def _packed(self, options: Options, reflection: Reflection) -> tuple[Method, bytes]:
         """The method, and its message in bytes."""
         key = options.method, options.descriptors or self._descriptors
         known = self._methods.get(key)
         if known is not None:
             try:
-                return known, known.packed(options.body)
+                return known, await known.packed(options.body, reflection)
             except ParseError:  # the server may have learned of more since it was asked
                 pass
-        found = self._methods[key] = await find_method(self._channel, *key)
+        found = self._methods[key] = await find_method(reflection, *key)
         try:
-            return found, found.packed(options.body)
+            return found, await found.packed(options.body, reflection)
         except ParseError as error:
-            reason = f"its body is no {found.takes.DESCRIPTOR.full_name}: {error}"
+            reason = f"its body is no {found.request_type}: {error}"
             raise Refusal(reason, is_final=True) from None
 
     async def close(self) -> None:
@@ -121,13 +159,23 @@ class GrpcDispatcher(Carrier[Options]):
             raise
         return GrpcClient(channel, server)
 
+    async def _looked_at(self, server: Connection) -> None:
+        client = await self._connected(server)
+        assert isinstance(client, GrpcClient)
+        try:
+            # Without a password here, the jobs may bring their own credentials as metadata.
+            if server.password:
+                await client.check_login()
+        finally:
+            await client.close()
+
 
 async def _ready(channel: grpc.aio.Channel) -> None:
     """Wait until a channel has its server, or has failed to reach it once."""
     while (state := channel.get_state(try_to_connect=True)) is not ChannelConnectivity.READY:
         if state is ChannelConnectivity.TRANSIENT_FAILURE:
             try:  # only a call is told why; it fails at once
-                await channel.unary_unary("/grpc.health.v1.Health/Check")(b"")
+                await channel.unary_unary(_HEALTH)(b"")
             except grpc.aio.AioRpcError as error:
                 if error.code() is StatusCode.UNAVAILABLE:
                     raise ConnectionError(error.details()) from None
@@ -148,7 +196,7 @@ def _login(server: Connection) -> dict[str, str]:
     return {"authorization": auth_header(auth).partition(": ")[2]}
 
 
-def _metadata(headers: dict[str, str]) -> tuple[tuple[str, Any], ...]:
+def _metadata(headers: dict[str, str]) -> Metadata:
     """Headers as gRPC has them; binary ones are written as base64."""
     try:
         return tuple(
@@ -161,9 +209,10 @@ def _metadata(headers: dict[str, str]) -> tuple[tuple[str, Any], ...]:
 
 def _refusal(error: grpc.aio.AioRpcError) -> Refusal:
     code = error.code()
+    is_too_large = code is StatusCode.RESOURCE_EXHAUSTED and _TOO_LARGE in (error.details() or "")
     return Refusal(
         f"{code.name}: {error.details()}" if error.details() else code.name,
         Reply(detail={"code": code.name}),
-        is_final=code in FINAL,
+        is_final=code in FINAL or is_too_large,
         is_doubtful=code not in REFUSED,
     )

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import asyncio
 from base64 import b64decode
 from collections.abc import Iterable, Iterator
-from typing import Any, Final, NamedTuple
+from functools import partial
+from typing import Any, Final, NamedTuple, TypeAlias
 
 import grpc
+from google.protobuf.descriptor import Descriptor, MethodDescriptor
 from google.protobuf.descriptor_database import DescriptorDatabase
 from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorProto, FileDescriptorSet
 from google.protobuf.descriptor_pool import DescriptorPool
-from google.protobuf.json_format import MessageToJson, Parse
+from google.protobuf.json_format import Error, MessageToJson, Parse, ParseError
 from google.protobuf.message import DecodeError
 from google.protobuf.message_factory import GetMessageClass
 from grpc import StatusCode
@@ -19,45 +22,97 @@ from grpc_reflection.v1alpha.reflection_pb2 import (
     ServerReflectionResponse,
 )
 
-from engine.dispatch.replies import NotSent, Refusal
+from engine.dispatch.protocols.grpc.messages import TypeResolver, message_value
+from engine.dispatch.replies import NotSent, Refusal, Reply
+from engine.model.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, unavailable, value_output
 
 VERSIONS: Final = ("v1", "v1alpha")
 """Of reflection: the messages of both are the same."""
 FILES_MAX: Final = 1_000
 """So many files may describe a method, whatever a server says."""
-SHOWN_MAX: Final = 128 * 1024
-"""Making JSON of a longer answer would keep others waiting."""
+TYPES_MAX: Final = 100
+"""The most types of `Any` values that are looked up for one method."""
+INLINE_MAX: Final = 16 * 1024
+"""A larger response is converted in a thread, so that other calls do not wait for it."""
+_DENIED: Final = (StatusCode.UNAUTHENTICATED, StatusCode.PERMISSION_DENIED)
 _GIVE: Final = "give its connection the descriptors"
 
+Metadata: TypeAlias = tuple[tuple[str, Any], ...]
 
-class Method(NamedTuple):
-    """The classes of a method's messages, and all that these may hold."""
 
-    takes: Any
-    answers: Any
-    pool: DescriptorPool
+class Reflection(NamedTuple):
+    """A server's reflection service, and the credentials that its requests carry."""
 
-    def packed(self, text: str) -> bytes:
-        """A message of JSON in bytes.
+    channel: grpc.aio.Channel
+    metadata: Metadata
+    timeout_s: float | None = None
+
+
+class Method:
+    """A method's message types, including those that its `Any` fields turn out to hold."""
+
+    def __init__(self, descriptor: MethodDescriptor, pool: DescriptorPool):
+        self.request_type = descriptor.input_type.full_name
+        self._request = GetMessageClass(descriptor.input_type)
+        self._response = GetMessageClass(descriptor.output_type)
+        self._pool = pool
+        self._extra: dict[str, Descriptor] = {}
+
+    async def packed(self, text: str, reflection: Reflection) -> bytes:
+        """Serialize a request that is written as JSON.
 
         Raises:
-            ParseError: the method takes another.
+            ParseError: it does not match the request type.
+            Refusal: it holds an `Any` of a type that the server does not describe.
         """
-        made = Parse(text or "{}", self.takes(), descriptor_pool=self.pool)
-        return bytes(made.SerializeToString())
-
-    def shown(self, data: bytes) -> str:
-        """An answer as JSON; its size where that cannot be had."""
-        if len(data) <= SHOWN_MAX:
+        while True:
+            types = TypeResolver(self._pool, self._extra)
             try:
-                answer = self.answers.FromString(data)
-                return str(MessageToJson(answer, descriptor_pool=self.pool, ensure_ascii=False))
-            except (DecodeError, TypeError, ValueError):  # as of an `Any` of unknown type
-                pass
-        return f"{len(data):,} bytes of {self.answers.DESCRIPTOR.full_name}"
+                message = Parse(text or "{}", self._request(), descriptor_pool=types)
+                return bytes(message.SerializeToString())
+            except ParseError:
+                if not types.missing:
+                    raise
+            await self._add_type(types.missing, reflection)
+
+    async def reply(self, data: bytes, reflection: Reflection, *, captures_output: bool) -> Reply:
+        """Convert a response to JSON. The call has succeeded even if that is not possible."""
+        summary = f"{len(data):,} bytes of {self._response.DESCRIPTOR.full_name}"
+        if len(data) > OUTPUT_BYTES_MAX:
+            return Reply(summary, output=TOO_LARGE)
+        try:
+            while True:
+                types = TypeResolver(self._pool, self._extra)
+                convert = partial(self._converted, data, types, captures_output)
+                try:
+                    return (
+                        convert() if len(data) <= INLINE_MAX else await asyncio.to_thread(convert)
+                    )
+                except (Error, TypeError):
+                    if not types.missing:
+                        raise
+                await self._add_type(types.missing, reflection)
+        except (DecodeError, Error, TypeError, ValueError, Refusal, NotSent) as error:
+            reason = f"cannot be converted to JSON: {error}"
+            return Reply(f"{summary}, which {reason}", output=unavailable(reason))
+
+    def _converted(self, data: bytes, types: TypeResolver, captures_output: bool) -> Reply:
+        message = self._response.FromString(data)
+        text = MessageToJson(message, descriptor_pool=types, ensure_ascii=False)
+        output = value_output(message_value(message, types)) if captures_output else ""
+        return Reply(text, output=output)
+
+    async def _add_type(self, name: str, reflection: Reflection) -> None:
+        if len(self._extra) >= TYPES_MAX:
+            raise Refusal(f"its Any fields hold more than {TYPES_MAX} types", is_final=True)
+        try:
+            files = await _asked(reflection, name)
+            self._extra[name] = _pool_of(files).FindMessageTypeByName(name)
+        except (Refusal, KeyError, TypeError) as error:
+            raise Refusal(f"the type {name} is unknown: {error}", is_final=True) from None
 
 
-async def find_method(channel: grpc.aio.Channel, name: str, descriptors: str) -> Method:
+async def find_method(reflection: Reflection, name: str, descriptors: str) -> Method:
     """A method by `package.Service/Method`.
 
     Raises:
@@ -65,12 +120,9 @@ async def find_method(channel: grpc.aio.Channel, name: str, descriptors: str) ->
         NotSent: its server could not be asked.
     """
     service, _, short = name.partition("/")
-    files = _files_in(descriptors) if descriptors else await _asked(channel, service)
-    database = DescriptorDatabase()
+    files = _files_in(descriptors) if descriptors else await _asked(reflection, service)
     try:
-        for file in _linked(files):
-            database.Add(file)
-        pool = DescriptorPool(database)
+        pool = _pool_of(files)
         method = pool.FindServiceByName(service).methods_by_name.get(short)
     except (KeyError, TypeError):
         reason = f"the descriptors have no {service}, or lack what it imports"
@@ -79,7 +131,14 @@ async def find_method(channel: grpc.aio.Channel, name: str, descriptors: str) ->
         raise Refusal(f"{service} has no method {short}", is_final=True)
     if method.client_streaming or method.server_streaming:
         raise Refusal(f"{name} is a stream; only unary methods can be called", is_final=True)
-    return Method(GetMessageClass(method.input_type), GetMessageClass(method.output_type), pool)
+    return Method(method, pool)
+
+
+def _pool_of(files: list[FileDescriptorProto]) -> DescriptorPool:
+    database = DescriptorDatabase()
+    for file in _linked(files):
+        database.Add(file)
+    return DescriptorPool(database)
 
 
 def _linked(files: list[FileDescriptorProto]) -> list[FileDescriptorProto]:
@@ -114,23 +173,25 @@ def _files_in(descriptors: str) -> list[FileDescriptorProto]:
         raise Refusal(reason, is_final=True) from None
 
 
-async def _asked(channel: grpc.aio.Channel, service: str) -> list[FileDescriptorProto]:
+async def _asked(reflection: Reflection, service: str) -> list[FileDescriptorProto]:
     """What a server says of a service, and of all that this needs."""
     for version in VERSIONS:
         try:
-            return await _reflected(channel, version, service)
+            return await _reflected(reflection, version, service)
         except grpc.aio.AioRpcError as error:
+            reason = f"the reflection request failed: {error.code().name}: {error.details()}"
+            if error.code() in _DENIED:
+                raise Refusal(reason, is_final=True) from None
             if error.code() is not StatusCode.UNIMPLEMENTED:
-                reason = f"{error.code().name}: {error.details()}"
-                raise NotSent(f"the server does not tell of its methods: {reason}") from None
+                raise NotSent(reason) from None
     raise Refusal(f"the server has no reflection; {_GIVE}", is_final=True)
 
 
 async def _reflected(
-    channel: grpc.aio.Channel, version: str, service: str
+    reflection: Reflection, version: str, service: str
 ) -> list[FileDescriptorProto]:
     # A stream in both directions, of which each question has one of its own: as a unary call.
-    ask = channel.unary_unary(
+    ask = reflection.channel.unary_unary(
         f"/grpc.reflection.{version}.ServerReflection/ServerReflectionInfo",
         request_serializer=ServerReflectionRequest.SerializeToString,
         response_deserializer=ServerReflectionResponse.FromString,
@@ -139,7 +200,7 @@ async def _reflected(
     wanted = [ServerReflectionRequest(file_containing_symbol=service)]
     asked: set[str] = set()
     while wanted:
-        answer = await ask(wanted.pop())
+        answer = await ask(wanted.pop(), metadata=reflection.metadata, timeout=reflection.timeout_s)
         if answer.HasField("error_response"):
             said = answer.error_response.error_message
             raise Refusal(f"the server knows no {service}: {said}", is_final=True)

@@ -10,15 +10,18 @@ from typing import Any, Final
 
 from engine.dispatch.commands import OnOutput
 from engine.dispatch.commands.output import Output
+from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.followed import AGAIN_S, Work, name_of
 from engine.dispatch.protocols.kubernetes.api import WATCH_S, Api, Exists, NotFound
 from engine.dispatch.protocols.kubernetes.job import EMPTY, RUN, job_of
 from engine.dispatch.protocols.kubernetes.pods import Pod, pod_of, said
 from engine.dispatch.replies import Refusal, Reply
+from engine.model.step_output import unavailable
 from engine.model.targets.kubernetes import Json, template_in
 from engine.model.targets.kubernetes import Kubernetes as Options
 
+_NO_LOG: Final = unavailable("could not be read from the log of its pod")
 LAST_WORDS_S: Final = 3.0
 """So long its pods are read once a Job is over,"""
 WHY_S: Final = 2.0
@@ -54,6 +57,8 @@ class Run(Work[Known]):
         self._request = request
         self._show = show
         self._output = Output(options.output, show, request.secrets.values())
+        self._logs: dict[tuple[str, str, int], StdoutBuffer] = {}
+        """The log of each container, if a workflow step refers to the output."""
         self._core = f"api/v1/namespaces/{options.space}"
         self._batch = f"apis/batch/v1/namespaces/{options.space}"
         self._pods: list[Pod] = []
@@ -111,13 +116,14 @@ class Run(Work[Known]):
             own = await self.start()
             handle.name, handle.uid, handle.is_left = own.name, own.uid, False
             return await self.outcome(handle)
-        waited_for = self.waits_for
+        waited_for, has_logs = self.waits_for, False
         with suppress(ConnectionError, Refusal, TimeoutError):
             async with asyncio.timeout(LAST_WORDS_S):
                 await self._look(handle)
                 await self._take_logs(is_over=True)
+                has_logs = bool(self._pods) and "log" not in self._detail
         if end == "Complete":
-            return self.so_far()
+            return self.so_far()._replace(output=self._step_output() if has_logs else _NO_LOG)
         failed = next((pod for pod in self._pods if pod.fault), None)
         if failed is None or why.startswith(LATE):
             reason = "; ".join(filter(None, (why, waited_for)))
@@ -135,6 +141,11 @@ class Run(Work[Known]):
         """What its pods have written, once its end is known."""
         self.is_over = True
         return Reply(self._output.over(), exit_status, self._detail)
+
+    def _step_output(self) -> str:
+        """The log of the newest pod. Kubernetes merges standard error into it."""
+        pod = self._pods[0]
+        return self._logs.get((pod.name, pod.container, pod.starts), StdoutBuffer(())).step_output()
 
     async def _end(self, name: str) -> tuple[str, str]:
         """Wait until a Job is over; how, and why."""
@@ -207,6 +218,9 @@ class Run(Work[Known]):
             if new:
                 self._read[key] = self._read.get(key, 0) + len(new)
                 self._output.data_received(new)
+                if self._request.execution.captures_output:
+                    secrets = self._request.secrets.values()
+                    self._logs.setdefault(key, StdoutBuffer(secrets)).add(new)
         self._whole.add(key)
 
     async def _warning(self, job: Known) -> str:

@@ -2,27 +2,34 @@
 
 from __future__ import annotations
 
+import asyncio
+import json
 import ssl
 from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Any, Final
 
 from asyncmy import connect as open_session
+from asyncmy.constants import FIELD_TYPE
 from asyncmy.errors import Error
 
 from engine.core.clock import rfc3339
 from engine.dispatch.carrier import first_of
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.protocols.sql.outcome import Table, changed, refusal
+from engine.dispatch.protocols.sql.rows import RowCollector, json_value
 from engine.dispatch.replies import NotSent, Reply
 from engine.dispatch.tls import tls_context
 from engine.model.connection import Connection
 from engine.model.placeholders import for_mysql
+from engine.model.step_output import unavailable
 from engine.model.targets.server import hosts_of
 from engine.model.targets.sql import Sql as Options
 
 ROWS_MAX: Final = 1_000
 """The server sends no more of a SELECT, as the client reads all that comes into memory."""
+OUTPUT_ROWS_MAX: Final = 10_000
+"""The most rows that a workflow step passes on."""
 
 
 async def connect(server: Connection, mode: str, limits: WorkerLimits) -> MysqlClient:
@@ -89,7 +96,8 @@ class MysqlClient:
             "scheduled_time": str(rfc3339(run.scheduled_us)).removesuffix("Z").replace("T", " "),
         }
         placed = for_mysql(options.statement, known)
-        await self._settle(options, request)
+        rows_max = OUTPUT_ROWS_MAX + 1 if run.captures_output else ROWS_MAX
+        await self._settle(options, request, rows_max)
         try:
             statement = await self._session.prepare(placed.text)
             self._is_running = True
@@ -104,9 +112,12 @@ class MysqlClient:
         table.name([column[0] for column in result.description])
         for row in result.rows:
             table.add([None if cell is None else _text(cell) for cell in row])
-        return table.reply(is_cut=len(result.rows) == ROWS_MAX)
+        reply = table.reply(is_cut=len(result.rows) == rows_max)
+        if run.captures_output:
+            return reply._replace(output=await asyncio.to_thread(_step_output, result))
+        return reply
 
-    async def _settle(self, options: Options, request: Request) -> None:
+    async def _settle(self, options: Options, request: Request, rows_max: int) -> None:
         timeout_ms = max(1, request.job.spec.timeout_us // 1000)
         is_mariadb = "MariaDB" in self._session.get_server_info()
         bound = (
@@ -115,7 +126,7 @@ class MysqlClient:
             else f"max_execution_time={timeout_ms}"  # ends queries only
         )
         try:
-            await self._session.query(f"SET SESSION sql_select_limit={ROWS_MAX}, {bound}")
+            await self._session.query(f"SET SESSION sql_select_limit={rows_max}, {bound}")
             if options.read_only:
                 await self._session.query("SET SESSION TRANSACTION READ ONLY")
         except Error as error:
@@ -130,6 +141,24 @@ class MysqlClient:
             finally:
                 await other.ensure_closed()
         await self._session.ensure_closed()
+
+
+def _step_output(result: Any) -> str:
+    if len(result.rows) > OUTPUT_ROWS_MAX:
+        return unavailable(f"exceeds the limit of {OUTPUT_ROWS_MAX:,} rows and would be truncated")
+    names, types = ([column[at] for column in result.description] for at in (0, 1))
+    collector = RowCollector()
+    for row in result.rows:
+        if collector.is_collecting:
+            collector.add(names, [*map(_value, row, types)])
+    return collector.step_output()
+
+
+def _value(cell: Any, column_type: int) -> Any:
+    try:
+        return json.loads(cell) if column_type == FIELD_TYPE.JSON and cell else json_value(cell)
+    except (TypeError, ValueError, RecursionError):  # such as a TIME, which is a duration
+        return _text(cell)
 
 
 def _text(cell: Any) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from engine.dispatch.protocols.sql.rows import count_output
 from engine.dispatch.replies import Refusal, Reply
 
 WIDTH_MAX: Final = 40
@@ -83,4 +84,4 @@ def rows(count: int) -> str:
 
 def changed(count: int) -> Reply:
     """The answer to a statement that gives back no rows."""
-    return Reply(rows(count), detail={"rows": count})
+    return Reply(rows(count), detail={"rows": count}, output=count_output(count))

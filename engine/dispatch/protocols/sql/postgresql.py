@@ -8,7 +8,8 @@ from typing import Any, Final
 
 from psycopg import AsyncConnection, Error, generators
 from psycopg.abc import PQGen
-from psycopg.pq import DiagnosticField, ExecStatus, TransactionStatus
+from psycopg.adapt import Transformer
+from psycopg.pq import DiagnosticField, ExecStatus, Format, TransactionStatus
 from psycopg.pq.abc import PGconn, PGresult
 from psycopg.waiting import wait_async
 
@@ -16,6 +17,7 @@ from engine.core.clock import rfc3339
 from engine.dispatch.carrier import CLOSE_S
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.protocols.sql.outcome import Table, changed, refusal
+from engine.dispatch.protocols.sql.rows import RowCollector, count_output, json_value
 from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.dispatch.tls import authorities, in_memory, path_of
 from engine.model.connection import Connection
@@ -83,14 +85,15 @@ class PostgresqlClient:
             "traceparent": (headers["traceparent"], TEXT),
             "scheduled_time": (str(rfc3339(run.scheduled_us)), INSTANT),
         }
-        known = {name: (value, ANY) for name, value in options.parameters.items()} | own
+        known = {name: (_parameter(value), ANY) for name, value in options.parameters.items()} | own
         placed = for_postgresql(options.statement, known)
         parameters = [known[name] for name in placed.names]
         session = self._connection.pgconn
+        typed = _TypedRows(self._connection) if run.captures_output else None
         try:
             # Not by `Connection.wait`: that waits for the end of what was cancelled.
             return await wait_async(
-                _answer(session, placed.text, parameters, Table(self._kept_max)),
+                _answer(session, placed.text, parameters, Table(self._kept_max), typed),
                 session.socket,
                 LOOK_S,
             )
@@ -122,8 +125,43 @@ class PostgresqlClient:
             await self._connection.close()
 
 
+class _TypedRows(RowCollector):
+    """Converts the rows that the server sends as text, by the types of their columns."""
+
+    def __init__(self, connection: AsyncConnection[Any]):
+        super().__init__()
+        self._transformer = Transformer(connection)
+
+    def read(self, result: PGresult) -> None:
+        """Add the row of a result, if it has one."""
+        if result.ntuples and self.is_collecting:
+            self.add(_columns(result), [self._cell(result, at) for at in range(result.nfields)])
+
+    def _cell(self, result: PGresult, column: int) -> Any:
+        data = result.get_value(0, column)
+        if data is None:
+            return None
+        try:
+            loader = self._transformer.get_loader(result.ftype(column), Format.TEXT)
+            return json_value(loader.load(data))
+        except (Error, TypeError, ValueError, NotImplementedError, RecursionError):
+            return data.decode()  # such as an interval, a range or the date `infinity`
+
+
+def _parameter(value: str | bool | None) -> str | None:
+    return str(value).lower() if isinstance(value, bool) else value
+
+
+def _columns(result: PGresult) -> list[str]:
+    return [(result.fname(at) or b"").decode() for at in range(result.nfields)]
+
+
 def _answer(
-    session: PGconn, statement: str, parameters: Sequence[tuple[str, int]], table: Table
+    session: PGconn,
+    statement: str,
+    parameters: Sequence[tuple[str | None, int]],
+    table: Table,
+    typed: _TypedRows | None,
 ) -> PQGen[Reply]:
     """Send a statement and read all that comes, of which the first rows are kept.
 
@@ -131,7 +169,7 @@ def _answer(
     """
     session.send_query_params(
         statement.encode(),
-        [value.encode() for value, _ in parameters],
+        [None if value is None else value.encode() for value, _ in parameters],
         param_types=[kind for _, kind in parameters],
     )
     session.set_single_row_mode()
@@ -140,7 +178,10 @@ def _answer(
     while (result := (yield from generators.fetch(session))) is not None:
         if result.status in _ROWS:
             _read(result, table)
-            reply = table.reply() if result.status == ExecStatus.TUPLES_OK else reply
+            if typed is not None:
+                typed.read(result)
+            if result.status == ExecStatus.TUPLES_OK:
+                reply = table.reply()._replace(output=typed.step_output() if typed else "")
         elif result.status == ExecStatus.COMMAND_OK:
             reply = _told(result)
         elif result.status in _COPIES:
@@ -154,7 +195,7 @@ def _answer(
 
 def _read(result: PGresult, table: Table) -> None:
     if result.status == ExecStatus.TUPLES_OK:  # the end of the rows, which has their names, too
-        table.name([(result.fname(at) or b"").decode() for at in range(result.nfields)])
+        table.name(_columns(result))
     elif table.has_room:
         cells = (result.get_value(0, at) for at in range(result.nfields))
         table.add([None if cell is None else cell.decode() for cell in cells])
@@ -166,7 +207,7 @@ def _told(result: PGresult) -> Reply:
     """What a statement without rows has done: how many it changed, or its name."""
     if result.command_tuples is not None:
         return changed(result.command_tuples)
-    return Reply((result.command_status or b"").decode())
+    return Reply((result.command_status or b"").decode(), output=count_output(0))
 
 
 def _fault(result: PGresult) -> Refusal:

@@ -10,6 +10,7 @@ from engine.core.clock import Clock
 from engine.dispatch.carrier import Keeper, first_of
 from engine.dispatch.commands import Order, Ran, order_of
 from engine.dispatch.commands.output import Output
+from engine.dispatch.commands.stdout import StdoutReader
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatchers
 from engine.dispatch.protocols.command import OnLive, result_of_run
 from engine.dispatch.protocols.ssh.login import log_in
@@ -65,7 +66,7 @@ class SshDispatcher(Keeper[SshClient]):
         output = Output(
             options.output, partial(self._on_live, order.execution_id, order.attempt), secrets
         )
-        session = Session(output)
+        session = Session(output, StdoutReader(output, secrets) if order.captures_output else None)
         try:
             async with (
                 asyncio.timeout(order.timeout_us / 1e6),
@@ -73,7 +74,10 @@ class SshDispatcher(Keeper[SshClient]):
                 client.carrying(session),
             ):
                 self.check_lease()  # another login may have taken its time
-                await session.run(script_of(options, order.variables()))
+                script = script_of(
+                    options, order.variables(), separate_stdout=order.captures_output
+                )
+                await session.run(script)
         except TimeoutError:
             if not session.has_begun:
                 waited_s = order.timeout_us / 1e6

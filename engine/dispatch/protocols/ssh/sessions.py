@@ -12,8 +12,10 @@ from asyncssh import Error, SSHClientChannel, SSHClientConnection, SSHClientSess
 
 from engine.dispatch.commands import Ran
 from engine.dispatch.commands.output import Output
+from engine.dispatch.commands.stdout import StdoutReader
 from engine.dispatch.protocols.ssh.script import START
 from engine.dispatch.replies import NotSent, reason_of
+from engine.model.step_output import unavailable
 
 SESSIONS: Final = 10
 """So many OpenSSH lets a connection have, unless its MaxSessions says otherwise."""
@@ -23,6 +25,10 @@ GRACE_S: Final = 4.0
 """What the host ends itself within three seconds, and the way there."""
 LAST_WORDS_S: Final = 2.0
 """So long output is waited for once a command is over: what it left behind may keep it open."""
+_INCOMPLETE: Final = unavailable(
+    "may be truncated, because the host did not close it after the command had ended; "
+    "redirect the output of background processes"
+)
 
 Enter: TypeAlias = Callable[[], Awaitable[SSHClientConnection]]
 
@@ -32,10 +38,13 @@ class Session(SSHClientSession[bytes]):
 
     Args:
         output: takes what it writes.
+        stdout: receives standard output instead, if a workflow step refers to it.
     """
 
-    def __init__(self, output: Output):
+    def __init__(self, output: Output, stdout: StdoutReader | None = None):
         self._output = output
+        self._stdout = stdout
+        self._is_drained = False
         self._channel: SSHClientChannel[bytes]
         self._over = asyncio.Event()
         self._status: int | None = None
@@ -68,6 +77,10 @@ class Session(SSHClientSession[bytes]):
 
     def came_to(self) -> Ran:
         """What came of it, once it is over."""
+        step_output = ""
+        if self._stdout is not None:
+            received = self._stdout.finish()
+            step_output = received if self._is_drained else _INCOMPLETE
         return Ran(
             began=True,
             exit_status=self._status,
@@ -76,6 +89,7 @@ class Session(SSHClientSession[bytes]):
             error=self._fault,
             timed_out=self._was_late,
             written=self._output.written,
+            step_output=step_output,
         )
 
     def close(self) -> None:
@@ -88,13 +102,17 @@ class Session(SSHClientSession[bytes]):
         """As in `SSHClientSession`."""
         self._channel = chan
         self._output.connection_made(chan)
+        if self._stdout is not None:
+            self._stdout.connection_made(chan)
 
     def data_received(self, data: bytes, datatype: Any) -> None:
         """As in `SSHClientSession`."""
-        self._output.data_received(data)
+        is_stdout = datatype is None
+        (self._stdout if self._stdout and is_stdout else self._output).data_received(data)
 
     def eof_received(self) -> bool:
         """As in `SSHClientSession`; what the host reads stays open."""
+        self._is_drained = True
         return True
 
     def exit_status_received(self, status: int) -> None:

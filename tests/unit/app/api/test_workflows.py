@@ -376,7 +376,7 @@ async def test_a_deeply_nested_response_fails_only_the_step_that_uses_it(
 ) -> None:
     nodes = {
         "a": {"type": "http", "config": {"url": "http://h/deep"}},
-        "b": {"type": "http", "config": {"url": "http://h/b?s=${{ steps.a.status }}"}},
+        "b": {"type": "http", "config": {"url": "http://h/b?s=${{ steps.a.output }}"}},
         "c": {"type": "http", "config": {"url": "http://h/c"}},
         "sign": {"type": "approval", "config": {"message": "Continue?"}},
     }

@@ -113,3 +113,21 @@ def test_values_stay_values_within_json(value, text):
         "b\\": f'it says "{text}"',
         "c": [value],
     }
+
+
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        ("steps.a.output.day + '-' + item", "mon-k"),
+        ("steps.a.output.ids[index] + steps.a.output.ids[0]", 5),
+        ("steps['a'].output.names[item].size()", 2),
+        ("steps.a.output.names.size() + size(steps.a.output.names.k)", 4),
+        ("has(steps.a.output.day) && !has(steps.a.output.week) && !has(steps.b)", True),
+        ("['j'].map(item, steps.a.output.names[item])", ["c"]),
+        ("'j' in steps.a.output.names", True),
+    ],
+)
+def test_an_expression_copies_only_the_values_that_it_refers_to(text, value):
+    output = {"day": "mon", "ids": range(200_000), "names": {"k": "ab", "j": "c"}}
+    steps = {"a": {"output": output | {"ids": list(output["ids"])}}}
+    assert evaluate(text, {"steps": steps, "item": "k", "index": 5}) == value

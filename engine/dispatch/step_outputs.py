@@ -1,0 +1,42 @@
+"""Adds a step's output to the result of an attempt, separately from the response shown to users."""
+
+from __future__ import annotations
+
+from msgspec import UNSET, structs
+
+from engine.dispatch.dispatcher import STEP_RESPONSE_MAX
+from engine.dispatch.notes import Notes, decoded, unpacked
+from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, text_output, unavailable
+
+
+def with_output(result: AttemptResult, output: str) -> AttemptResult:
+    """The result with its response shortened, and with `output` if the attempt has succeeded."""
+    has_succeeded = result.outcome is AttemptOutcome.SUCCESS and result.lease is UNSET
+    return structs.replace(
+        result,
+        response=result.response[:STEP_RESPONSE_MAX],
+        output=output if has_succeeded else UNSET,
+    )
+
+
+def http_output(body: bytes, notes: Notes, total_bytes: int) -> str:
+    """The output of an HTTP step whose response had `total_bytes`, of which `body` was stored."""
+    if total_bytes > len(body):
+        return TOO_LARGE
+    if notes.coding and body:
+        plain = unpacked(body, notes.coding, OUTPUT_BYTES_MAX + 1)
+        if plain is None:
+            return unavailable(f"cannot be decompressed (Content-Encoding: {notes.coding[:40]!r})")
+        body = plain
+    if len(body) > OUTPUT_BYTES_MAX:
+        return TOO_LARGE
+    return text_output(decoded(body, notes.charset).replace("\x00", "\ufffd"))
+
+
+def reply_output(reply: str | bytes) -> str:
+    """The output of a step whose target replied with text."""
+    data = reply.encode(errors="replace") if isinstance(reply, str) else reply
+    if len(data) > OUTPUT_BYTES_MAX:
+        return TOO_LARGE
+    return text_output(data.decode(errors="replace").replace("\x00", "\ufffd"))
