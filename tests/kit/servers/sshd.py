@@ -7,7 +7,7 @@ import signal
 import subprocess
 from pathlib import Path
 
-from engine.dispatch.commands.processes import descendants, send
+from engine.dispatch.commands.shim import descendants, send
 from tests.kit.cluster import free_ports
 from tests.kit.programs import require_program
 from tests.kit.servers import Server
@@ -38,7 +38,7 @@ class Sshd(Server):
 
     def stop(self, how: signal.Signals = signal.SIGKILL) -> None:
         if self._process is not None:
-            send(how, descendants(self._process.pid))
+            send(descendants(self._process.pid), how)
         super().stop(how)
 
     def fingerprint(self, kind: str = "ed25519") -> str:
