@@ -10,7 +10,14 @@ from pydantic import Field, field_validator, model_validator
 
 from app.setting_sources import with_secret
 from app.settings.section import Section
-from app.settings.values import MINUTE_US, SECRET_LENGTH_MIN, Duration, IssuerUrl, Names, WebAddress
+from app.settings.values import (
+    MINUTE_US,
+    SECRET_LENGTH_MIN,
+    Duration,
+    IssuerUrl,
+    Names,
+    WebAddresses,
+)
 
 
 class ApiKeySettings(Section):
@@ -58,14 +65,14 @@ class OidcSettings(Section):
     client_id: str = ""
     client_secret: str = Field(default="", repr=False)
     client_secret_file: Path | None = None
-    scopes: tuple[str, ...] = ("openid", "profile", "email")
+    scopes: Names = ("openid", "profile", "email")
     name_claim: str = ""
     groups_claim: str = "groups"
     roles: dict[str, tuple[str, ...]] = Field(default_factory=dict)
-    audiences: tuple[str, ...] = ()
+    audiences: Names = ()
     issuers: tuple[IssuerSettings, ...] = ()
     clock_skew_us: Duration = Field(default=MINUTE_US, alias="clock_skew", ge=0, le=10 * MINUTE_US)
-    return_to: tuple[WebAddress, ...] = ()
+    return_to: WebAddresses = ()
 
     @model_validator(mode="before")
     @classmethod

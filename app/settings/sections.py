@@ -22,6 +22,7 @@ from app.settings.values import (
     Names,
     Networks,
     Origins,
+    Paths,
     Proxy,
     RateText,
     WebAddress,
@@ -69,7 +70,7 @@ class ClusterSettings(Section):
     node_id: str = Field(default="chronos-1", pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$")
     data_dir: Path = Path("data/var/chronos-1")
     held: bool = False
-    backup_folders: tuple[Path, ...] = ()
+    backup_folders: Paths = ()
     raft: RaftSettings = RaftSettings()
 
 
@@ -157,7 +158,7 @@ class SchedulerSettings(Section):
     )
     missed_run_policy: Literal["ignore", "execute_one", "execute_all"] = "execute_one"
     default_retry_policy: RetryPolicySettings = RetryPolicySettings()
-    watched_folders: tuple[Path, ...] = ()
+    watched_folders: Paths = ()
 
 
 class HttpDispatchSettings(Section):
@@ -186,8 +187,8 @@ class ConcurrencySettings(Section):
 class LocalSecretSettings(Section):
     """What jobs may read of this node by `${env:NAME}` and `${file:/path}`; nothing else."""
 
-    env: tuple[str, ...] = ()
-    files: tuple[Path, ...] = ()
+    env: Names = ()
+    files: Paths = ()
 
 
 class CommandSettings(Section):

@@ -6,7 +6,9 @@ Durations are text outside ("30s") and microseconds inside (`*_us`).
 from __future__ import annotations
 
 import ipaddress
+import json
 import re
+from contextlib import suppress
 from pathlib import Path
 from typing import Annotated, Final, Literal
 
@@ -76,10 +78,19 @@ def _address(value: object) -> object:
     return value
 
 
+def _list(value: object) -> object:
+    """Split text from the environment into a list: `a,b`, or JSON such as `["a", "b"]`."""
+    if not isinstance(value, str):
+        return value
+    if value.lstrip().startswith("["):
+        with suppress(ValueError):  # an IPv6 address also starts with a bracket
+            return json.loads(value)
+    return [part.strip() for part in value.split(",") if part.strip()]
+
+
 def _addresses(value: object) -> object:
     """Take a list, or from the environment `a:1,b:2`."""
-    if isinstance(value, str):
-        value = [part.strip() for part in value.split(",") if part.strip()]
+    value = _list(value)
     if isinstance(value, list | tuple):
         for item in value:
             _address(item)
@@ -88,19 +99,11 @@ def _addresses(value: object) -> object:
 
 def _origins(value: object) -> object:
     """Take a list, or from the environment `https://a,https://b`."""
-    if isinstance(value, str):
-        value = [part.strip() for part in value.split(",") if part.strip()]
+    value = _list(value)
     if isinstance(value, list | tuple):
         for item in value:
             if not _ORIGIN.fullmatch(str(item)):
                 raise ValueError(f"{item!r} is not an origin; write https://host, without a path")
-    return value
-
-
-def _names(value: object) -> object:
-    """Take a list, or from the environment `a,b`."""
-    if isinstance(value, str):
-        return [part.strip() for part in value.split(",") if part.strip()]
     return value
 
 
@@ -120,8 +123,9 @@ def _days(value: object) -> object:
 Days = Annotated[int | None, BeforeValidator(_days)]
 Address = Annotated[str, BeforeValidator(_address)]
 Addresses = Annotated[tuple[str, ...], NoDecode, BeforeValidator(_addresses)]
-Names = Annotated[tuple[str, ...], NoDecode, BeforeValidator(_names)]
-Modes = Annotated[tuple[Literal["host", "sandbox"], ...], NoDecode, BeforeValidator(_names)]
+Names = Annotated[tuple[str, ...], NoDecode, BeforeValidator(_list)]
+Modes = Annotated[tuple[Literal["host", "sandbox"], ...], NoDecode, BeforeValidator(_list)]
+Paths = Annotated[tuple[Path, ...], NoDecode, BeforeValidator(_list)]
 Origins = Annotated[tuple[str, ...], NoDecode, BeforeValidator(_origins)]
 
 
@@ -153,8 +157,7 @@ def _rate(value: object) -> object:
 
 def _networks(value: object) -> object:
     """Take a list of addresses and networks, or from the environment `10.0.0.5,10.1.0.0/16`."""
-    if isinstance(value, str):
-        value = [part.strip() for part in value.split(",") if part.strip()]
+    value = _list(value)
     if isinstance(value, list | tuple):
         for item in value:
             try:
@@ -170,6 +173,7 @@ Networks = Annotated[tuple[str, ...], NoDecode, BeforeValidator(_networks)]
 Certificates = Annotated[Path | None, BeforeValidator(_certificates)]
 Proxy = Annotated[str, BeforeValidator(_proxy)]
 WebAddress = Annotated[str, Field(pattern=r"^(https?://\S+)?$")]
+WebAddresses = Annotated[tuple[WebAddress, ...], NoDecode, BeforeValidator(_list)]
 
 
 def _issuer(value: object) -> object:

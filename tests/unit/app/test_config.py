@@ -309,3 +309,12 @@ def test_settings_in_another_encoding_are_refused_with_what_can_be_done(tmp_path
     path.write_bytes(b"# " + b"x" * (1 << 20))
     with pytest.raises(InvalidDocument, match="is longer than 1 MB"):
         load_config(path)
+
+
+@pytest.mark.parametrize("text", ["/a, /b", '["/a", "/b"]'])
+def test_a_list_in_the_environment_has_commas_or_is_json(monkeypatch, text):
+    monkeypatch.setenv("CHRONOS_SCHEDULER__WATCHED_FOLDERS", text)
+    monkeypatch.setenv("CHRONOS_AUTH__OIDC__AUDIENCES", text)
+    config = load_config()
+    assert config.scheduler.watched_folders == (Path("/a"), Path("/b"))
+    assert config.auth.oidc.audiences == ("/a", "/b")
