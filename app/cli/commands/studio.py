@@ -6,10 +6,11 @@ import json
 import os
 import sys
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, TypeVar
 
 import httpx
 import typer
@@ -18,6 +19,7 @@ from app.cli.commands.resources import commands_of
 from app.cli.output import Form, Output, fields, rows, show, write
 from app.cli.session import connected, say
 from app.client.client import Client
+from app.client.errors import ApiError, Unreachable
 from app.client.reaching import reaching
 from app.client.studio import LATEST
 from app.client.transport import Json
@@ -33,6 +35,8 @@ COLUMNS: Final = ("at", "id", "method", "path", "size", "status", "signed", "cli
 PLACES: Final = "listened.json"
 WAIT: Final = "20s"
 AGAIN_S: Final = 1.0
+TEMPORARY_STATUSES: Final = (429, 502, 503, 504)
+T = TypeVar("T")
 OWN: Final = frozenset({b"host", b"connection", b"content-length", b"transfer-encoding"})
 Bin = Annotated[str, typer.Argument(help="The bin: its name, or namespace/name.")]
 Capture = Annotated[str, typer.Argument(help="The id of a capture; else the newest.")]
@@ -263,7 +267,7 @@ def listen(
         say(f"{client.url}{client.resource('bins', name)['capture_path']} -> {forward}")
         with httpx.Client(timeout=60, **reaching(forward)) as local:
             while True:
-                found = client.later_captures(name, [*known.values()], wait=WAIT)
+                found = _retry(partial(client.later_captures, name, [*known.values()], wait=WAIT))
                 for one in found["captures"]:
                     write(_bring(client, local, name, one, forward))
                     sys.stdout.flush()
@@ -271,9 +275,28 @@ def listen(
                     _keep(place, known)
 
 
+def _retry(call: Callable[[], T]) -> T:
+    """Repeat a call while the node is unavailable, for example because it restarts."""
+    is_disconnected = False
+    while True:
+        try:
+            result = call()
+        except (Unreachable, ApiError) as error:
+            if isinstance(error, ApiError) and error.status not in TEMPORARY_STATUSES:
+                raise
+            if not is_disconnected:
+                say(f"{error}; reconnecting")
+            is_disconnected = True
+            time.sleep(AGAIN_S)
+        else:
+            if is_disconnected:
+                say("reconnected")
+            return result
+
+
 def _bring(client: Client, local: httpx.Client, name: str, one: Json, forward: str) -> str:
     """Hand a capture to the program here, once it is there; a line about it."""
-    head, _, body = client.capture_bytes(name, one["id"]).partition(b"\r\n\r\n")
+    head, _, body = _retry(partial(client.capture_bytes, name, one["id"])).partition(b"\r\n\r\n")
     line, *lines = head.split(b"\r\n")
     pairs = (one.partition(b":") for one in lines)
     headers = [(key, text.strip()) for key, _, text in pairs if key.lower() not in OWN]

@@ -12,6 +12,7 @@ import pytest
 
 from app.cli.commands import studio
 from app.client.client import Client
+from app.client.errors import ApiError, Unreachable
 from tests.kit.served import Served
 from tests.unit.app.cli.conftest import Run
 
@@ -106,3 +107,26 @@ def test_a_program_here_gets_what_comes_and_what_came_while_it_was_away(
         here.shutdown()
         here.server_close()
         thread.join()
+
+
+def test_listen_reconnects_while_the_node_restarts(run, monkeypatch):
+    run("studio", "new", "restarted")
+    errors = [
+        ApiError("NO_LEADER", "this node stops", [], 503),
+        Unreachable("http://127.0.0.1:9", "connection refused"),
+        None,
+        ApiError("NOT_FOUND", "the bin was deleted", [], 404),
+    ]
+    later_captures = Client.later_captures
+
+    def restarting(*arguments, **options):
+        if error := errors.pop(0):
+            raise error
+        return later_captures(*arguments, **options)
+
+    monkeypatch.setattr(Client, "later_captures", restarting)
+    monkeypatch.setattr(studio, "WAIT", "10ms")
+    monkeypatch.setattr(studio, "AGAIN_S", 0)
+    result = run("studio", "listen", "restarted", "--forward", "http://127.0.0.1:9")
+    assert (result.exit_code, errors) == (1, [])
+    assert (result.stderr.count("reconnecting"), result.stderr.count("reconnected")) == (1, 1)
