@@ -9,17 +9,22 @@ from __future__ import annotations
 import asyncio
 import errno
 import os
-from collections.abc import Iterable, Iterator, Sequence
+import stat
+import time
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import cache
 from glob import has_magic, iglob
 from itertools import islice, takewhile
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Final
 
 import structlog
 
 from app.gate.events import Events
-from engine.core.clock import rfc3339
+from app.operate.file_tracker import File, FileTracker, TrackedFile
+from engine.core.clock import SECOND_US, rfc3339
 from engine.core.containment import contained, report_item_failure, report_item_success
+from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError
 from engine.model.event import OWN, Event
 from engine.model.resource import Resource
@@ -28,7 +33,9 @@ from engine.state.view import View
 log = structlog.get_logger(__name__)
 
 LOOK_S: Final = 1.0
-FILES_MAX: Final = 10_000
+LOOK_S_MAX: Final = 20.0
+FILES_MAX: Final = 250_000
+"""A trigger whose pattern matches more files raises an alarm, because some are not seen."""
 AT_ONCE: Final = 1_000
 TYPE: Final = f"{OWN}file.appeared"
 
@@ -56,12 +63,6 @@ def _real_path(path: str | Path) -> Path:
     return Path(os.path.realpath(path))
 
 
-class _File(NamedTuple):
-    path: str
-    size: int
-    modified_ns: int
-
-
 class NewFiles:
     """Looks at the folders while the node runs.
 
@@ -70,29 +71,42 @@ class NewFiles:
         folders: where files may be watched, and nowhere else.
         view: has the triggers.
         events: give them to triggers.
+        now: returns monotonic seconds.
     """
 
-    def __init__(self, node: str, folders: Sequence[Path], view: View, events: Events):
+    def __init__(
+        self,
+        node: str,
+        folders: Sequence[Path],
+        view: View,
+        events: Events,
+        now: Callable[[], float] = time.monotonic,
+    ):
         self._node = node
         self._folders = [_real_path(folder) for folder in folders]
         self._view = view
         self._events = events
-        self._seen: dict[str, dict[_File, bool]] = {}
-        """By trigger, the files of the last look, and whether each was reported."""
+        self._now = now
+        self._trackers: dict[str, FileTracker] = {}
+        """By the key of the trigger."""
         self._rejected: set[str] = set()
         """The paths that raised an alarm, which resolves once they are gone."""
 
     async def run(self) -> None:
         """Look again and again, until cancelled."""
+        took_s = 0.0
         while self._folders:
-            await asyncio.sleep(LOOK_S)
+            # Scans of large folders take at most a fifth of the time.
+            await asyncio.sleep(min(max(LOOK_S, 4 * took_s), LOOK_S_MAX))
+            began = self._now()
             await self.look()
+            took_s = self._now() - began
 
     async def look(self) -> None:
-        """Report the files that are new, and have not grown since the last look."""
+        """Report the files that are new, and have stopped changing."""
         triggers = [one for one in self._view.resources("trigger") if one.body.get("files")]
-        for key in self._seen.keys() - {one.key for one in triggers}:
-            del self._seen[key]
+        for key in self._trackers.keys() - {trigger.key for trigger in triggers}:
+            del self._trackers[key]
         for trigger in triggers:
             with contained("trigger", f"{trigger.namespace}/{trigger.name}"):
                 try:
@@ -100,63 +114,79 @@ class NewFiles:
                 except ChronosError as error:  # no leader, or too many events are queued
                     log.warning("new files not reported", trigger=trigger.key, error=str(error))
         if self._rejected:
-            present = {file.path for files in self._seen.values() for file in files}
+            present = {path for tracker in self._trackers.values() for path in tracker.present}
             for path in self._rejected - present:
                 report_item_success("file", path)
             self._rejected &= present
 
     async def _poll(self, trigger: Resource) -> None:
-        before = self._seen.get(trigger.key, {})
+        since_ns, tracker = trigger.created_us * 1_000, self._trackers.get(trigger.key)
+        if tracker is None or tracker.since_ns != since_ns:
+            tracker = self._trackers[trigger.key] = FileTracker(since_ns)
+        settle_s = parse_duration(trigger.body.get("settle") or "0s") / SECOND_US
         found = await asyncio.to_thread(self._find, trigger)
-        fresh = [file for file in found if before.get(file) is False]
-        for start in range(0, len(fresh), AT_ONCE):
-            events = []
-            for file in fresh[start : start + AT_ONCE]:
-                try:
-                    events.append(self._event(file))
-                except Exception as error:
-                    await self._reject(trigger, file, error)
-            await self._events.take(events, actor="", only=trigger.key)
-        self._seen[trigger.key] = {file: file in before for file in found}
+        ready = await asyncio.to_thread(tracker.update, found, self._now(), settle_s)
+        for start in range(0, len(ready), AT_ONCE):
+            await self._report(trigger, ready[start : start + AT_ONCE])
+        if len(found) > FILES_MAX:
+            raise OverflowError(
+                f"{trigger.body['files']} matches more than {FILES_MAX:,} files, so new files can "
+                "be missed; move processed files away or narrow the pattern"
+            )
 
-    async def _reject(self, trigger: Resource, file: _File, error: Exception) -> None:
+    async def _report(self, trigger: Resource, files: Sequence[TrackedFile]) -> None:
+        events = []
+        for tracked in files:
+            try:
+                events.append(self._event(tracked.file, is_redelivery=tracked.is_redelivery))
+            except Exception as error:
+                await self._reject(trigger, tracked.file, error)
+        await self._events.take(events, actor="", only=trigger.key)
+        for tracked in files:
+            tracked.mark_reported()
+
+    async def _reject(self, trigger: Resource, file: File, error: Exception) -> None:
         """Report a file that cannot become an event, and list it among the trigger's events."""
         report_item_failure("file", file.path, error)
         self._rejected.add(file.path)
         printable = os.fsencode(file.path).decode(errors="backslashreplace")
-        event = self._event(_File(printable, file.size, modified_ns=0))
+        event = self._event(file._replace(path=printable, modified_ns=0))
         await self._events.leave(trigger, [event], f"the file was skipped: {error}")
 
-    def _find(self, trigger: Resource) -> list[_File]:
-        """The files that a trigger watches, and that appeared since it was made."""
-        since_ns = trigger.created_us * 1_000
-        found = []
-        for path in islice(self._matching(trigger.body["files"]), FILES_MAX):
+    def _find(self, trigger: Resource) -> list[File]:
+        """The files that a trigger watches; at most one more than `FILES_MAX`."""
+        return list(islice(self._matching(trigger.body["files"]), FILES_MAX + 1))
+
+    def _matching(self, pattern: str) -> Iterator[File]:
+        """The regular files that match a pattern and lie in a folder that may be watched."""
+        is_watched_folder = cache(self._is_watched)
+        for path in iglob(str(Path(pattern))):
             try:
-                about = path.stat()
-            except OSError:  # it is gone already, or not for us
+                status = os.lstat(path)
+                if is_link := stat.S_ISLNK(status.st_mode):
+                    status = Path(path).stat()
+            except OSError:  # it is gone already, or not readable
                 continue
-            # A file that is moved or copied here may be an old one: its inode tells.
-            if path.is_file() and about.st_ctime_ns >= since_ns:
-                found.append(_File(str(path), about.st_size, about.st_mtime_ns))
-        return found
+            is_watched = not is_link and is_watched_folder(path.rpartition("/")[0] or "/")
+            if stat.S_ISREG(status.st_mode) and (is_watched or self._is_watched(path)):
+                times = status.st_mtime_ns, status.st_ctime_ns
+                yield File(path, status.st_size, *times, status.st_ino)
 
-    def _matching(self, pattern: str) -> Iterator[Path]:
-        """The paths that fit, as far as they lie in a folder that may be watched."""
-        for text in iglob(pattern):
-            target = _real_path(text)
-            if any(target.is_relative_to(folder) for folder in self._folders):
-                yield Path(text)
+    def _is_watched(self, path: str) -> bool:
+        target = _real_path(path)
+        return any(target.is_relative_to(folder) for folder in self._folders)
 
-    def _event(self, file: _File) -> Event:
+    def _event(self, file: File, *, is_redelivery: bool = False) -> Event:
         try:
             file.path.encode()
         except UnicodeEncodeError:
             raise ValueError("its path is not valid UTF-8; rename it") from None
         path, modified = Path(file.path), rfc3339(file.modified_ns // 1_000)
+        # Events are deduplicated by id. Nodes that share a disk see the same ctime.
+        delivery = f":{file.changed_ns}" if is_redelivery else ""
         return {
             "specversion": "1.0",
-            "id": f"{file.path}:{file.modified_ns}:{file.size}",
+            "id": f"{file.path}:{file.modified_ns}:{file.size}{delivery}",
             "source": "/files",
             "type": TYPE,
             "subject": path.name,

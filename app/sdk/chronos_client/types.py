@@ -7884,6 +7884,10 @@ class Trigger(TypedDict):
     """Files that appear, such as /data/in/*.csv, in a folder that the nodes' settings name.
     Then it takes no other events.
     """
+    settle: NotRequired[str]
+    """How long a file must stay unchanged before it counts as complete, such as 30s. The
+    default is about a second.
+    """
     connection: NotRequired[str]
     """The server whose messages it reads: Kafka, NATS, RabbitMQ, Redis, MQTT or S3. Then it
     takes no other events.
@@ -7971,6 +7975,10 @@ class TriggerRequest(TypedDict):
     """Files that appear, such as /data/in/*.csv, in a folder that the nodes' settings name.
     Then it takes no other events.
     """
+    settle: NotRequired[str]
+    """How long a file must stay unchanged before it counts as complete, such as 30s. The
+    default is about a second.
+    """
     connection: NotRequired[str]
     """The server whose messages it reads: Kafka, NATS, RabbitMQ, Redis, MQTT or S3. Then it
     takes no other events.
@@ -8011,6 +8019,7 @@ class TriggerRequestPatch(TypedDict):
     ]
     secret: NotRequired[str | None]
     files: NotRequired[str | None]
+    settle: NotRequired[str | None]
     connection: NotRequired[str | None]
     topic: NotRequired[str | None]
     silence: NotRequired[str | None]

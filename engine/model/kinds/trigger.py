@@ -117,6 +117,13 @@ class TriggerSpec(Connected, Spec):
             "settings name. Then it takes no other events.",
         ),
     ] = ""
+    settle: Annotated[
+        Duration,
+        Field(
+            description="How long a file must stay unchanged before it counts as complete, such as "
+            "30s. The default is about a second."
+        ),
+    ] = ""
     connection: Annotated[
         str,
         Field(
@@ -148,7 +155,7 @@ class TriggerSpec(Connected, Spec):
             raise ValueError(f"{reason}; write NAME, or NAMESPACE/NAME")
         return text
 
-    @field_validator("debounce", "within", "throttle")
+    @field_validator("debounce", "within", "throttle", "settle")
     @classmethod
     def _is_short(cls, text: str) -> str:
         if text and not 0 < parse_duration(text) <= WAIT_US_MAX:
@@ -205,6 +212,8 @@ class TriggerSpec(Connected, Spec):
             raise ValueError("webhook, files and connection are for a trigger each")
         if bool(self.connection) != bool(self.topic):
             raise ValueError("connection and topic belong together")
+        if self.settle and not self.files:
+            raise ValueError("settle applies only to a trigger with files")
         return self
 
     @model_validator(mode="after")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
+from typing import Any, Final
 
 from msgspec import field
 
@@ -15,6 +15,9 @@ from engine.model.kinds import KINDS, Kind
 from engine.model.resource import Resource, key_of
 from engine.state.messages import Command, Event
 from engine.state.reading import Reading
+
+LEVEL_4_FIELDS: Final = {"trigger": ("settle",)}
+"""By kind, the fields that older nodes would ignore."""
 
 
 class Draft(Record, frozen=True, kw_only=True):
@@ -47,6 +50,14 @@ class ApplyResources(Command, frozen=True, kw_only=True):
     save: tuple[Draft, ...] = ()
     delete: tuple[str, ...] = ()
     comment: str = ""
+
+    def needed(self) -> tuple[int, str]:
+        """As in `Command`; some fields need a higher level than their kind."""
+        for draft in self.save:
+            for name in LEVEL_4_FIELDS.get(draft.kind, ()):
+                if name in draft.body:
+                    return 4, f"the field {name} of a {draft.kind}"
+        return self.LEVEL, self.FEATURE
 
     @property
     def about(self) -> str:

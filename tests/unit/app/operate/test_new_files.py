@@ -4,14 +4,19 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
+import time
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from app.config import load_config
+from app.operate import file_tracker
+from app.operate.file_tracker import File, FileTracker
 from app.operate.new_files import NewFiles, may_appear
 from engine.core.containment import RECOVERY_S, ItemFailures, item_failures
+from tests.kit.cluster import wait_for
 from tests.kit.door import Door, open_door
 
 
@@ -162,3 +167,95 @@ async def test_the_alarm_for_a_file_name_resolves_once_the_file_is_gone(tmp_path
         await watcher.look()
         now += 2 * RECOVERY_S
         assert not failures.current()
+
+
+async def scan(watcher, times=2):
+    for _ in range(times):
+        await watcher.look()
+
+
+def wait_for_a_later_ctime(folder):
+    """File times advance in steps of some milliseconds."""
+    probe, now_ns = folder / "probe", time.time_ns()
+    probe.touch()
+    wait_for(lambda: probe.touch() or probe.stat().st_ctime_ns > now_ns)
+
+
+async def test_old_files_do_not_hide_new_ones(tmp_path):
+    (tmp_path / "old").touch()
+    for number in range(12_000):
+        os.link(tmp_path / "old", tmp_path / f"old-{number}.csv")
+    async with open_door(tmp_path / "node") as (door, client):
+        watcher = await watching(door, client, tmp_path / "*.csv")
+        wait_for_a_later_ctime(tmp_path)
+        for number in range(100):
+            (tmp_path / f"new-{number}.csv").touch()
+        await scan(watcher)
+        assert len(taken(door)) == 100
+
+
+async def test_too_many_files_raise_an_alarm(tmp_path, monkeypatch):
+    monkeypatch.setattr("app.operate.new_files.FILES_MAX", 2)
+    failures = ItemFailures("files")
+    async with open_door(tmp_path / "node") as (door, client):
+        item_failures.set(failures)
+        watcher = await watching(door, client, tmp_path / "*.csv")
+        for name in "abc":
+            assert not failures.current()
+            (tmp_path / f"{name}.csv").touch()
+            await scan(watcher)
+        assert [item.name for item in failures.current()] == ["default/t"]
+
+
+async def test_a_file_is_complete_after_its_settle_time(tmp_path):
+    now = 0.0
+    async with open_door(tmp_path / "node") as (door, client):
+        await watching(door, client, tmp_path / "*.csv")
+        assert (await client.patch("/api/v1/triggers/t", json={"settle": "5s"})).is_success
+        wait_for_a_later_ctime(tmp_path)
+        watcher = NewFiles("n", [tmp_path], door.store.view, door.gate.events, lambda: now)
+        for text in ("1", "1,2", "1,2,3"):
+            (tmp_path / "a.csv").write_text(text)
+            await watcher.look()
+            now += 3.5
+            await watcher.look()
+        assert taken(door) == []
+        now += 2
+        await watcher.look()
+        assert [json.loads(text)["data"]["size"] for text in taken(door)] == [5]
+
+
+async def test_chmod_is_not_a_delivery_but_copying_a_file_back_is(tmp_path):
+    file, original = tmp_path / "a.csv", tmp_path / "original"
+    original.write_text("1")
+    shutil.copy2(original, file)
+    async with open_door(tmp_path / "node") as (door, client):
+        watcher = await watching(door, client, tmp_path / "*.csv")
+        await scan(watcher)
+        for deliveries in range(3):
+            wait_for_a_later_ctime(tmp_path)
+            file.chmod(0o600)
+            await scan(watcher)
+            assert len(taken(door)) == deliveries
+            file.unlink()
+            await watcher.look()
+            wait_for_a_later_ctime(tmp_path)
+            shutil.copy2(original, file)
+            await scan(watcher)
+            assert len(taken(door)) == deliveries + 1
+        await scan(again(door, tmp_path))
+        assert len(taken(door)) == 3
+
+
+def test_a_file_that_is_replaced_between_two_scans_is_a_redelivery(tmp_path):
+    path = tmp_path / "a.csv"
+    path.touch()
+    tracker, first = FileTracker(0), File(str(path), 1, 1, changed_ns=1, inode=1)
+    tracker.update([first], 0, 0)
+    tracker.update([first], 0, 0)[0].mark_reported()
+    for files in ([], [first], [first]):  # an unmounted disk comes back
+        assert not tracker.update(files, 0, 0)
+    # The inode number may be reused wherever birth times are available to tell the files apart.
+    second = first._replace(changed_ns=2, inode=1 if file_tracker._birth_ns(str(path)) else 2)
+    tracker.update([second], 0, 0)
+    assert [tracked.is_redelivery for tracked in tracker.update([second], 0, 0)] == [True]

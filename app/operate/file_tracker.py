@@ -1,0 +1,119 @@
+"""Decides which files of one trigger are new and complete, by comparing successive scans."""
+
+from __future__ import annotations
+
+import ctypes
+import os
+import struct
+from collections.abc import Iterable
+from dataclasses import dataclass
+from enum import Enum, auto
+from typing import Final, NamedTuple
+
+REMOVED_MAX: Final = 10_000
+"""This many reported files are remembered after their removal, to recognize a redelivery."""
+_AT_FDCWD: Final = -100
+_STATX_BTIME: Final = 0x800
+_STATX: Final = struct.Struct("=I76xqI164x")
+"""`stx_mask` and `stx_btime` in the `struct statx` of Linux."""
+
+
+class File(NamedTuple):
+    """A file as one scan saw it. `changed_ns` is its ctime, which `chmod` updates too."""
+
+    path: str
+    size: int
+    modified_ns: int
+    changed_ns: int
+    inode: int
+
+    @property
+    def version(self) -> tuple[str, int, int]:
+        """What identifies the file's content. `cp -p` preserves all of it."""
+        return self.path, self.size, self.modified_ns
+
+
+class _Status(Enum):
+    PREEXISTING = auto()
+    PENDING = auto()
+    REPORTED = auto()
+
+
+@dataclass(slots=True)
+class TrackedFile:
+    """A file that is present.
+
+    Attributes:
+        seen_s: the monotonic time of the first scan that saw this version.
+        is_redelivery: an identical file at this path was reported before.
+    """
+
+    file: File
+    status: _Status
+    seen_s: float
+    is_redelivery: bool = False
+
+    def mark_reported(self) -> None:
+        """Record that the file's event was accepted."""
+        self.status = _Status.REPORTED
+
+
+class FileTracker:
+    """The files of one trigger. Those last changed before `since_ns` are not new."""
+
+    def __init__(self, since_ns: int):
+        self.since_ns = since_ns
+        self.present: dict[str, TrackedFile] = {}
+        self._removed: dict[tuple[str, int, int], File] = {}
+
+    def update(self, files: Iterable[File], now_s: float, settle_s: float) -> list[TrackedFile]:
+        """Process a scan, and return the new files that have not changed for `settle_s`."""
+        previous, present, ready = self.present, {}, []
+        for file in files:
+            tracked = previous.pop(file.path, None)
+            if tracked is not None and _is_same(tracked.file, file):
+                tracked.file = file
+                if tracked.status is _Status.PENDING and now_s - tracked.seen_s >= settle_s:
+                    ready.append(tracked)
+            else:
+                if tracked is not None:
+                    self._remember(tracked)
+                tracked = self._track(file, now_s)
+            present[file.path] = tracked
+        for tracked in previous.values():
+            self._remember(tracked)
+        self.present = present
+        return ready
+
+    def _track(self, file: File, now_s: float) -> TrackedFile:
+        if file.changed_ns < self.since_ns:
+            return TrackedFile(file, _Status.PREEXISTING, now_s)
+        removed = self._removed.get(file.version)
+        if removed is not None and removed.changed_ns == file.changed_ns:
+            # It was only invisible for a while, for example on an unmounted file system.
+            return TrackedFile(file, _Status.REPORTED, now_s)
+        return TrackedFile(file, _Status.PENDING, now_s, is_redelivery=removed is not None)
+
+    def _remember(self, tracked: TrackedFile) -> None:
+        if tracked.status is _Status.REPORTED:
+            self._removed[tracked.file.version] = tracked.file
+            if len(self._removed) > REMOVED_MAX:
+                del self._removed[next(iter(self._removed))]
+
+
+def _is_same(before: File, after: File) -> bool:
+    """Whether at most the file's permissions, owner or other metadata changed between two scans."""
+    if before.changed_ns == after.changed_ns or before.version != after.version:
+        return before.version == after.version
+    # A file that is removed and written again often gets the same inode number.
+    return before.inode == after.inode and _birth_ns(after.path) <= before.changed_ns
+
+
+def _birth_ns(path: str) -> int:
+    """When a file was created, or 0 if the system does not record that."""
+    statx = getattr(ctypes.CDLL(None), "statx", None)
+    result = ctypes.create_string_buffer(_STATX.size)
+    if statx is None or statx(_AT_FDCWD, os.fsencode(path), 0, _STATX_BTIME, result) != 0:
+        return 0
+    mask, seconds, nanoseconds = _STATX.unpack(result.raw)
+    return int(seconds * 1_000_000_000 + nanoseconds) if mask & _STATX_BTIME else 0
