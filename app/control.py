@@ -18,7 +18,8 @@ from app.health import (
     missing_workers,
     time_alarm,
 )
-from app.observe.backups import failing_backups
+from app.keyring import Keyring
+from app.observe.backups import backup_alarms
 from app.observe.sources import SourceStates
 from app.observe.subscriptions import failing
 from app.observe.traces.exporter import TraceExporter
@@ -70,6 +71,7 @@ class Control:
     hold: Hold
     leader_calls: LeaderCalls
     hand_over: HandOver
+    keyring: Keyring
     audit_keeper: AuditKeeper
     sources: SourceStates
     fleet: FleetStates
@@ -115,6 +117,7 @@ class Control:
                 *clock_alarms(known["nodes"]),
                 *time_alarm(self.clock.now_us(), self.view.now_us),
                 *missing_workers(self.view, self.view.now_us),
+                *self.keyring.alarms(cluster.node_id),
                 *self.audit_keeper.alarms(),
                 *self.sources.alarms(),
                 *self.fleet.alarms(),
@@ -122,7 +125,7 @@ class Control:
                 *self.pull_plans.alarms(),
                 *self.disturbed.alarms(),
                 *failing(self.view, self.view.now_us),
-                *failing_backups(self.view),
+                *backup_alarms(self.view, self.clock.now_us(), self.uptime_s()),
                 *self.history.elsewhere.alarms(),
                 *(self.traces.alarms() if self.traces else ()),
             ],

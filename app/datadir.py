@@ -11,6 +11,7 @@ import os
 import shutil
 import stat
 import tarfile
+import tempfile
 import zlib
 from collections.abc import Iterator
 from fnmatch import fnmatch
@@ -30,6 +31,11 @@ KEYS: Final = "secrets.key"
 """Opens the secrets of the log, and so is in no backup of it."""
 ADMIN_PASSWORD: Final = "admin-password"  # noqa: S105  # the name of a file
 """Has what the first administrator logs in with, and so is in no backup either."""
+STAGING: Final = ".restoring"
+"""Where a restore builds the new files."""
+REPLACED: Final = ".replaced"
+"""Holds the old files while a restore moves the new ones in, so it marks an interrupted restore."""
+NOT_REPLACED: Final = (LOCK, KEYS, STAGING, "lost+found")
 OWN: Final = (
     LOCK,
     "raft",
@@ -159,7 +165,8 @@ def back_up(data_dir: Path, archive: Path, version: str) -> int:
         with tarfile.open(fileobj=file, mode="w:gz", compresslevel=1) as tar:
             for path in sorted(data_dir.rglob("*")):
                 name = str(path.relative_to(data_dir))
-                if path.is_file() and name not in (LOCK, KEYS, ADMIN_PASSWORD):
+                is_left_out = name in (LOCK, KEYS, ADMIN_PASSWORD) or name.startswith(STAGING)
+                if path.is_file() and not is_left_out:
                     digests[name] = _digest(path)
                     tar.add(path, name)
             manifest = {"format": FORMAT, "version": version, "files": digests}
@@ -189,33 +196,50 @@ def restore(archive: Path, data_dir: Path, *, replace: bool) -> dict[str, Any]:
 
 @contextlib.contextmanager
 def placed(data_dir: Path, *, replace: bool) -> Iterator[Path]:
-    """A folder to fill, which takes the place of a data directory if the block succeeds.
+    """A folder to fill, whose files replace those of a data directory if the block succeeds.
 
-    Until then the directory is as it was.
+    Everything happens inside the directory, because it may be a mount point, and the node's user
+    usually cannot write to its parent. The key file stays.
 
     Raises:
         DataDirBusy: a node runs on the directory.
         DataDirTaken: there is data, and `replace` is false.
     """
-    fresh = data_dir.with_name(data_dir.name + ".restoring")
+    fresh, old = data_dir / STAGING, data_dir / REPLACED
     with held(data_dir):
-        if not replace and any(path.name != LOCK for path in data_dir.iterdir()):
+        existing = [path for path in data_dir.iterdir() if path.name not in NOT_REPLACED]
+        if existing and not replace:
             raise DataDirTaken(f"{data_dir} is not empty")
         shutil.rmtree(fresh, ignore_errors=True)
         fresh.mkdir(mode=0o700)
         try:
             yield fresh
-        except BaseException:
+            close_to_others(fresh)  # an archive may be of a release that left them open
+            if os.geteuid() == 0:
+                owner = data_dir.stat()
+                for path in (data_dir / LOCK, *fresh.rglob("*")):
+                    os.lchown(path, owner.st_uid, owner.st_gid)
+            old.mkdir(exist_ok=True)
+            trash = Path(tempfile.mkdtemp(dir=old))
+            for path in existing:
+                if path != old:
+                    path.rename(trash / path.name)
+            for path in list(fresh.iterdir()):
+                if path.name not in NOT_REPLACED:
+                    path.rename(data_dir / path.name)
+            old.rename(fresh / REPLACED)
+        finally:
             shutil.rmtree(fresh, ignore_errors=True)
-            raise
-        old = data_dir.with_name(data_dir.name + ".replaced")
-        shutil.rmtree(old, ignore_errors=True)
-        if (data_dir / KEYS).exists():
-            shutil.copy2(data_dir / KEYS, fresh / KEYS)
-        close_to_others(fresh)  # an archive may be of a release that left them open
-        data_dir.rename(old)
-        fresh.rename(data_dir)
-    shutil.rmtree(old)
+
+
+def check_restore_finished(data_dir: Path) -> None:
+    """Refuse a directory that may hold a mix of old and restored files.
+
+    Raises:
+        CorruptData: a restore was interrupted while it moved the files.
+    """
+    if (data_dir / REPLACED).exists():
+        raise CorruptData(f"a restore of {data_dir} was interrupted: run it again with --replace")
 
 
 def unpack(archive: Path, folder: Path) -> None:

@@ -12,7 +12,7 @@ import hmac
 import json
 import os
 from base64 import b64decode, b64encode, urlsafe_b64encode
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Final
 
@@ -32,6 +32,7 @@ NONCE_BYTES: Final = 12
 TIMEOUT_S: Final = 5.0
 LOOK_S: Final = 2.0
 PATH: Final = "/internal/keys"
+REMEDY: Final = f"copy {KEYS} from another node or from its backup into the data directory"
 _USUAL: Final = str.maketrans("-_", "+/")
 """From the letters of `urlsafe_b64encode` to those of `b64encode`."""
 
@@ -70,6 +71,7 @@ class Keyring:
         self._tokens = tokens
         self._keys = _read(path)
         self._is_shared = False
+        self._undecryptable = 0
         self.on_open: Callable[[str], None] = lambda _: None
 
     # ---- sealing -----------------------------------------------------------------------------
@@ -84,7 +86,7 @@ class Keyring:
             Locked: there is no key here.
         """
         if not self._keys:
-            raise Locked(f"no key for {label} is on this node: {KEYS} has it on the others")
+            raise Locked(f"no key for {label} is on this node: {REMEDY}")
         name, key = next(iter(self._keys.items()))
         nonce = os.urandom(NONCE_BYTES)
         data = nonce + AESGCM(key).encrypt(nonce, text.encode(), label.encode())
@@ -99,7 +101,7 @@ class Keyring:
         name, _, text = sealed.partition(".")
         key = self._keys.get(name)
         if key is None:
-            raise Locked(f"the key of {label} is not on this node: {KEYS} has it on the others")
+            raise Locked(f"the key of {label} is not on this node: {REMEDY}")
         data = b64decode(text.translate(_USUAL))
         try:
             opened = AESGCM(key).decrypt(data[:NONCE_BYTES], data[NONCE_BYTES:], label.encode())
@@ -118,7 +120,7 @@ class Keyring:
             Locked: there is no key here.
         """
         if not self._keys:
-            raise Locked(f"no key to sign with is on this node: {KEYS} has it on the others")
+            raise Locked(f"no key to sign with is on this node: {REMEDY}")
         seed = hmac.new(next(iter(self._keys.values())), b"chronos audit", hashlib.sha256).digest()
         private = Ed25519PrivateKey.from_private_bytes(seed)
         return private.public_key().public_bytes_raw(), private.sign(message)
@@ -145,22 +147,50 @@ class Keyring:
         data = self.wrapped()
         took = sum([await self._told(url, data) for url in self._peers()])
         if (took + 1) * 2 <= self._others + 1:
-            raise NotReady("a majority of the nodes must have the key of the secrets first")
+            raise NotReady(
+                "a majority of the nodes must have the encryption key first, but too many are "
+                "down or still run a release without secrets"
+            )
         self._is_shared = took >= self._others
 
     async def fetch(self) -> None:
-        """Take over the keys of the nodes that answer."""
+        """Load the keys that an operator has put into the file, and those of the peers."""
+        self._reload()
         for url in self._peers():
             answer = await self._call("GET", url)
             if answer is not None and answer.content:
                 self.learn(answer.content)
 
-    async def keep_up(self, sealed: Callable[[], Iterable[str]]) -> None:
-        """Ask the others whenever there is a secret whose key is not here; until cancelled."""
+    async def keep_up(
+        self, stored: Callable[[], Sequence[str]], presented: Callable[[], Sequence[str]]
+    ) -> None:
+        """Look for missing keys until cancelled.
+
+        Args:
+            stored: returns the encrypted secrets and passwords of the cluster.
+            presented: returns session tokens with an unknown key. Any client can make one up, so
+                they raise no alarm.
+        """
         while True:
-            if self.lacks(sealed()):
-                await self.fetch()
+            await self.find_missing(stored(), presented())
             await asyncio.sleep(LOOK_S)
+
+    async def find_missing(self, stored: Sequence[str], presented: Sequence[str] = ()) -> None:
+        """Fetch the keys of these values, and count the stored values that still have none."""
+        if self.lacks([*stored, *presented]):
+            await self.fetch()
+        count = sum(self.lacks([text]) for text in stored)
+        if count and not self._undecryptable:
+            log.error("encryption key is missing", values=count, file=str(self._path))
+        self._undecryptable = count
+
+    def alarms(self, node: str) -> Iterator[str]:
+        """The alarm for stored values that this node cannot decrypt."""
+        if self._undecryptable:
+            yield (
+                f"{node} cannot decrypt some secrets and passwords: logins, jobs and channels "
+                f"that need them fail (affected: {self._undecryptable}); {REMEDY}"
+            )
 
     def wrapped(self) -> bytes:
         """All keys as they travel; empty where there are none."""
@@ -205,6 +235,21 @@ class Keyring:
         if keys.keys() <= self._keys.keys():
             return
         self._keys = self._keys | keys
+        self._write()
+
+    def _reload(self) -> None:
+        try:
+            stored = _read(self._path)
+        except CorruptData as error:
+            log.warning("cannot read the key file", error=str(error))
+            return
+        if not stored.keys() <= self._keys.keys():
+            # The first key signs the audit log, so a restored key goes before one made meanwhile.
+            self._keys = stored | self._keys
+            self._is_shared = False
+            self._write()
+
+    def _write(self) -> None:
         partial = self._path.with_suffix(".partial")
         with partial.open("w", encoding="utf-8") as file:
             partial.chmod(0o600)

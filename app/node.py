@@ -75,7 +75,7 @@ class Node:
         self._reaching = reaching = Reaching(base, sending, writing, planning.scheduler)
         work = planning.work(writing.beside | reaching.beside)
         self._leadership = Leadership(base.id, base.store, writing.hold.before(work.run))
-        self._monitor = TaskMonitor(base.id, self.supervisor, base.other_members, base.tokens)
+        self._monitor = TaskMonitor(base.id, self.supervisor, base.peers.members, base.tokens)
         self._serving = serving = Serving(
             base,
             sending,
@@ -161,7 +161,7 @@ class Node:
             spawn("leadership", self._leadership.run, is_urgent=True),
             spawn("outbox", partial(sending.outbox.run, self._is_busy), is_urgent=True),
             spawn("registration", partial(keep_registered, base.store, self._reached)),
-            spawn("keyring", partial(base.keyring.keep_up, self._sealed)),
+            spawn("keyring", partial(base.keyring.keep_up, self._sealed, serving.sessions.unread)),
             spawn("api-key-usage", partial(key_usage.run, base.id, base.store, base.level)),
             spawn("access-attempts", base.attempts.run),
             spawn("audit", base.audit_keeper.run),
@@ -195,8 +195,7 @@ class Node:
     def _sealed(self) -> list[str]:
         view = self._base.view
         sealed = [text for one in view.resources() for text in one.sealed.values()]
-        sealed += [text for one in view.resources("user") if (text := one.own.get(PASSWORD))]
-        return sealed + self._serving.sessions.unread()
+        return sealed + [text for one in view.resources("user") if (text := one.own.get(PASSWORD))]
 
     # ---- called in other threads -------------------------------------------------------------
 

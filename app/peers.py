@@ -7,7 +7,7 @@ each other while one after the other changes to HTTPS, and need no authority for
 from __future__ import annotations
 
 import ssl
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from typing import Any, Final
 
 from engine.core.certificates import Files, knowing, shows_to_others
@@ -30,25 +30,36 @@ def asking(url: str) -> dict[str, Any]:
 
 
 class Peers:
-    """See the module.
+    """The other members of the cluster, and how to reach their REST APIs.
+
+    The address book also lists nodes that were removed, or that belonged to the cluster from whose
+    backup this one was restored. Only the configuration says who is a member now.
 
     Args:
         nodes: the address book.
-        own: the name of this node in it.
+        addresses: the Raft addresses of the other members, `cluster.raft.peers`.
         files: of this node's listener, whose certificate it shows to nodes that want one.
     """
 
     def __init__(
-        self, nodes: Callable[[], Iterable[NodeRegistered]], own: str, files: Files | None = None
+        self,
+        nodes: Callable[[], Iterable[NodeRegistered]],
+        addresses: Collection[str],
+        files: Files | None = None,
     ):
         self._nodes = nodes
-        self._own = own
+        self._addresses = addresses
         self._files = files if files is not None and shows_to_others(files) else None
         self._known: dict[str, ssl.SSLContext] = {}
 
+    def members(self) -> list[tuple[NodeRegistered, str]]:
+        """The other members that have registered, each with the base URL of its API."""
+        nodes = (node for node in self._nodes() if node.raft_address in self._addresses)
+        return [(node, self.url(node)) for node in nodes]
+
     def urls(self) -> list[str]:
-        """The base URLs of the other nodes, as far as they are known."""
-        return [self.url(node) for node in self._nodes() if node.node != self._own]
+        """The base URLs of the other members that have registered."""
+        return [url for _, url in self.members()]
 
     def url(self, node: NodeRegistered) -> str:
         """The base URL of a node."""

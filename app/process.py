@@ -12,7 +12,7 @@ from typing import Any, Final
 import structlog
 
 from app.config import Config
-from app.datadir import held, keep_private
+from app.datadir import check_restore_finished, held, keep_private
 from app.health import disk_works
 from app.memory import give_back_what_is_free
 from app.node import Node
@@ -56,6 +56,7 @@ def serve(config: Config) -> int:
     http = config.server.http
     reached = http.url() if http.tls.files else http.address  # as a console of the release reads it
     with held(config.cluster.data_dir, reached):
+        check_restore_finished(config.cluster.data_dir)
         check_ports(config)
         code = asyncio.run(_run(config))
     if code == AGAIN:

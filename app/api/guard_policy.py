@@ -42,7 +42,9 @@ class ApiPolicy(Policy):
         config = services.config
         self._config = config
         self._view = services.view
-        self._peers = Peers(self._view.nodes, config.cluster.node_id, config.server.http.tls.files)
+        self._peers = Peers(
+            self._view.nodes, config.cluster.raft.peers, config.server.http.tls.files
+        )
         self._authenticates = config.auth.type != "none"
         self._trusted_uids = (os.geteuid(), *config.auth.trusted_uids())
         self.allowed_origins = config.server.http.cors_origins
@@ -101,7 +103,7 @@ class ApiPolicy(Policy):
 
     async def _has_restricted_peer(self) -> bool:
         """Whether another member may run commands: it would run a job that is created here."""
-        urls = self._peers.urls() if self._config.cluster.raft.peers else []
+        urls = self._peers.urls()
         reports = await asyncio.gather(
             *(fetch_exposure(url, asking(url), local=True) for url in urls)
         )

@@ -15,7 +15,7 @@ import orjson
 from fastapi import FastAPI
 from fastapi.exceptions import RequestValidationError
 from starlette.exceptions import HTTPException
-from starlette.requests import Request
+from starlette.requests import ClientDisconnect, Request
 from starlette.responses import Response
 from starlette.routing import Match, Route
 
@@ -138,6 +138,7 @@ def install_handlers(app: FastAPI) -> None:
     app.add_exception_handler(ChronosError, answer_error)
     app.add_exception_handler(RequestValidationError, _invalid_request)
     app.add_exception_handler(HTTPException, _http_error)
+    app.add_exception_handler(ClientDisconnect, _client_disconnected)
     app.add_exception_handler(Exception, _crash)
 
 
@@ -157,7 +158,7 @@ def from_chronos_error(error: ChronosError) -> Response:
         return failure("RATE_LIMITED", str(error), headers={"Retry-After": str(error.seconds)})
     if isinstance(error, NotReady):
         hint = "the request changed nothing; send it again after Retry-After"
-        return failure("NO_LEADER", "no leader is known", [Problem("", str(error), hint)])
+        return failure("NO_LEADER", str(error), [Problem("", str(error), hint)])
     if isinstance(error, OutcomeUnknown):
         hint = "send it again with the same Idempotency-Key: it takes effect once at most"
         message = "the request may or may not have taken effect"
@@ -216,6 +217,11 @@ def _methods_of(request: Request) -> list[str]:
     ]
     methods = set[str]({"OPTIONS"}).union(*fitting)
     return sorted(methods | ({"HEAD"} if "GET" in methods else set()))
+
+
+async def _client_disconnected(_request: Request, _error: Exception) -> Response:
+    """Not an error of the node, so it logs no traceback. The client never sees this response."""
+    return from_chronos_error(invalid("body", "is incomplete, because the client disconnected"))
 
 
 async def _crash(_request: Request, error: Exception) -> Response:

@@ -61,7 +61,7 @@ class Replicated:
         self.export_dir = cluster.data_dir / "export"
         self.clock = ClusterTime(clock, raft.address, others)
 
-        self.peers = Peers(self._nodes, self.id, config.server.http.tls.files)
+        self.peers = Peers(self._nodes, others, config.server.http.tls.files)
         self.history = History(
             cluster.data_dir,
             node=self.id,
@@ -96,7 +96,7 @@ class Replicated:
         )
         self.store = RaftStore(self.raft, self.replica, self.clock)
         self.leader_calls = LeaderCalls(
-            self.raft, view, address=raft.address, tokens=tokens, peers=self.peers
+            self.raft, address=raft.address, tokens=tokens, peers=self.peers
         )
         self.hand_over = HandOver(self.raft, view, self.leader_calls)
 
@@ -124,12 +124,6 @@ class Replicated:
     def level(self) -> int:
         """The level of the log that every member reads."""
         return self.view.level(self.members)
-
-    def other_members(self) -> list[tuple[NodeRegistered, str]]:
-        """The other members that have registered, each with the URL of its API."""
-        others = self.config.cluster.raft.peers
-        nodes = (node for node in self.view.nodes() if node.raft_address in others)
-        return [(node, self.peers.url(node)) for node in nodes]
 
     def note_use(self, name: str) -> None:
         """Have the audit report that a secret of this machine was used."""

@@ -80,6 +80,7 @@ class Serving:
             hold=writing.hold,
             leader_calls=base.leader_calls,
             hand_over=base.hand_over,
+            keyring=base.keyring,
             audit_keeper=base.audit_keeper,
             sources=writing.sources,
             fleet=reaching.fleet,

@@ -160,6 +160,12 @@ def restore(
             manifest = restore_archive(Path(source), folder, replace=replace)
             told = f"{len(manifest['files'])} files are in {folder}"
     typer.echo(f"{told}; start the node with the same node_id")
+    if not (folder / KEYS).exists():
+        typer.echo(
+            f"chronos: warning: {folder / KEYS} is missing, and backups do not contain it. Copy "
+            "it there, or the node cannot decrypt any password, secret or channel.",
+            err=True,
+        )
 
 
 def _restored(source: str, folder: Path, at: str, *, replace: bool, is_new_region: bool) -> str:

@@ -3,14 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from typing import Final
 
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from engine.core.clock import SECOND_US
+from engine.core.ids import Instant
 from engine.model.archived import Archived
 from engine.model.resource import BACKUP
 from engine.state.view import View
+
+STALLED_US: Final = 3_600 * SECOND_US
+"""A working backup advances every minute, except while it copies a large state or history."""
 
 
 def kept(view: View) -> Iterator[tuple[str, Archived]]:
@@ -20,11 +25,22 @@ def kept(view: View) -> Iterator[tuple[str, Archived]]:
             yield one.name, view.archived(one.name)
 
 
-def failing_backups(view: View) -> Iterator[str]:
-    """What somebody should look at."""
-    for name, archived in kept(view):
-        if archived.fault:
-            yield f"the backup {name} has nothing new: {archived.fault}"
+def backup_alarms(view: View, now_us: Instant, uptime_s: float) -> Iterator[str]:
+    """The alarms for backups that fail, or that hang without an error.
+
+    The text identifies the incident, so it omits the error, which may vary between retries. A node
+    that has just started gives the leader time to catch up.
+    """
+    for backup in view.resources(BACKUP):
+        if not backup.body.get("enabled", True):
+            continue
+        archived = view.archived(backup.name)
+        idle_us = min(now_us - max(archived.through_us, backup.updated_us), uptime_s * SECOND_US)
+        if archived.fault or idle_us > STALLED_US:
+            yield (
+                f"backup {backup.name} is failing: recent changes cannot be restored; see "
+                "chronosctl backup status for the error and the last successful backup"
+            )
 
 
 class BackupMetrics(Collector):

@@ -11,7 +11,6 @@ from app.gate.refused import Refused
 from app.peers import Peers, asking
 from engine.core.errors import NotReady
 from engine.raft.pysync.node import RaftNode
-from engine.state.view import View
 
 ANSWER_S = 5.0
 
@@ -21,17 +20,13 @@ class LeaderCalls:
 
     Args:
         raft: this node's, which knows who leads.
-        view: where the other nodes are known.
         address: this node's Raft address.
         tokens: what nodes of this cluster show each other, one of them.
         peers: know where the leader's REST API is.
     """
 
-    def __init__(
-        self, raft: RaftNode, view: View, *, address: str, tokens: Sequence[str], peers: Peers
-    ):
+    def __init__(self, raft: RaftNode, *, address: str, tokens: Sequence[str], peers: Peers):
         self._raft = raft
-        self._view = view
         self._address = address
         self._tokens = tokens
         self._peers = peers
@@ -49,7 +44,7 @@ class LeaderCalls:
             NotReady: there is no leader to ask, or it did not answer.
         """
         leader = self._raft.status().leader
-        urls = [self._peers.url(node) for node in self._view.nodes() if node.raft_address == leader]
+        urls = [url for node, url in self._peers.members() if node.raft_address == leader]
         if not urls:
             raise NotReady("no leader is known; retry after a moment")
         try:

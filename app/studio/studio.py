@@ -273,8 +273,7 @@ class Studio:
         """The other nodes, by name and URL."""
         if self._peers is None:
             return []
-        nodes = (node for node in self._view.nodes() if node.node != self.node)
-        return [(node.node, self._peers.url(node)) for node in nodes]
+        return [(node.node, url) for node, url in self._peers.members()]
 
     # ---- in the thread that writes -------------------------------------------------------------
 

@@ -11,7 +11,16 @@ from pathlib import Path
 
 import pytest
 
-from app.datadir import DataDirBusy, DataDirTaken, back_up, held, restore
+from app.datadir import (
+    KEYS,
+    STAGING,
+    DataDirBusy,
+    DataDirTaken,
+    back_up,
+    check_restore_finished,
+    held,
+    restore,
+)
 from engine.core.errors import CorruptData
 from tests.kit.cluster import HTTP, ROOT, Node, cluster, free_ports, job, target, wait_for
 
@@ -133,7 +142,7 @@ def test_a_damaged_backup_changes_nothing(data: Path, tmp_path: Path) -> None:
         with pytest.raises(CorruptData):
             restore(archive, data, replace=True)
         assert (data / "history.duckdb").read_bytes() == b"rows" * 1000
-        assert not data.with_name("data.restoring").exists()
+        assert not (data / STAGING).exists()
 
 
 def test_what_is_there_is_replaced_only_when_that_is_said(data: Path, tmp_path: Path) -> None:
@@ -163,3 +172,31 @@ def test_a_folder_that_is_no_node_is_not_backed_up(data: Path, tmp_path: Path) -
     with pytest.raises(DataDirTaken, match="not the data directory"):
         back_up(data, tmp_path / "b.tar.gz", "0")
     assert not list(tmp_path.glob("b.tar.gz*"))
+
+
+def test_a_restore_works_inside_the_directory_which_may_be_a_mount_point(data, tmp_path):
+    archive = tmp_path / "b.tar.gz"
+    back_up(data, archive, "0")
+    volume = tmp_path / "volume"
+    (volume / "lost+found").mkdir(parents=True)
+    (volume / KEYS).write_text("{}")
+    inode = volume.stat().st_ino
+    restore(archive, volume, replace=False)
+    assert volume.stat().st_ino == inode
+    names = {path.name for path in volume.iterdir()}
+    assert names == {"lost+found", KEYS, "lock", "raft", "history.duckdb"}
+
+
+def test_an_interrupted_restore_is_refused_until_it_is_repeated(data, tmp_path, monkeypatch):
+    archive = tmp_path / "b.tar.gz"
+    back_up(data, archive, "0")
+    rename = Path.rename
+    with monkeypatch.context() as crash:
+        crash.setattr(Path, "rename", lambda old, new: rename(old, new) and 1 / 0)
+        with pytest.raises(ZeroDivisionError):
+            restore(archive, data, replace=True)
+    with pytest.raises(CorruptData, match="interrupted"):
+        check_restore_finished(data)
+    restore(archive, data, replace=True)
+    check_restore_finished(data)
+    assert (data / "history.duckdb").read_bytes() == b"rows" * 1000

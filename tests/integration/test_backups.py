@@ -16,6 +16,7 @@ from app.backups.keeping import Backups
 from app.backups.pieces import NotThere
 from app.backups.restoring import Restored, restore
 from app.backups.storage import Storage
+from app.observe.backups import STALLED_US, backup_alarms
 from app.plugins.files import ModuleFiles
 from engine.core.clock import SystemClock
 from engine.history.store import History
@@ -176,6 +177,17 @@ async def test_a_folder_that_the_node_may_not_have_is_refused(tmp_path: Path) ->
     async with copying(tmp_path, place="/srv/elsewhere") as node:
         found = await node.look()
         assert "cluster.backup_folders" in found["fault"]
+        (alarm,) = backup_alarms(node.door.store.view, node.door.clock.now_us(), uptime_s=0)
+        assert alarm.startswith("backup night is failing")
+
+
+async def test_a_backup_that_hangs_without_an_error_raises_an_alarm(tmp_path):
+    async with copying(tmp_path, place=str(tmp_path / "backup")) as node:
+        view, now_us = node.door.store.view, node.door.clock.now_us()
+        later_us = now_us + 2 * STALLED_US
+        assert not list(backup_alarms(view, now_us, uptime_s=86_400))
+        assert not list(backup_alarms(view, later_us, uptime_s=60))
+        assert len(list(backup_alarms(view, later_us, uptime_s=86_400))) == 1
 
 
 async def test_a_symlink_loop_shows_in_the_status(tmp_path):

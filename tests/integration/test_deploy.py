@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 import sys
 from collections.abc import Mapping
@@ -65,6 +66,20 @@ def test_the_chart_gives_each_node_settings_of_its_own(
     assert len(last.cluster.raft.peers) == values.get("nodes", 3) - 1
     assert last.history.retention.keep_days == (90 if values else None)
     assert last.auth.type == "api_key"
+
+
+def test_the_manual_restores_a_snapshot_into_the_volume_that_a_single_node_mounts():
+    manual = (ROOT / "docs/how-to/back-up-and-restore.md").read_text()
+    claim = yaml.safe_load(re.findall(r"```yaml\n(apiVersion.*?)```", manual, re.DOTALL)[0])
+    documents = rendered({"nodes": 1, "backup": {"schedule": "@daily"}})
+    nodes = of_kind(documents, "StatefulSet")
+    name, (template,) = nodes["metadata"]["name"], nodes["spec"]["volumeClaimTemplates"]
+    assert claim["metadata"]["name"] == f"{template['metadata']['name']}-{name}-0"
+    assert template["spec"].items() <= claim["spec"].items()
+    pod = of_kind(documents, "CronJob")["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+    variables = {entry["name"]: entry["value"] for entry in pod["containers"][0]["env"]}
+    assert variables["CLAIM"] == claim["metadata"]["name"]
+    assert f"--selector chronos-backup-of={variables['OWNER']}\n" in manual
 
 
 def test_the_alerts_and_the_dashboard_come_with_the_chart() -> None:

@@ -167,7 +167,7 @@ async def test_nodes_know_each_other_by_the_address_book(node: Node, tmp_path: P
         one = NodeRegistered(
             node="n1", raft_address="", http_address=address, version="", certificate=certificate
         )
-        peers = Peers(lambda: [one], "n2")
+        peers = Peers(lambda: [one], [one.raft_address])
         ring = Keyring(tmp_path / "keys", peers=peers.urls, tokens=("peer-token",))
         await ring.fetch()
         limit = Limit("address", Rate(100, 3600), clock_us=lambda: 1)

@@ -105,3 +105,11 @@ def test_the_extras_are_known_by_which_people_are_told_what_to_install() -> None
         assert set(LIBRARIES[extra]) <= libraries(extra)
         known = {name for names in LIBRARIES.values() for name in names}
         assert libraries(extra) - libraries("") - {"chronos_cron"} <= known
+
+
+def test_the_image_has_every_extra_but_analytics_and_the_programs_of_git_sync():
+    text = (ROOT / "data/deploy/container/Containerfile").read_text()
+    extras = set(re.findall(r'ARG EXTRAS="(.*)"', text)[0].split())
+    assert extras == PROJECT["optional-dependencies"].keys() - {"all", "node", "analytics"}
+    packages = re.findall(r"apt-get install (.*)", text)[-1].split()
+    assert {"git", "openssh-client"} <= set(packages)

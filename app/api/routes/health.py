@@ -44,6 +44,8 @@ async def health(request: Request) -> Response:
             "alarms": [
                 *time_alarm(services.clock.now_us(), services.view.now_us),
                 *task_alarms({node_id: failing}),
+                # Without the key no password works, so this alarm must not need a login.
+                *services.keyring.alarms(node_id),
             ],
         }
     )

@@ -54,3 +54,22 @@ def test_a_file_that_is_no_keyring_is_named(tmp_path: Path) -> None:
     path.write_text("[1]")
     with pytest.raises(CorruptData, match=r"secrets\.key"):
         Keyring(path)
+
+
+async def test_a_key_that_is_restored_late_joins_the_one_made_meanwhile(tmp_path):
+    original = await made(tmp_path / "backup.key")
+    before = original.seal("old", "a")
+    path = tmp_path / "secrets.key"
+    ring = await made(path)
+    meanwhile = ring.seal("new", "a")
+    await ring.find_missing([meanwhile], presented=[before])
+    assert not list(ring.alarms("n1"))
+    await ring.find_missing([before, meanwhile])
+    assert "affected: 1" in next(ring.alarms("n1"))
+
+    path.write_bytes((tmp_path / "backup.key").read_bytes())
+    await ring.find_missing([before, meanwhile])
+    assert not list(ring.alarms("n1"))
+    restarted = Keyring(path)
+    assert [restarted.open(text, "a") for text in (before, meanwhile)] == ["old", "new"]
+    assert restarted.sign(b"head") == original.sign(b"head")
