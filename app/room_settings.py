@@ -40,6 +40,7 @@ def retention(config: Config) -> Retention:
     settings = config.history.retention
     return Retention(
         days=settings.keep_days,
+        incident_days=settings.incidents_days,
         rules=tuple(
             Rule(days=rule.keep_days, namespace=rule.namespace, job=rule.job)
             for rule in settings.rules

@@ -21,4 +21,5 @@ def held(view: View) -> Held:
         namespaces=named("namespaces"),
         jobs=named("jobs"),
         people=tuple(dict.fromkeys((*people, *(f"{OF_KEYS}{one}" for one in keys)))),
+        open_runs=tuple(view.flows()),
     )

@@ -261,6 +261,7 @@ class RetentionSettings(Section):
     """How long runs are kept; the first rule that fits counts, `keep` is for all others."""
 
     keep_days: Days = Field(default=None, alias="keep")
+    incidents_days: Days = Field(default=None, alias="incidents")
     rules: tuple[RetentionRuleSettings, ...] = ()
     archive: Path | None = None
 

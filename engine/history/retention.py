@@ -2,7 +2,7 @@
 
 What has outlived that leaves the tables, what is derived of them, and the exported files; where an
 archive is named, it lies there as Parquet afterwards. Whole days go, by the day on which a row was
-written down. Versions, findings, incidents and the audit stay.
+written down. `expiry.py` says which rows of each table go.
 
 Nothing goes by a time that is new: a clock that leapt ahead for an hour must not empty the history.
 
@@ -17,7 +17,7 @@ import logging
 import os
 import shutil
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
@@ -27,7 +27,14 @@ import orjson
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
-from engine.history.schema import ATTEMPTS, EVENTS, EXECUTIONS, REPLAY_CHANGES, Table
+from engine.history.expiry import (
+    JOB_REFERENCES,
+    OWNER_ID,
+    condition,
+    expired_incidents,
+    expired_rows,
+)
+from engine.history.schema import Table
 from engine.history.segments import read_day, segment_path
 
 if TYPE_CHECKING:
@@ -37,8 +44,7 @@ DAY_US: Final = 86_400 * SECOND_US
 GRACE_US: Final = DAY_US
 LOOK_US_MAX: Final = 2 * DAY_US
 """Looks that lie further apart say that the node was away, or the time leapt."""
-PRUNED: Final = (REPLAY_CHANGES, EVENTS, ATTEMPTS, EXECUTIONS)
-"""In this order: a change of a replay goes with its execution."""
+CATCH_UP_S: Final = 60.0
 _NAMED: Final = """
 SELECT
     count(*),
@@ -64,16 +70,21 @@ class Rule:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Retention:
-    """The first rule that fits a run counts; `days` is for all others, None for ever."""
+    """The first rule that fits a run counts; `days` is for all others, None for ever.
+
+    `incident_days` counts from the last change of a resolved incident or anomaly.
+    """
 
     days: int | None = None
+    incident_days: int | None = None
     rules: tuple[Rule, ...] = ()
     archive: Path | None = None
 
     @property
     def is_on(self) -> bool:
         """Whether anything is ever removed."""
-        return any(days is not None for days in (self.days, *(rule.days for rule in self.rules)))
+        limits = (self.days, self.incident_days, *(rule.days for rule in self.rules))
+        return any(days is not None for days in limits)
 
     def outlived(self, now_us: Instant) -> tuple[str, dict[str, Any]]:
         """The SQL condition of the rows that have outlived their time, and its values."""
@@ -88,7 +99,7 @@ class Retention:
             values[f"bound{number}"] = bound(rule.days)
             values[f"of{number}"] = rule.job or rule.namespace
             fits = (
-                f"$of{number} IN (job_id, namespace || '/' || job_name)"
+                f"list_contains({JOB_REFERENCES}, $of{number})"
                 if rule.job
                 else f"namespace = $of{number}"
             )
@@ -108,21 +119,27 @@ class Retention:
 class Held:
     """What legal holds keep: runs of namespaces, of jobs, and of jobs that somebody touched.
 
-    Jobs stand there by id or namespace/name.
+    Jobs stand there by id or namespace/name; a workflow includes its steps. `open_runs` are the
+    workflow runs in progress, which keep their steps too. They are left out of the `repr`, by which
+    cold storage notices that the holds have changed.
     """
 
     namespaces: tuple[str, ...] = ()
     jobs: tuple[str, ...] = ()
     people: tuple[str, ...] = ()
+    open_runs: tuple[str, ...] = field(default=(), repr=False)
 
     @property
     def condition(self) -> str:
         """The SQL condition of the rows that are kept, of tables of runs."""
+        if not (self.namespaces or self.jobs or self.people):
+            return "false"
         return (
-            "(list_contains($held_namespaces, namespace) OR list_contains($held_jobs, job_id) "
-            "OR list_contains($held_jobs, namespace || '/' || job_name) OR job_id IN "
-            "(SELECT target FROM audit WHERE list_contains($held_people, actor) UNION ALL "
-            "SELECT job_id FROM job_versions WHERE list_contains($held_people, changed_by)))"
+            "coalesce(list_contains($held_namespaces, namespace) "  # noqa: S608  # our own text
+            f"OR list_has_any($held_jobs::VARCHAR[], {JOB_REFERENCES}) OR {OWNER_ID} IN "
+            "(SELECT target FROM audit WHERE list_contains($held_people, actor) AND target <> '' "
+            "UNION ALL "
+            "SELECT job_id FROM job_versions WHERE list_contains($held_people, changed_by)), false)"
         )
 
     @property
@@ -132,6 +149,7 @@ class Held:
             "held_namespaces": [*self.namespaces],
             "held_jobs": [*self.jobs],
             "held_people": [*self.people],
+            "open_runs": [*self.open_runs],
         }
 
 
@@ -178,7 +196,8 @@ def prune(
         OSError: the archive cannot be written; nothing is removed.
     """
     held = history.held()
-    if held is None:
+    # A workflow run that has just ended must be in the tables, or its steps look like orphans.
+    if held is None or not history.wait_for(history.watermark + history.lag, CATCH_UP_S):
         return 0
     of_runs, values = retention.outlived(now_us)
     for number, (namespace, from_us) in enumerate(beyond.items()):
@@ -186,18 +205,22 @@ def prune(
             values |= {f"full{number}": namespace, f"from{number}": from_us}
             is_beyond = f"recorded_at < make_timestamp($from{number}::BIGINT)"
             of_runs = f"{of_runs} OR (namespace = $full{number} AND {is_beyond})"
-    of_runs = f"raft_index <= {int(upto)} AND ({of_runs})"
-    if held != NOTHING_HELD:
-        of_runs += f" AND NOT coalesce({held.condition}, false)"
-        values |= held.values
-    of_changes = f"execution_id IN (SELECT id FROM executions WHERE {of_runs})"  # noqa: S608  # our own text
-    outlived = {table: of_changes if table is REPLAY_CHANGES else of_runs for table in PRUNED}
+    is_exported = f"raft_index <= {int(upto)}"
+    conditions = expired_rows(f"{is_exported} AND ({of_runs})", held.condition)
+    if retention.incident_days is not None:
+        values["incidents_from"] = max(0, (now_us // DAY_US - retention.incident_days) * DAY_US)
+        is_old = f"{is_exported} AND recorded_at < make_timestamp($incidents_from::BIGINT)"
+        conditions |= expired_incidents(is_old, held.condition)
+    statements = []
     with history.cursor() as db:
-        for table, gone in outlived.items():
-            for day in _days(db, table, gone, values):
-                _move_out(db, history.export_dir, table, day, gone, values, retention.archive)
-    statements = [f"DELETE FROM {table.name} WHERE {gone}" for table, gone in outlived.items()]  # noqa: S608  # our own text
-    removed = history.remove(statements, values)
+        for table, sql in conditions.items():
+            gone, used = condition(f"({sql})", values | held.values)
+            days = _days(db, table, gone, used)
+            for day in days:
+                _move_out(db, history.export_dir, table, day, gone, used, retention.archive)
+            if days:
+                statements.append((f"DELETE FROM {table.name} WHERE {gone}", used))  # noqa: S608  # our own text
+    removed = history.remove(statements)
     if removed:
         _log.info("%d rows have outlived their time and left the history", removed)
     return removed

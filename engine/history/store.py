@@ -419,10 +419,10 @@ class History:
             for person, name in people.items():
                 erase(cursor, name, person)
 
-    def remove(self, statements: Sequence[str], values: dict[str, Any]) -> int:
+    def remove(self, statements: Sequence[tuple[str, dict[str, Any]]]) -> int:
         """Delete rows at once, and have what is derived made anew; return how many went."""
         with self.deriving.forgotten() as forget, self.changing() as cursor:
-            found = [cursor.execute(text, values).fetchone() for text in statements]
+            found = [cursor.execute(text, values).fetchone() for text, values in statements]
             count = sum(int(row[0]) for row in found if row)
             if count:
                 forget(cursor)

@@ -13,6 +13,7 @@ from msgspec import structs
 from engine.core.clock import from_datetime
 from engine.core.ids import Instant
 from engine.history.elsewhere import Day, Piece
+from engine.history.expiry import condition, expired_rows
 from engine.history.moving import TABLES, write_rows
 from engine.history.retention import DAY_US, Held, Retention, set_apart
 from engine.history.schema import ATTEMPTS, Table
@@ -45,11 +46,13 @@ def thin(history: History, day: Day, held: Held, now_us: Instant, folder: Path) 
         OSError: the archive cannot be written.
         NotReady: the depot cannot be read.
     """
-    gone, values = history.retention.outlived(now_us)
-    gone = f"coalesce(({gone}) AND NOT coalesce({held.condition}, false), false)"
-    values |= held.values
+    is_old, all_values = history.retention.outlived(now_us)
+    # A day is not looked at again when a run ends, so open runs must not keep rows here.
+    all_values |= held.values | {"open_runs": []}
+    conditions = expired_rows(is_old, held.condition)
     pieces: list[Piece] = []
     for table in TABLES:
+        gone, values = condition(f"({conditions[table]})", all_values)
         at_hand = history.elsewhere.at_hand([day], 0, FOREVER_US, table, patience_s=None)
         with at_hand as paths, history.cursor() as db:
             if paths:

@@ -9,14 +9,22 @@ from typing import Any
 
 import duckdb
 import pytest
+from msgspec import structs
 
 from engine.core.clock import SystemClock
+from engine.history.expiry import EXEMPT
 from engine.history.export import Exporter
 from engine.history.queries import Queries
-from engine.history.retention import DAY_US, Retention, Rule, Settled
+from engine.history.retention import DAY_US, Held, Retention, Rule, Settled
+from engine.history.schema import STORED
 from engine.history.store import History
+from engine.model.execution import Part
+from engine.model.finding import FindingState
+from engine.state.messages.findings import FindingChanged
+from engine.state.messages.incidents import IncidentChanged
 from engine.state.messages.jobs import JobCreated
-from tests.unit.engine.history.events import NOON, committed, ended, make_job
+from tests.kit.incidents import incident
+from tests.unit.engine.history.events import NOON, committed, ended, make_finding, make_job, story
 
 DAYS = 10
 JOBS = (make_job(1), make_job(2))  # ops/backup-1 and shop/backup-2
@@ -168,3 +176,123 @@ def test_a_namespace_beyond_its_bytes_loses_its_oldest_days(stores: Any) -> None
     exporter.prune()
     kept = [job for _, job, _ in stored(history, "executions")]
     assert kept.count("job_1") == 1, "the latest day stays"
+
+
+@pytest.fixture
+def project(tmp_path):
+    """Writes entries, nine days ago, into a history that keeps everything for a day."""
+    retention = Retention(days=1, incident_days=1, archive=tmp_path / "archive")
+    history = History(tmp_path, node="n", clock=LastDay(), export_every_s=0, retention=retention)
+    history.start()
+    exporter = Exporter(history, clock=LastDay())
+
+    def write(entries):
+        for entry in entries:
+            history.project(entry)
+        assert history.wait_for(entries[-1].index, 120)
+        exporter.run_once()
+        return history, exporter
+
+    yield write
+    history.stop()
+
+
+def column(history, query):
+    with history.cursor() as db:
+        return [value for (value,) in db.execute(query).fetchall()]
+
+
+def row_counts(history):
+    query = "SELECT table_name FROM duckdb_tables() WHERE database_name = current_database()"
+    tables = set(column(history, query))
+    assert tables >= EXEMPT.keys()
+    return {name: column(history, f"SELECT count(*) FROM {name}")[0] for name in tables}
+
+
+def resolving_story():
+    """Rows in every table, and then the end of its incident and its anomaly."""
+    opened = incident()
+    resolved = IncidentChanged(
+        incident=structs.replace(opened, resolved_us=NOON), before=opened, jobs=("ops/backup-1",)
+    )
+    finding = FindingChanged(finding=make_finding(state=FindingState.RESOLVED), job=JOBS[0])
+    replay = ended(13)[1]
+    replay = structs.replace(replay, execution=structs.replace(replay.execution, id="exe_11_again"))
+    return [*story(), committed(13, "RecordExecutions", resolved, finding, replay)]
+
+
+def test_every_table_is_emptied_or_exempt_for_a_stated_reason(project, tmp_path):
+    history, exporter = project(resolving_story())
+    before = row_counts(history)
+    pruned = before.keys() - EXEMPT.keys()
+    assert all(before[name] for name in pruned), "story() must write a row into each table"
+    exporter.prune()
+    after = row_counts(history)
+    assert {name for name in pruned if after[name]} == set()
+    for table in STORED:
+        is_pruned = table.name in pruned
+        assert is_pruned or after[table.name] == before[table.name]
+        assert any(history.export_dir.glob(f"{table.name}/*/*.parquet")) != is_pruned
+        assert any(tmp_path.glob(f"archive/{table.name}/*/*.parquet")) == is_pruned
+
+
+def test_a_hold_on_their_namespaces_protects_the_rows_of_every_table(project):
+    history, exporter = project(resolving_story())
+    history.held = lambda: Held(namespaces=("ops", "shop"))
+    assert exporter.prune() == 0
+
+
+def test_incidents_and_anomalies_stay_while_they_are_open(project):
+    history, exporter = project(story())
+    before = row_counts(history)
+    exporter.prune()
+    after = row_counts(history)
+    assert [after[name] == before[name] for name in ("incidents", "findings")] == [True, True]
+
+
+def workflow_run():
+    """ops/backup-1 runs its own step and the workflow shop/backup-2, which has a step too."""
+
+    def step_of(workflow):
+        spec = structs.replace(workflow.spec, name=f"{workflow.name}.load")
+        return structs.replace(workflow, id=f"{workflow.id}.load", spec=spec)
+
+    runs = {
+        "inner-step": (step_of(JOBS[1]), Part("inner", "load")),
+        "inner": (JOBS[1], Part("outer", "sub")),
+        "outer-step": (step_of(JOBS[0]), Part("outer", "load")),
+        "outer": (JOBS[0], None),
+    }
+    entries = [committed(1, "CreateJobs", *(JobCreated(job=job, next_us=None) for job in JOBS))]
+    for index, (name, (job, part)) in enumerate(runs.items(), 2):
+        events = [
+            structs.replace(event, execution=structs.replace(event.execution, id=name, part=part))
+            for event in ended(index, job=job)
+        ]
+        entries.append(committed(index, "RecordExecutions", *events))
+    return entries
+
+
+@pytest.mark.parametrize(
+    "held", [Held(jobs=("ops/backup-1",)), Held(jobs=("job_1",)), Held(people=("alice",))]
+)
+def test_a_hold_on_a_workflow_protects_its_steps_at_any_depth(project, held):
+    history, exporter = project(workflow_run())
+    history.held = lambda: held
+    assert exporter.prune() == 0
+    history.held = lambda: Held(jobs=("ops/other",))
+    assert exporter.prune() == 4 + 4 + 3
+
+
+def test_a_workflow_run_in_progress_keeps_its_steps(project):
+    history, exporter = project(workflow_run()[:-1])
+    history.held = lambda: Held(open_runs=("outer",))
+    assert exporter.prune() == 0
+
+
+def test_a_rule_for_a_workflow_applies_to_its_steps(project):
+    history, exporter = project(workflow_run())
+    history.retention = Retention(days=1, rules=(Rule(days=None, job="ops/backup-1"),))
+    exporter.prune()
+    assert column(history, "SELECT id FROM executions ORDER BY id") == ["outer", "outer-step"]
+    assert column(history, "SELECT run_id FROM workflow_steps") == ["outer", "outer"]
