@@ -10,7 +10,7 @@ from app.importers.comparing import compared, fires_of
 from engine.core.clock import SECOND_US
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
-from engine.model.job import Job
+from engine.model.job import Concurrency, Job
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect, canonical
 from engine.timing.fields import DESCRIPTORS
@@ -37,9 +37,11 @@ def times_of(job: Job, dialect: Dialect, dst: DstPolicy, now: Instant) -> Times:
     """When a job starts, for a scheduler of this dialect.
 
     Raises:
-        Unwritable: no five fields say it.
+        Unwritable: five fields cannot express its schedule, or it queues its runs.
     """
     spec = job.spec
+    if spec.concurrency is Concurrency.QUEUE:
+        raise Unwritable("concurrency: queue has no equivalent there")
     schedule = schedule_of(spec.timing, job.id)
     inner = schedule.schedule if isinstance(schedule, Within) else schedule
     if isinstance(inner, Every):

@@ -337,7 +337,7 @@ JOBS: Final = Table(
         Column("version", "INTEGER", "Current version, from 1"),
         Column("url", "VARCHAR", "URL of the target, secrets hidden"),
         Column("method", "VARCHAR", "HTTP method of the target; WRITE for a report"),
-        Column("concurrency", "VARCHAR", "allow, forbid or replace"),
+        Column("concurrency", "VARCHAR", "allow, forbid, replace or queue"),
         Column("missed_run_policy", "VARCHAR", "ignore, execute_one or execute_all"),
         Column("tags", "JSON", "Tags, an object of strings"),
         Column("created_at", "TIMESTAMP", "When it was created, UTC"),

@@ -17,6 +17,8 @@ from engine.core.value import Record
 
 ELSEWHERE: Final = 1 << 62
 """The epoch of what runs elsewhere: no change of leadership loses it."""
+EARLIER_RUN: Final = "an earlier run of the job"
+"""What a run waits for while it is in the queue of its job."""
 
 
 class Status(StrEnum):
@@ -144,6 +146,11 @@ class Execution(Record, frozen=True, kw_only=True):
     def in_line(self) -> bool:
         """Whether it waits for places, and begins when they are free."""
         return bool(self.permits) and not self.started_us and not self.wants
+
+    @property
+    def is_queued(self) -> bool:
+        """Whether it waits for earlier runs of its job, because of `concurrency: queue`."""
+        return self.waited == EARLIER_RUN and not self.started_us
 
     @property
     def is_timed(self) -> bool:

@@ -41,6 +41,11 @@ class Concurrency(StrEnum):
     ALLOW = "allow"
     FORBID = "forbid"
     REPLACE = "replace"
+    QUEUE = "queue"
+
+
+QUEUED_RUNS_MAX: Final = 100
+"""The most runs that wait behind the first open run of a job with `concurrency: queue`."""
 
 
 class MissedRunPolicy(StrEnum):

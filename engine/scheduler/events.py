@@ -22,7 +22,7 @@ from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.event_batch import EventBatch
 from engine.model.expression import Faulty
 from engine.model.inputs import takes_values, with_values
-from engine.model.job import Concurrency, Job
+from engine.model.job import QUEUED_RUNS_MAX, Concurrency, Job
 from engine.model.workflow import graph_of
 from engine.raft.batches import RejectedItem, propose_batch
 from engine.raft.store import Store
@@ -112,6 +112,8 @@ class DueBatches:
             return 0
         if job.spec.concurrency is Concurrency.ALLOW:
             return AT_ONCE_MAX
+        if job.spec.concurrency is Concurrency.QUEUE:
+            return int(len(self._view.open_executions(job_id)) <= QUEUED_RUNS_MAX)
         is_full = job.spec.concurrency is Concurrency.FORBID and self._view.is_busy(job_id)
         return 0 if is_full else 1
 

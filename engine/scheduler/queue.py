@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable, Iterator
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.model.execution import Execution
+from engine.model.execution import EARLIER_RUN, Execution
 from engine.model.resource import NAMESPACE
 from engine.scheduler.ahead import AHEAD_US
 from engine.state.messages import Committed
@@ -58,6 +58,8 @@ class DueQueue:
         self._starts: list[tuple[Instant, ExecutionId]] = []
         self._at_end: set[JobId] = set()
         """Jobs whose next fire time waits for the end of a run."""
+        self._with_queue: set[JobId] = set()
+        """Jobs with runs that wait for earlier runs."""
 
     def rebuild(self) -> None:
         """Start over from the state: on start and on takeover."""
@@ -65,6 +67,7 @@ class DueQueue:
         for job, at in self._view.next_fires().items():
             self._push(at, job)
         self._starts = []
+        self._with_queue.clear()
         self._ask_again(self._view.open_executions())
         self._at_end.clear()
 
@@ -74,6 +77,8 @@ class DueQueue:
             if type(event) in _COMMON:  # most events by far
                 if self._at_end and isinstance(event, ExecutionEnded):
                     self._job_is_free(event.execution.job_id)
+                if self._with_queue and isinstance(event, ExecutionEnded):
+                    self._advance_queue(event.execution.job_id)
                 continue
             if isinstance(event, AttemptBegun):
                 if event.claimed and event.next_us is not None:
@@ -105,6 +110,16 @@ class DueQueue:
         for one in executions:
             if one.is_timed or one.after:
                 heapq.heappush(self._starts, (one.due_us, one.id))
+            if one.waited == EARLIER_RUN:
+                self._with_queue.add(one.job_id)
+
+    def _advance_queue(self, job: JobId) -> None:
+        """Propose the first run in a job's queue, and the workflow steps that may pass it."""
+        if job in self._with_queue:
+            runs = self._view.open_executions(job)
+            if not runs:
+                self._with_queue.remove(job)
+            self._ask_again([*runs[:1], *(run for run in runs[1:] if run.part)])
 
     def look_at_end(self, job: JobId) -> None:
         """Look at a job's next fire time again when a run of it ends."""

@@ -16,6 +16,7 @@ from engine.model.execution import Execution, Part, Status
 from engine.model.job import Job
 from engine.model.workflow import job_run_by
 from engine.state.awaited import awaited_runs, job_named
+from engine.state.run_queue import runs_ahead
 from engine.state.shares import exhausted
 from engine.state.step_overlap import blockers
 
@@ -53,6 +54,11 @@ def blocked_steps(state: State, run: Execution) -> Iterator[BlockedStep]:
             yield BlockedStep(node, job, open_ids)
 
 
+def is_waiting_step(execution: Execution) -> bool:
+    """Whether an execution is a step that waits for a permit or for earlier runs of its job."""
+    return execution.part is not None and (execution.in_line or execution.is_queued)
+
+
 def find_deadlock(state: State) -> Deadlock | None:
     """A deadlock, if there is any. The step of the run that started last is chosen to fail."""
     graph = _wait_graph(state)
@@ -61,11 +67,11 @@ def find_deadlock(state: State) -> Deadlock | None:
         return None
     runs = [state.executions[key] for key in cycle if key in state.executions]
     waiting = [vertex for vertex in cycle if isinstance(vertex, Part)]
-    waiting += [run.part for run in runs if run.part and run.in_line]
+    waiting += [run.part for run in runs if run.part and is_waiting_step(run)]
     step = max(waiting, key=lambda part: (state.executions[part.run].started_us, part))
     # Jobs of other namespaces are not named: the error is visible to the owners of this workflow.
     namespace = state.sent_by(state.executions[step.run]).namespace
-    jobs = (state.sent_by(run) for run in runs if not (run.part and run.in_line))
+    jobs = (state.sent_by(run) for run in runs if not is_waiting_step(run))
     names = {job.name if job.namespace == namespace else "another namespace" for job in jobs}
     error = (
         f"deadlock: this step waits for a run that waits for it ({', '.join(sorted(names))}); "
@@ -91,6 +97,8 @@ def _wait_graph(state: State) -> WaitGraph:
             groups = [[*group] for group in awaited_runs(state, execution)]
         elif execution.in_line:
             groups = [[key] for key in exhausted(state, execution)]
+        elif execution.is_queued:
+            groups = [[key] for key in runs_ahead(state, execution)]
         elif execution.status is Status.RUNNING and vertex in state.flows:
             groups = [[key] for key in state.flows[vertex].executions]
             for step in blocked_steps(state, execution):

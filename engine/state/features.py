@@ -11,7 +11,7 @@ from __future__ import annotations
 from operator import attrgetter
 from typing import Final
 
-from engine.model.job import CALL_TIMEOUT_US_MAX, JobSpec
+from engine.model.job import CALL_TIMEOUT_US_MAX, Concurrency, JobSpec
 from engine.timing.dialects import Dialect, goes_around
 from engine.timing.parse import MANUALLY
 
@@ -69,6 +69,8 @@ def needed_by(spec: JobSpec) -> tuple[int, str]:
         found.append((4, "a timeout of more than 24 hours"))
     if spec.target is not None and _has_typed_parameters(spec):
         found.append((4, "a SQL parameter that is null or a boolean"))
+    if spec.concurrency is Concurrency.QUEUE:
+        found.append((4, "concurrency: queue"))
     return max(found, default=(0, ""))
 
 

@@ -30,10 +30,10 @@ def blockers(state: State, job: Job, run: Execution) -> list[ExecutionId]:
     others = (state.executions[key] for key in open_ids)
     if policy is Concurrency.REPLACE:
         return [other.id for other in others if state.lineage(other)[-1].id == lineage[-1]]
-    return [other.id for other in others if not _starts_after(state, other, lineage)]
+    return [other.id for other in others if not starts_after(state, other, lineage)]
 
 
-def _starts_after(state: State, execution: Execution, runs: Collection[ExecutionId]) -> bool:
+def starts_after(state: State, execution: Execution, runs: Collection[ExecutionId]) -> bool:
     """Whether an execution cannot start until one of `runs` has ended."""
     if execution.after:
         alternatives = awaited_runs(state, execution)

@@ -397,7 +397,7 @@ def _behaviour(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
     said = said_job()  # what the user's sentence set stays as it is
     command_timeout = COMMAND_TIMEOUT if is_new_command and "timeout" not in said else None
     command_attempts = COMMAND_ATTEMPTS if is_new_command and "retry_policy" not in said else None
-    overlap = ["forbid", "allow", "replace"]
+    overlap = ["forbid", "allow", "replace", "queue"]
     missed = ["execute_one", "execute_all", "ignore"]
     about = "Behaviour: overlap, missed runs, time-out, retries"
     with st.expander(about, expanded=_is_special(draft, BEHAVIOUR)):

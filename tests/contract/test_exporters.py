@@ -45,11 +45,17 @@ JOBS: list[dict[str, Any]] = [
         "dispatch": {"type": "kubernetes", "kubernetes": IMAGE},
     },
     {"name": "last", "schedule": "0 0 L * *", "webhook": {"url": "https://example.org/last"}},
+    {
+        "name": "queued",
+        "schedule": "@daily",
+        "concurrency": "queue",
+        "webhook": {"url": "https://example.org/q"},
+    },
     {"name": "by-hand", "schedule": "@manually", "webhook": {"url": "https://example.org/x"}},
 ]
 LEFT_OUT = {
-    "crontab": {"last", "by-hand", "pod"},
-    "kubernetes": {"last", "by-hand", "dump", "lines"},
+    "crontab": {"last", "by-hand", "queued", "pod"},
+    "kubernetes": {"last", "by-hand", "queued", "dump", "lines"},
 }
 READ_WITH = {"crontab": {"here": "true"}, "kubernetes": {"connection": "default/cluster"}}
 

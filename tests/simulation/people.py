@@ -45,7 +45,7 @@ def document(world: World, name: str) -> dict[str, Any]:
         "schedule": rng.choice(SCHEDULES),
         "webhook": {"url": "http://127.0.0.1:9/run", "status_url": "/runs/{execution_id}"},
         "tags": {"half": str(rng.randrange(2)), "mood": rng.choice(MOODS)},
-        "concurrency": rng.choice(["allow", "forbid", "forbid", "replace"]),
+        "concurrency": rng.choice(["allow", "forbid", "forbid", "replace", "queue"]),
         "missed_run_policy": rng.choice(["ignore", "execute_one", "execute_all"]),
         "guarantee": rng.choice(["at_least_once", "at_most_once", "effect_once"]),
         "retry_policy": {"max_attempts": rng.choice([1, 2, 3]), "initial_interval": "200ms"},

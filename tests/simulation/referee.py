@@ -397,7 +397,8 @@ class Referee:
         job = self.jobs[execution.job_id]
         fresh = execution.id not in self.runs and execution.id not in self.over
         hold(fresh, f"{execution.id} of {job.name} runs twice")
-        if job.spec.concurrency is not Concurrency.ALLOW:
+        may_queue = job.spec.concurrency is Concurrency.QUEUE and not running
+        if job.spec.concurrency is not Concurrency.ALLOW and not may_queue:
             others = [key for key, run in self.runs.items() if run.execution.job_id == job.id]
             hold(not others, f"{job.name}: {execution.id} overlaps {others}")
         self.runs[execution.id] = Run(execution, running)
@@ -435,6 +436,15 @@ class Referee:
         version = self.jobs[execution.job_id].version
         hold(execution.job_version == version, f"{execution.id} is not sent by version {version}")
         self._has_waited(execution)
+        # Retries and offers to workers may stem from before an edit of the policy.
+        is_first_start = run.semaphores is None and not worker
+        if is_first_start and self.jobs[execution.job_id].spec.concurrency is Concurrency.QUEUE:
+            own = [
+                key
+                for key, other in self.runs.items()
+                if other.execution.job_id == execution.job_id
+            ]
+            hold(own[0] == execution.id, f"{execution.id} passes {own[0]} in the queue")
         run.execution, run.running = execution, True
         if run.semaphores is None:
             self._takes_places(run)

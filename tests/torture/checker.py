@@ -311,7 +311,9 @@ def strange_arrivals(evidence: Evidence) -> Iterator[Finding]:
 def overlaps(evidence: Evidence) -> Iterator[Finding]:
     """Of a job that forbids or replaces, one execution is open at a time, by the log's clock."""
     changes = evidence.agreed.changes
-    alone = {c.job_id for c in changes if c.config.get("concurrency") in ("forbid", "replace")}
+    alone = {
+        c.job_id for c in changes if c.config.get("concurrency") in ("forbid", "replace", "queue")
+    }
     runs = [
         run for run in evidence.agreed.runs if run.job_id in alone and run.started_us is not None
     ]

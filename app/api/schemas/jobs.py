@@ -145,7 +145,7 @@ class JobDocument(Shape):
     dispatch: Dispatch | None = None  # type: ignore[valid-type]  # it is made of what there is
     retry_policy: RetryPolicy = RetryPolicy()
     timeout: str = "5m"
-    concurrency: Literal["allow", "forbid", "replace"] = "forbid"
+    concurrency: Literal["allow", "forbid", "replace", "queue"] = "forbid"
     guarantee: Literal["at_least_once", "at_most_once", "effect_once"] = Field(
         "at_least_once",
         description="What is done where nobody knows whether an attempt had its effect.",

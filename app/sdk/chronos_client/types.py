@@ -2461,7 +2461,7 @@ class EditedJob(TypedDict):
     dispatch: NotRequired[Dispatch | None]
     retry_policy: NotRequired[RetryPolicy]
     timeout: NotRequired[str]
-    concurrency: NotRequired[Literal["allow", "forbid", "replace"]]
+    concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
     """What is done where nobody knows whether an attempt had its effect."""
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
@@ -3449,7 +3449,7 @@ class Job(TypedDict):
     dispatch: NotRequired[Dispatch | None]
     retry_policy: NotRequired[RetryPolicy]
     timeout: NotRequired[str]
-    concurrency: NotRequired[Literal["allow", "forbid", "replace"]]
+    concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
     """What is done where nobody knows whether an attempt had its effect."""
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
@@ -3534,7 +3534,7 @@ class JobDocument(TypedDict):
     dispatch: NotRequired[Dispatch | None]
     retry_policy: NotRequired[RetryPolicy]
     timeout: NotRequired[str]
-    concurrency: NotRequired[Literal["allow", "forbid", "replace"]]
+    concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
     """What is done where nobody knows whether an attempt had its effect."""
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
@@ -3580,7 +3580,7 @@ class JobDocumentPatch(TypedDict):
     dispatch: NotRequired[DispatchPatch | None]
     retry_policy: NotRequired[RetryPolicyPatch | None]
     timeout: NotRequired[str | None]
-    concurrency: NotRequired[Literal["allow", "forbid", "replace"] | None]
+    concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"] | None]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"] | None]
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"] | None]
     catch_up_window: NotRequired[str | None]
@@ -3635,7 +3635,7 @@ class JobOptions(TypedDict):
     on_closed: NotRequired[Literal["skip", "next", "previous"]]
     """What becomes of a fire time that falls into a closure of it."""
     retry_policy: NotRequired[RetryPolicy]
-    concurrency: NotRequired[Literal["allow", "forbid", "replace"]]
+    concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
     """What is done where nobody knows whether an attempt had its effect."""
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
@@ -4048,7 +4048,7 @@ class ListedJob(TypedDict):
     dispatch: NotRequired[Dispatch | None]
     retry_policy: NotRequired[RetryPolicy]
     timeout: NotRequired[str]
-    concurrency: NotRequired[Literal["allow", "forbid", "replace"]]
+    concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
     """What is done where nobody knows whether an attempt had its effect."""
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
@@ -8548,7 +8548,7 @@ class Workflow(TypedDict):
     dispatch: NotRequired[Dispatch | None]
     retry_policy: NotRequired[RetryPolicy]
     timeout: NotRequired[str]
-    concurrency: NotRequired[Literal["allow", "forbid", "replace"]]
+    concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
     """What is done where nobody knows whether an attempt had its effect."""
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
@@ -8622,7 +8622,7 @@ class WorkflowDocument(TypedDict):
     dispatch: NotRequired[Dispatch | None]
     retry_policy: NotRequired[RetryPolicy]
     timeout: NotRequired[str]
-    concurrency: NotRequired[Literal["allow", "forbid", "replace"]]
+    concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
     """What is done where nobody knows whether an attempt had its effect."""
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
@@ -8678,7 +8678,7 @@ class WorkflowDocumentPatch(TypedDict):
     dispatch: NotRequired[DispatchPatch | None]
     retry_policy: NotRequired[RetryPolicyPatch | None]
     timeout: NotRequired[str | None]
-    concurrency: NotRequired[Literal["allow", "forbid", "replace"] | None]
+    concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"] | None]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"] | None]
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"] | None]
     catch_up_window: NotRequired[str | None]

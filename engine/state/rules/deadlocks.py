@@ -7,7 +7,7 @@ from typing import Final
 
 from engine.model.execution import Status
 from engine.model.workflow import StepStatus
-from engine.state.deadlocks import Deadlock, find_deadlock
+from engine.state.deadlocks import Deadlock, find_deadlock, is_waiting_step
 from engine.state.messages import Event
 from engine.state.rules.endings import end_execution
 from engine.state.rules.registry import Context
@@ -33,6 +33,6 @@ def _fail_step(state: State, deadlock: Deadlock, context: Context) -> Generator[
     yield from abandon_step(state, run, node, StepStatus.FAILED, error, context.at)
     for key in state.flows[run].executions:
         execution = state.executions[key]
-        if execution.in_line and execution.part and execution.part.node == node:
+        if is_waiting_step(execution) and execution.part and execution.part.node == node:
             job = state.sent_by(execution)
             yield end_execution(job, execution, Status.FAILED, error, context.at)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from msgspec import structs
 
 from engine.core.ids import ExecutionId, Instant, execution_id
-from engine.model.execution import ELSEWHERE, Execution, Lease, Status, Trigger
-from engine.model.job import Concurrency, Job, WhenFull
+from engine.model.execution import EARLIER_RUN, ELSEWHERE, Execution, Lease, Status, Trigger
+from engine.model.job import QUEUED_RUNS_MAX, Concurrency, Job, WhenFull
 from engine.model.pause import pause_of
 from engine.model.pause_document import pause_words
 from engine.state.awaited import BEGINS, asked
@@ -34,12 +34,13 @@ from engine.state.rules.offers import offer, offered, withdraw
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.shares import admitted, count_run, move, paced, within
 from engine.state.rules.steps import begin_flow
+from engine.state.run_queue import runs_ahead
 from engine.state.shares import is_bounded, room_for
 from engine.state.state import REQUESTS_MAX, LastRun, State
 
 # What each run asks for: to find a member in its Enum costs as much as a line of a rule.
 _SCHEDULE, _PENDING, _RUNNING = Trigger.SCHEDULE, Status.PENDING, Status.RUNNING
-_FORBID, _REPLACE = Concurrency.FORBID, Concurrency.REPLACE
+_FORBID, _REPLACE, _QUEUE = Concurrency.FORBID, Concurrency.REPLACE, Concurrency.QUEUE
 _SKIP = WhenFull.SKIP
 
 
@@ -81,6 +82,9 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
         if answer.after:
             yield waiting(claim, job, answer, context.at)
             continue
+        if job.spec.concurrency is _QUEUE and job.id in state.open_by_job:
+            yield _queued_claim(state, claim, context.at)
+            continue
         if job.spec.target is not None and type(claim) is AttemptBegun:
             claim = _offered_claim(claim, job, context.at)
         if bounded:
@@ -115,6 +119,11 @@ def begin_attempt(
             return follows
         execution = follows
     running, job = _running(execution, state, context), state.job_of(execution)
+    may_wait = job.spec.concurrency is _QUEUE or execution.waited == EARLIER_RUN
+    if may_wait and runs_ahead(state, execution):
+        behind = structs.replace(execution, waited=EARLIER_RUN, permits=(), awaits="")
+        is_known = behind == state.executions[execution.id]
+        return None if is_known else ExecutionQueued(execution=behind)
     labels = job.spec.labels
     # A worker that is away keeps nobody else from a place: it asks for one when it begins.
     asks = execution.permits or (is_bounded(state, job) and not labels)
@@ -140,6 +149,8 @@ def _hindrance(state: State, job: Job, fire_us: Instant) -> str:
         before = state.executions[open_ids[0]]
         waits = f", and waits for {before.waits_for}" if before.waits_for else ""
         return f"concurrency: execution {before.id} is still open{waits}"
+    if open_ids and job.spec.concurrency is _QUEUE and len(open_ids) > QUEUED_RUNS_MAX:
+        return f"concurrency: the queue is full ({QUEUED_RUNS_MAX} runs are waiting)"
     return ""
 
 
@@ -179,6 +190,24 @@ def _claim(
     if waits:
         return ExecutionAdded(execution=execution, claimed=True, next_us=fire.next_us)
     return AttemptBegun(execution=execution, claimed=True, next_us=fire.next_us)
+
+
+def _queued_claim(
+    state: State, claim: AttemptBegun | ExecutionAdded, at: Instant
+) -> ExecutionAdded:
+    """The claim of a fire time whose run waits for earlier runs of its job."""
+    execution = structs.replace(
+        claim.execution,
+        status=_PENDING,
+        due_us=claim.execution.due_us or at,
+        started_us=0,
+        attempt_started_us=0,
+        epoch=0,
+        node="",
+        waited=EARLIER_RUN,
+    )
+    execution = paced(state, execution, at)
+    return ExecutionAdded(execution=execution, claimed=True, next_us=claim.next_us)
 
 
 def _offered_claim(claim: AttemptBegun, job: Job, at: Instant) -> AttemptBegun | ExecutionAdded:
@@ -298,6 +327,10 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
     if open_ids and job.spec.concurrency is Concurrency.FORBID:
         message = f"execution {open_ids[0]} is still open and the job forbids overlap"
         hint = "wait for its end, cancel it, or set concurrency to allow"
+        return Rejected(code="CONFLICT", message=message, field="concurrency", hint=hint)
+    if job.spec.concurrency is _QUEUE and len(open_ids) > QUEUED_RUNS_MAX:
+        message = f"the job's queue is full: {QUEUED_RUNS_MAX} runs are waiting"
+        hint = "wait for a run to end, or cancel one"
         return Rejected(code="CONFLICT", message=message, field="concurrency", hint=hint)
     if job.spec.concurrency is Concurrency.REPLACE:
         for old in tuple(open_ids):

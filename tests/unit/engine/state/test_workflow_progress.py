@@ -118,10 +118,30 @@ def test_steps_borrow_the_permit_of_their_workflow_one_at_a_time(permits):
     assert (len(counts), max(counts)) == (4, permits)
 
 
-def test_a_step_passes_a_run_of_its_job_that_waits_for_the_workflows_mutex():
+def test_the_entries_of_a_step_join_the_queue_of_their_job():
+    flows = Flows()
+    counts = track_concurrency(flows)
+    flows.job(name="load", webhook=WEBHOOK, concurrency="queue")
+    flows.workflow({"a": runs_job("load", each="[1, 2, 3]")})
+    start(flows, "load", "nightly")
+    drain(flows)
+    assert statuses(flows, "nightly", "load") == ["success"] * 2
+    assert counts == [1] * 4
+
+
+def test_a_step_that_queues_behind_its_own_workflow_fails():
+    flows = Flows()
+    flows.workflow({"a": runs_job("nightly")}, concurrency="queue")
+    start(flows, "nightly")
+    drain(flows)
+    assert statuses(flows, "nightly") == ["failed"]
+
+
+@pytest.mark.parametrize("policy", ["forbid", "queue"])
+def test_a_step_passes_a_run_of_its_job_that_waits_for_the_workflows_mutex(policy):
     flows = flows_with(semaphore("db"))
     counts = track_concurrency(flows)
-    flows.job(name="load", webhook=WEBHOOK, semaphores=["db"])
+    flows.job(name="load", webhook=WEBHOOK, semaphores=["db"], concurrency=policy)
     flows.workflow({"a": runs_job("load")}, semaphores=["db"])
     start(flows, "nightly", "load")
     drain(flows)
