@@ -16,6 +16,7 @@ from engine.timing.dialects import Dialect, canonical
 from engine.timing.fields import DESCRIPTORS
 from engine.timing.parse import Timing, schedule_of
 from engine.timing.schedule import Every, Never, Once, Within
+from engine.timing.union import CronUnion
 
 _HOUR: Final = 60
 _DAY: Final = 1440
@@ -44,6 +45,8 @@ def times_of(job: Job, dialect: Dialect, dst: DstPolicy, now: Instant) -> Times:
         raise Unwritable("concurrency: queue has no equivalent there")
     schedule = schedule_of(spec.timing, job.id)
     inner = schedule.schedule if isinstance(schedule, Within) else schedule
+    if isinstance(inner, CronUnion):
+        raise Unwritable("it has several schedules, and only one can be written there")
     if isinstance(inner, Every):
         cron, timezone = _by_period(inner), "UTC"
     else:

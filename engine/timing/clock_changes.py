@@ -14,6 +14,7 @@ from engine.core.ids import Instant
 from engine.timing.closures import Observing
 from engine.timing.cron import SECOND_US, Cron, DstPolicy
 from engine.timing.schedule import Schedule, Within
+from engine.timing.union import CronUnion
 from engine.timing.zones import is_set_clock
 
 _EXAMPLES: Final = 3
@@ -88,25 +89,30 @@ def next_change(schedule: Schedule, after_us: Instant) -> ClockChange | None:
     inner = schedule
     while isinstance(inner, Within | Observing):
         inner = inner.schedule
-    if not isinstance(inner, Cron) or schedule.next_after(after_us) is None:
+    if not isinstance(inner, Cron | CronUnion) or schedule.next_after(after_us) is None:
         return None
+    parts = inner.parts if isinstance(inner, CronUnion) else (inner,)
     now = after_us // SECOND_US
-    table = inner.zone.grow(now + _AHEAD_SECONDS)
+    table = parts[0].zone.grow(now + _AHEAD_SECONDS)
     segment = bisect_right(table.starts, now)
     if segment >= len(table.offsets):
         return None
     at, before, after = table.starts[segment], *table.offsets[segment - 1 : segment + 1]
     low, high = sorted((at + before, at + after))
-    times = inner.count_walls(low, high)
+    affected = [part for part in parts if part.count_walls(low, high)]
+    # Where expressions are affected differently, the first one's effect is described.
+    effect = _effect(affected[0], after - before) if affected else ChangeEffect.NONE
+    alike = (part for part in affected if _effect(part, after - before) is effect)
+    walls = sorted({wall for part in alike for wall in part.walls(low, high, high - low)})
     if schedule.next_after((at - 86_400) * SECOND_US) is None:
         return None
     return ClockChange(
         at_us=at * SECOND_US,
         before_s=before,
         after_s=after,
-        times=times,
-        examples=tuple(wall % 86_400 for wall in inner.walls(low, high, _EXAMPLES)),
-        effect=_effect(inner, after - before) if times else ChangeEffect.NONE,
+        times=len(walls),
+        examples=tuple(wall % 86_400 for wall in walls[:_EXAMPLES]),
+        effect=effect,
     )
 
 

@@ -196,6 +196,16 @@ class Cron:
             wall = self._wall_from(wall + 1)
         return found
 
+    def matches_day(self, day: int) -> bool:
+        """Return whether the expression fires on a wall-clock day, counted from the epoch."""
+        return bool(self._count_days(day, day + 1))
+
+    def seconds_of_day(self) -> int:
+        """Return the matching seconds of a matching day, as a set of 86,400 bits."""
+        # Each minute's bit becomes the 60 bits of its seconds.
+        minutes = {ord("0"): "0" * 60, ord("1"): f"{self._seconds:060b}"}
+        return int(f"{self._times:b}".translate(minutes), 2)
+
     def _count_days(self, low: int, high: int) -> int:
         total = 0
         while low < high:

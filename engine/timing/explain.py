@@ -8,6 +8,7 @@ which every dialect is told.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Final, NamedTuple
 
 from engine.core.clock import to_datetime
@@ -33,6 +34,7 @@ from engine.timing.fields import (
 from engine.timing.parse import Timing, schedule_of
 from engine.timing.schedule import Every, Never, Once, Within
 from engine.timing.spread import has_spread
+from engine.timing.union import expressions_of
 
 _MONTHS: Final = (
     *("January", "February", "March", "April", "May", "June"),
@@ -84,7 +86,11 @@ def explain(timing: Timing, key: str = "") -> str:
         moment = to_datetime(schedule.at)
         sentence = f"Once, on {moment:%Y-%m-%d} at {moment:%H:%M:%S} UTC"
     else:
-        sentence = f"{_cron(timing, key)}, {timing.timezone}"
+        first, *others = (
+            _cron(replace(timing, text=text), key) for text in expressions_of(timing.text)
+        )
+        also = "".join(f"; also {other[0].lower()}{other[1:]}" for other in others)
+        sentence = f"{first}{also}, {timing.timezone}"
     return f"{sentence}{_bounds(timing)}"
 
 

@@ -9,6 +9,7 @@ from typing import Final
 from engine.core.ids import Instant
 from engine.timing.cron import Cron
 from engine.timing.schedule import Every, Schedule, Within
+from engine.timing.union import CronUnion
 
 _MONDAY_US: Final = 1_767_571_200_000_000  # 2026-01-05, far from changes of offset
 _WEEK_US: Final = 8 * 86_400_000_000
@@ -30,11 +31,11 @@ def shortest_interval(schedule: Schedule) -> Instant | None:
         return shortest_interval(schedule.schedule)
     if isinstance(schedule, Every):
         return schedule.period_us
-    return _shortest(schedule) if isinstance(schedule, Cron) else None
+    return _shortest(schedule) if isinstance(schedule, Cron | CronUnion) else None
 
 
 @lru_cache(4096)
-def _shortest(schedule: Cron) -> Instant | None:
+def _shortest(schedule: Cron | CronUnion) -> Instant | None:
     fires = schedule.between(_MONDAY_US, _MONDAY_US + _WEEK_US, _FIRES)
     if len(fires) <= 1:
         fires = schedule.between(_MONDAY_US, _MONDAY_US + _YEARS_US, _RARE_FIRES)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import lru_cache
 from typing import Final
@@ -19,6 +19,7 @@ from engine.timing.cron import SECOND_US, Cron, DstPolicy, ShiftedCron
 from engine.timing.dialects import GRAMMARS, Dialect
 from engine.timing.fields import DESCRIPTORS, FieldError, parse_fields
 from engine.timing.schedule import Every, Never, Once, Schedule, Span, Within
+from engine.timing.union import EXPRESSIONS_MAX, SEPARATOR, CronUnion, expressions_of
 from engine.timing.zones import Zone, find_zone
 
 TEXT_LENGTH_MAX: Final = 1_000
@@ -39,7 +40,8 @@ class Timing:
 
     Attributes:
         text: the schedule: a cron expression of the dialect; a descriptor such as `@daily`;
-            `@every 90s`; `@at 2027-01-01T09:00:00Z`; `@manually`.
+            `@every 90s`; `@at 2027-01-01T09:00:00Z`; `@manually`. Several cron expressions and
+            descriptors are separated by semicolons.
         timezone: an IANA name; cron expressions and descriptors follow its wall clock.
         dialect: whose cron the expression is written for.
         dst: what becomes of fires where the zone's clocks change.
@@ -77,6 +79,8 @@ def schedule_of(timing: Timing, key: str = "") -> Schedule:
 @lru_cache(CACHE_SIZE)
 def is_drawn(text: str) -> bool:
     """Whether the job's id has a say in when a schedule fires."""
+    if SEPARATOR in text:
+        return any(map(is_drawn, expressions_of(text)))
     text = text.strip()
     if match := _AWS_FORM.fullmatch(text):
         return match[1] == "rate" or spread.has_spread(match[2])
@@ -124,6 +128,8 @@ def _read(timing: Timing, zone: Zone, key: str) -> Schedule:
         raise _refusal(f"is longer than {TEXT_LENGTH_MAX} characters", "a shorter expression")
     if not text:
         raise _refusal("is empty", 'such as "25 2 * * *" or "@every 90s"')
+    if SEPARATOR in text:
+        return _union(timing, zone, key)
     if timing.dialect is Dialect.AWS and (match := _AWS_FORM.fullmatch(text)):
         form, text = match[1], match[2].strip()
         if form == "rate":
@@ -148,6 +154,24 @@ def _read(timing: Timing, zone: Zone, key: str) -> Schedule:
             examples = [*known, "@every 90s", "@at 2027-01-01T09:00:00Z", MANUALLY]
             raise _refusal(f"{text!r} is unknown{where}", " ".join(examples))
     return _cron(text, timing, zone, key)
+
+
+def _union(timing: Timing, zone: Zone, key: str) -> CronUnion:
+    texts = expressions_of(timing.text)
+    if len(texts) > EXPRESSIONS_MAX:
+        raise _refusal(f"has {len(texts)} expressions", f"at most {EXPRESSIONS_MAX}")
+    parts = []
+    for number, text in enumerate(texts, 1):
+        try:
+            part = _read(replace(timing, text=text), zone, key)
+        except InvalidDocument as error:
+            problem = error.problems[0]
+            raise _refusal(f"expression {number}: {problem.reason}", problem.hint) from None
+        if not isinstance(part, Cron):
+            reason = f"expression {number}: {text!r} cannot be combined with other expressions"
+            raise _refusal(reason, "cron expressions without years, or descriptors such as @daily")
+        parts.append(part)
+    return CronUnion(tuple(parts))
 
 
 def _cron(text: str, timing: Timing, zone: Zone, key: str) -> Schedule:

@@ -17,6 +17,7 @@ from engine.timing.cron import Cron
 from engine.timing.dialects import canonical, fields_of
 from engine.timing.fields import HOUR, MINUTE, Unit, parse_fields, values_of
 from engine.timing.parse import Timing, schedule_of
+from engine.timing.union import SEPARATOR
 
 MINUTE_US: Final = 60_000_000
 DAY_US: Final = 86_400_000_000
@@ -83,8 +84,8 @@ def with_hours(timing: Timing, hours: list[int]) -> Timing:
 
 
 def _parts(timing: Timing) -> list[tuple[Unit, str]] | None:
-    """The fields of a cron expression without `H`, as written."""
-    if spread.has_spread(timing.text):
+    """The fields of a single cron expression without `H`, as written."""
+    if spread.has_spread(timing.text) or SEPARATOR in timing.text:
         return None
     try:
         return fields_of(timing.dialect, timing.text)

@@ -240,7 +240,7 @@ def _what_and_when(console: Console, draft: Draft) -> dict[str, Any]:
                 stored["schedule"],
                 **draft.field("schedule"),
                 help="A cron expression of the dialect below, @daily, @every 90s, or "
-                "@at 2027-01-01T09:00:00Z",
+                "@at 2027-01-01T09:00:00Z. Separate several cron expressions with semicolons.",
             )
             fault(draft, "schedule")
         with row[1]:

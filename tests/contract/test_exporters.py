@@ -51,11 +51,16 @@ JOBS: list[dict[str, Any]] = [
         "concurrency": "queue",
         "webhook": {"url": "https://example.org/q"},
     },
+    {
+        "name": "two",
+        "schedule": "0 9 * * 1; 30 7 * * 2",
+        "webhook": {"url": "https://example.org/2"},
+    },
     {"name": "by-hand", "schedule": "@manually", "webhook": {"url": "https://example.org/x"}},
 ]
 LEFT_OUT = {
-    "crontab": {"last", "by-hand", "queued", "pod"},
-    "kubernetes": {"last", "by-hand", "queued", "dump", "lines"},
+    "crontab": {"last", "by-hand", "queued", "two", "pod"},
+    "kubernetes": {"last", "by-hand", "queued", "two", "dump", "lines"},
 }
 READ_WITH = {"crontab": {"here": "true"}, "kubernetes": {"connection": "default/cluster"}}
 

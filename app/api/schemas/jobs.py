@@ -129,7 +129,10 @@ class JobDocument(Shape):
     name: str
     namespace: str = "default"
     description: str = ""
-    schedule: str = Field(description="cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>")
+    schedule: str = Field(
+        description="cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>; "
+        "several cron expressions are separated by semicolons"
+    )
     timezone: str = "UTC"
     dialect: Literal["debian", "quartz", "robfig", "kubernetes", "aws"] = "debian"
     dst: Literal["debian", "skip", "shift", "both"] = Field(

@@ -2444,7 +2444,9 @@ class EditedJob(TypedDict):
     namespace: NotRequired[str]
     description: NotRequired[str]
     schedule: str
-    """cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>."""
+    """cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>; several cron expressions are
+    separated by semicolons.
+    """
     timezone: NotRequired[str]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
@@ -3432,7 +3434,9 @@ class Job(TypedDict):
     namespace: NotRequired[str]
     description: NotRequired[str]
     schedule: str
-    """cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>."""
+    """cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>; several cron expressions are
+    separated by semicolons.
+    """
     timezone: NotRequired[str]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
@@ -3517,7 +3521,9 @@ class JobDocument(TypedDict):
     namespace: NotRequired[str]
     description: NotRequired[str]
     schedule: str
-    """cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>."""
+    """cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>; several cron expressions are
+    separated by semicolons.
+    """
     timezone: NotRequired[str]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
@@ -4031,7 +4037,9 @@ class ListedJob(TypedDict):
     namespace: NotRequired[str]
     description: NotRequired[str]
     schedule: str
-    """cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>."""
+    """cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>; several cron expressions are
+    separated by semicolons.
+    """
     timezone: NotRequired[str]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
@@ -8531,7 +8539,9 @@ class Workflow(TypedDict):
     namespace: NotRequired[str]
     description: NotRequired[str]
     schedule: str
-    """cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>."""
+    """cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>; several cron expressions are
+    separated by semicolons.
+    """
     timezone: NotRequired[str]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]

@@ -12,6 +12,7 @@ from app.workbench.assistant.plain import NUMBERS
 from app.workbench.assistant.said import Unclear, Understood, Unknown
 from engine.core.ids import Instant
 from engine.model.job import Document
+from engine.timing.union import SEPARATOR
 
 SENTENCE_MAX: Final = 2_000
 _NAME: Final = re.compile(r"[^A-Za-z0-9._-]+")
@@ -112,7 +113,7 @@ def draft_of(sentence: str, timezone: str, now: Instant, before: str = "") -> Dr
 
 def _on_its_days(schedule: str, said: str, before: str) -> str:
     """A time of day alone moves a job within its days."""
-    fields, known = schedule.split(), before.split()
+    fields, known = schedule.split(), [] if SEPARATOR in before else before.split()
     if fields[2:] != ["*", "*", "*"] or len(known) != len(fields) or _EVERY.search(said):
         return schedule
     return " ".join([*fields[:2], *known[2:]])
