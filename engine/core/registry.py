@@ -8,6 +8,7 @@ install.
 from __future__ import annotations
 
 import difflib
+import threading
 from collections.abc import Callable, Collection, Iterable, Mapping
 from importlib import import_module
 from importlib.util import find_spec
@@ -59,6 +60,8 @@ class Registry(Generic[T]):
         self._added: frozenset[str] = frozenset()
         self._absent: dict[str, str] = {}
         self._scanned = self._looked = False
+        # Other threads wait until a scan is complete; a module that it imports may query again.
+        self._lock = threading.RLock()
         _REGISTRIES.append(self)
 
     def register(self, name: str) -> Callable[[T], T]:
@@ -116,9 +119,12 @@ class Registry(Generic[T]):
 
     def add_installed(self) -> None:
         """Add what installed packages bring, once."""
-        if self._looked:
-            return
-        self._looked = True
+        with self._lock:
+            if not self._looked:
+                self._looked = True
+                self._load_entry_points()
+
+    def _load_entry_points(self) -> None:
         ours, before = frozenset(self._known), dict[str, Any](self._known)
 
         def add(name: str, thing: Any) -> None:
@@ -148,12 +154,13 @@ class Registry(Generic[T]):
                 self._absent[module] = error.name or "a library"
 
     def _scan(self) -> None:
-        if self._scanned:
-            return
-        self._scanned = True
-        for module in iter_modules(import_module(self._package).__path__):
-            self._load(module.name)
-        self.add_installed()
+        with self._lock:
+            if self._scanned:
+                return
+            self._scanned = True
+            for module in iter_modules(import_module(self._package).__path__):
+                self._load(module.name)
+            self.add_installed()
 
 
 _REGISTRIES: Final[list[Registry[Any]]] = []

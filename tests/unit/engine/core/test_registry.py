@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+import threading
 from pathlib import Path
 
 import pytest
@@ -47,3 +48,19 @@ def test_a_name_means_one_thing(colours: Registry[str]) -> None:
     colours.get("red")
     with pytest.raises(ValueError, match="registered twice"):
         colours.register("red")("another")
+
+
+def test_a_second_thread_waits_until_the_scan_is_complete(colours, tmp_path):
+    (tmp_path / "paint_box" / "blue.py").write_text("import paint_box\npaint_box.during_scan()\n")
+    found = []
+    second = threading.Thread(target=lambda: found.append(colours.names()))
+
+    def during_scan():
+        assert colours.names() == ()  # the scanning thread itself does not wait
+        second.start()
+        second.join(0.1)  # enough for a thread that does not wait to finish
+
+    sys.modules["paint_box"].during_scan = during_scan
+    assert colours.names() == ("red",)
+    second.join()
+    assert found == [("red",)]
