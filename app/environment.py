@@ -56,6 +56,11 @@ def has_browser() -> bool:
     return sys.platform != "linux" or any(map(os.environ.get, ("DISPLAY", "WAYLAND_DISPLAY")))
 
 
+def node_environment(console_url: str) -> dict[str, str]:
+    """The environment for a node whose notifications link to the console at this URL."""
+    return {**os.environ, "CHRONOS_NOTIFICATIONS__CONSOLE_URL": console_url}
+
+
 def use_node(url: str) -> None:
     """Have this process, and those that it starts, be clients of a node from now on."""
     os.environ[URL] = url

@@ -17,6 +17,7 @@ from starlette.middleware import Middleware  # noqa: E402  # as above
 from starlette.routing import Route, WebSocketRoute  # noqa: E402  # as above
 
 from app.console import cookie, rooms, sso  # noqa: E402  # as above
+from app.console.address import console_url  # noqa: E402  # as above
 from app.console.changes import PATH, changes  # noqa: E402  # as above
 from app.console.embedded import EmbeddedNode  # noqa: E402  # as above
 from app.console.guard_policy import ConsolePolicy, logged_response  # noqa: E402  # as above
@@ -30,7 +31,7 @@ async def lifespan(_: object) -> AsyncIterator[None]:
     if names_a_node():
         yield
         return
-    node = EmbeddedNode(ROOT)
+    node = EmbeddedNode(ROOT, console_url())
     await anyio.to_thread.run_sync(node.start)
     yield
     await anyio.to_thread.run_sync(node.stop)

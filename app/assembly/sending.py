@@ -11,6 +11,7 @@ import structlog
 from app.assembly.replicated import Replicated
 from app.dispatch_feed import DispatchFeed
 from app.leases.callbacks import SealedCallbacks
+from app.notify.excerpts import recorded_output
 from app.notify.sending import Sender
 from app.observe.traces.exporter import exporter_of
 from app.observe.traces.sampling import TraceLinks, chosen_by
@@ -66,6 +67,8 @@ class Sending:
             told.api_url,
             base.queries.last_successes,
             TraceLinks(config.traces).of,
+            output=partial(recorded_output, base.history, view),
+            node_url=config.server.http.url(),
         )
         api_url = told.api_url or config.server.http.url()
         self._resolver = Resolver(

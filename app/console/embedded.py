@@ -21,7 +21,7 @@ import httpx
 from app.client.reaching import reaching
 from app.config import HttpServerSettings, load_config
 from app.datadir import holder
-from app.environment import USUAL_URL, use_node
+from app.environment import USUAL_URL, node_environment, use_node
 from app.ports import free_ports
 from engine.core.errors import InvalidDocument
 from engine.core.extras import lacks
@@ -44,10 +44,12 @@ class EmbeddedNode:
 
     Args:
         root: where a relative `cluster.data_dir` begins.
+        console_url: where notifications link to, unless `notifications.console_url` is set.
     """
 
-    def __init__(self, root: Path):
+    def __init__(self, root: Path, console_url: str = ""):
         self._root = root
+        self._console_url = console_url
         self._address = ""
         self._http = HttpServerSettings()
         self._settled = threading.Event()
@@ -75,6 +77,7 @@ class EmbeddedNode:
             self._give_up(f"no node: {lacking}; to use one that runs elsewhere, set CHRONOS_URL")
             return
         self._http = config.server.http
+        self._console_url = config.notifications.console_url or self._console_url
         http, raft = self._http.address, config.cluster.raft.address
         data_dir = self._root / config.cluster.data_dir
         if not data_dir.exists() and answers(self._http.url()):
@@ -107,6 +110,7 @@ class EmbeddedNode:
         with log_file.open("ab") as log:
             process = subprocess.Popen(
                 [*command, "--http", http, "--raft", raft],
+                env=node_environment(self._console_url),
                 stdout=log,
                 stderr=log,
                 preexec_fn=lambda: _die_with(parent),  # noqa: PLW1509  # one prctl call, no lock taken

@@ -6,25 +6,28 @@ each job: so whoever leads next goes on where the other stopped. What lasts is l
 
 from __future__ import annotations
 
+import re
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import count
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypeAlias
 
 from app.notify.rules import Rule, deadlines
 from app.observe.runs import MISSED
 from engine.core.containment import contained, report_item_failure
 from engine.core.durations import parse_duration
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.dispatch.reached import server_reached
-from engine.model.execution import Status
+from engine.dispatch.reached import reaches_others, server_reached
+from engine.model.execution import Execution, Status, Trigger
 from engine.model.finding import FindingState
 from engine.model.incident import AlertKind
 from engine.model.job import Job
+from engine.model.workflow import is_step
 from engine.state.messages import Committed, Event
 from engine.state.messages.canaries import CanaryEnded
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.view import View
+from engine.timing.parse import MANUALLY
 
 HEARD_MAX: Final = 10_000
 ROUNDED: Final = 1e-6
@@ -32,25 +35,57 @@ OF_COSTS: Final = "cost:"
 """Begins what the key of an alert says of a budget of money, behind its rule."""
 FRESH_US: Final = 300_000_000
 """What a new leader hears of after a longer time without any is no news."""
+LOST_RUNS_MIN: Final = 3
+"""The number of consecutive skipped or replaced runs that raises an alert."""
+RARE_US: Final = 12 * 3_600_000_000
+"""A single skipped run raises an alert if the job's next fire time is at least this far away."""
+BURST_US: Final = 600_000_000
+"""How long events may keep replacing a job's runs before that raises an alert."""
+STREAKS_MAX: Final = 100_000
+_SUCCESS: Final = Status.SUCCESS
 _FAILURES: Final = frozenset({Status.FAILED, Status.UNKNOWN})
 _NO_ANSWER: Final = frozenset({0, 502, 503, 504})
-"""Status codes, or none, by which the target is down, and not one job at fault."""
+"""Status codes that suggest that the target is down; 0 stands for no response."""
+_UNINTENDED: Final = ("dependencies:", "no room:", "replaced by ")
+"""Reasons for skipping or cancelling a run that count as lost work.
 
-
+Pauses, policies and cancellations are deliberate. A fire time that overlaps an open run is skipped
+by design, and that run reports its own outcome.
+"""
+_QUANTITY: Final = re.compile(r"(?<!\w)(?<!\w[.-])\d[\w.,:+-]*")
+"""A number, duration or timestamp, but not the digits in a name such as `node-2`."""
 _HEARD: Final = frozenset({ExecutionEnded, FiresSkipped, CanaryEnded})
 
 Tally = tuple[int, int]
 """How many runs ended, and how many of them failed."""
 
 
+class Group(NamedTuple):
+    """The incident that an alert may share with other jobs of its namespace.
+
+    Attributes:
+        key: the common cause.
+        target: the server that the jobs call, if that is the cause.
+        is_down: the target gave no usable response.
+        is_certain: the cause is known to be common, however few jobs it affects.
+    """
+
+    key: str
+    title: str
+    target: str = ""
+    is_down: bool = False
+    is_certain: bool = False
+
+
 class Alert(NamedTuple):
-    """See the module.
+    """One observation of a problem.
 
     Attributes:
         key: the cause; alerts of one cause are one incident.
         at: the fire time that it is about.
         seen: when it was seen.
-        target: the server that a job called which failed.
+        namespace: of the job, for failed and missed runs.
+        runs_disabled: the job is disabled, and something other than its schedule starts it.
     """
 
     kind: AlertKind
@@ -61,48 +96,95 @@ class Alert(NamedTuple):
     cause: str
     job_id: JobId = ""
     execution_id: ExecutionId = ""
-    target: str = ""
+    namespace: str = ""
+    group: Group | None = None
+    runs_disabled: bool = False
 
 
 class Heard:
-    """A subscriber of the log that remembers each job's latest failure and missed fire times.
+    """A log subscriber that remembers each job's latest failed, missed and lost run.
 
-    And the latest version of it that a rule rolled back; who does so by hand knows it.
+    It also remembers automatic rollbacks of canaries.
     """
 
     def __init__(self, view: View) -> None:
         self._view = view
         self._lock = threading.Lock()
         self._number = count(1)
-        self._events: dict[tuple[type[Event], JobId], tuple[int, Instant, Event]] = {}
+        self._events: dict[tuple[_MakeAlert, JobId], tuple[int, Instant, Event]] = {}
+        self._streaks: dict[JobId, tuple[int, Instant]] = {}
+        """The number of runs that a job lost since its last success, and when the first was."""
 
     def take(self, committed: Committed) -> None:
         """Remember what went wrong; in the tick thread."""
         for event in committed.events:
             # By its exact type first, for speed.
-            if type(event) in _HEARD and (job := self._fails(event, committed.actor)):
-                self._keep(event, job.id, committed.at)
+            if type(event) is ExecutionEnded and event.status is _SUCCESS:
+                if event.job.id in self._streaks:
+                    del self._streaks[event.job.id]
+            elif type(event) in _HEARD:
+                self._examine(event, committed.actor, committed.at)
 
-    def _fails(self, event: Event, actor: str) -> Job | None:
-        """The job with which something is wrong that nobody looks at.
-
-        Who makes up for some runs does, or runs a disabled job.
-        """
+    def _examine(self, event: Event, actor: str, at: Instant) -> None:
         match event:
-            case ExecutionEnded(execution=run, job=job, status=status):
-                is_news = status in _FAILURES and not run.backfill and job.enabled
-                if is_news and run.is_reported:  # a paused heartbeat job is under maintenance
-                    is_news = self._view.pause_at(job, event.completed_us) is None
-            case FiresSkipped(job=job, reason=reason):
-                is_news = reason.startswith(MISSED)
-            case CanaryEnded(job=job, is_promoted=is_promoted):
-                is_news = not is_promoted and any(one.node == actor for one in self._view.nodes())
-            case _:
-                return None
-        return job if is_news else None
+            case ExecutionEnded(execution=run, job=job, status=status) if status in _FAILURES:
+                # A paused heartbeat job is under maintenance.
+                is_paused = run.is_reported and self._view.pause_at(job, event.completed_us)
+                if not is_paused and self._is_unattended(run, job):
+                    self._keep(_failed, event, job.id, at)
+            case ExecutionEnded(execution=run, job=job, status=status, reason=reason):
+                is_automatic = run.trigger in (Trigger.SCHEDULE, Trigger.EVENT)
+                if is_automatic and (reason.startswith(_UNINTENDED) or self._is_throttled(event)):
+                    patience_us = BURST_US if run.trigger is Trigger.EVENT else 0
+                    is_rare = _is_rare(run.scheduled_us, self._view.next_us(job.id))
+                    is_streak = self._count_lost(job.id, at, patience_us)
+                    if is_streak or (is_rare and status is Status.SKIPPED):
+                        self._keep(_lost, event, job.id, at)
+            case FiresSkipped(job=job, reason=reason) if reason.startswith(MISSED):
+                self._keep(_missed, event, job.id, at)
+            case FiresSkipped(job=job, reason=reason) if reason.startswith(_UNINTENDED):
+                if self._count_lost(job.id, at) or _is_rare(event.last_us, event.next_us):
+                    self._keep(_lost, event, job.id, at)
+            case CanaryEnded(job=job, is_promoted=False):
+                if any(node.node == actor for node in self._view.nodes()):
+                    self._keep(_rolled_back, event, job.id, at)
 
-    def _keep(self, event: Event, job_id: JobId, at: Instant) -> None:
-        key = (type(event), job_id)
+    def _is_unattended(self, run: Execution, job: Job) -> bool:
+        """Whether a failure needs an alert.
+
+        A user who starts a backfill, or runs a disabled job by hand, sees the result. A job without
+        a schedule is disabled by default, so that shows no intent. Steps follow their workflow.
+        """
+        if run.backfill:
+            return False
+        if run.part and (parent := self._view.execution(run.part.run)):
+            workflow = self._view.job(parent.job_id)
+            if workflow is not None and (is_step(job.id) or not job.enabled):
+                return self._is_unattended(parent, workflow)
+        if job.enabled or job.spec.runs_elsewhere:
+            return job.enabled
+        is_by_hand = run.trigger in (Trigger.MANUAL, Trigger.REPLAY)
+        return not is_by_hand or job.spec.schedule.strip().lower() == MANUALLY
+
+    def _is_throttled(self, event: ExecutionEnded) -> bool:
+        """Whether a run was skipped after waiting for a target whose circuit is not open.
+
+        An open circuit is either deliberate or has its own alert.
+        """
+        target = event.execution.awaits if event.status is Status.SKIPPED else ""
+        circuits = self._view.circuits() if target else ()
+        return bool(target) and target not in {found.target for found in circuits if found.is_open}
+
+    def _count_lost(self, job_id: JobId, at: Instant, patience_us: int = 0) -> bool:
+        """Count a lost run, and return whether the streak is long enough for an alert."""
+        runs, since = self._streaks.pop(job_id, (0, at))
+        self._streaks[job_id] = runs + 1, since
+        if len(self._streaks) > STREAKS_MAX:
+            del self._streaks[next(iter(self._streaks))]
+        return runs + 1 >= LOST_RUNS_MIN and at - since >= patience_us
+
+    def _keep(self, make: _MakeAlert, event: Event, job_id: JobId, at: Instant) -> None:
+        key = (make, job_id)
         with self._lock:
             self._events.pop(key, None)
             self._events[key] = (next(self._number), at, event)
@@ -112,39 +194,96 @@ class Heard:
     def after(self, number: int, now: Instant) -> tuple[int, list[Alert]]:
         """What was heard since `number`, 0 for all that is fresh, and the number to go on from."""
         with self._lock:
-            news = [(key[1], entry) for key, entry in self._events.items() if entry[0] > number]
+            news = [(key, entry) for key, entry in self._events.items() if entry[0] > number]
         alerts = []
-        for job_id, (_, at, event) in news:
+        for (make, job_id), (_, at, event) in news:
             if at >= now - FRESH_US:
                 with contained("job", job_id):
-                    alerts.append(_alert(event, at))
+                    alerts.append(make(event, at))
         return max((entry[0] for _, entry in news), default=number), alerts
 
 
-def _alert(event: Event, seen: Instant) -> Alert:
-    if isinstance(event, FiresSkipped):
-        title, cause = "Fire times were missed", event.reason
-        return Alert(AlertKind.MISSED, "missed", event.last_us, seen, title, cause, event.job.id)
-    if isinstance(event, CanaryEnded):
-        job, canary = event.job, event.canary
-        title = f"{name_of(job)} runs as version {canary.base} again"
-        cause = f"version {canary.version} was rolled back: {event.reason}"
-        return Alert(AlertKind.FAILED, f"canary:{job.id}", seen, seen, title, cause, job.id)
-    assert isinstance(event, ExecutionEnded)
-    job, result = event.job, event.result
-    target = server_reached(job.spec)
-    status = result.status_code if result else None
-    is_down = bool(target) and (bool(event.execution.awaits) or status in _NO_ANSWER)
-    return Alert(
-        kind=AlertKind.FAILED,
-        key=f"failed:{target if is_down else job.id}",
-        at=event.execution.scheduled_us,
+_MakeAlert: TypeAlias = Callable[[Any, Instant], Alert]
+
+
+def _is_rare(fire_us: Instant, next_us: Instant | None) -> bool:
+    return next_us is None or next_us - fire_us >= RARE_US
+
+
+def _job_alert(kind: AlertKind, topic: str, job: Job, problem: str, **fields: Any) -> Alert:
+    key, title = f"{topic}:{job.id}", f"{name_of(job)} {problem}"
+    return Alert(kind, key, title=title, job_id=job.id, namespace=job.namespace, **fields)
+
+
+def _failed(event: ExecutionEnded, seen: Instant) -> Alert:
+    job, run, result = event.job, event.execution, event.result
+    is_silent = result is not None and result.status_code in _NO_ANSWER
+    cause = (result.error if result else "") or event.reason
+    is_down = is_silent and reaches_others(job.spec.protocol)
+    return _run_alert(job, run, cause, seen, is_down=is_down)
+
+
+def _run_alert(job: Job, run: Execution, cause: str, seen: Instant, *, is_down: bool) -> Alert:
+    """The alert for a run that failed, or that waits for its target."""
+    group = None
+    if target := server_reached(job.spec):
+        title, waits = f"Jobs that call {target} fail", bool(run.awaits)
+        group = Group(f"failed:{target}", title, target, is_down or waits, is_certain=waits)
+    return _job_alert(
+        AlertKind.FAILED,
+        "failed",
+        job,
+        "failed",
+        at=run.scheduled_us,
         seen=seen,
-        title=f"{target} does not answer" if is_down else f"{name_of(job)} failed",
-        cause=(result.error if result else "") or event.reason,
-        job_id=job.id,
-        execution_id=event.execution.id,
-        target=target,
+        cause=cause,
+        execution_id=run.id,
+        group=group,
+        runs_disabled=not job.enabled and run.trigger is not Trigger.SCHEDULE,
+    )
+
+
+def _missed(event: FiresSkipped, seen: Instant) -> Alert:
+    group = Group("missed", "Fire times were missed", is_certain=True)
+    if event.job.spec.runs_elsewhere:
+        group = Group("heartbeats", "Several heartbeats missed their pings")
+    return _job_alert(
+        AlertKind.MISSED,
+        "missed",
+        event.job,
+        "missed its ping",
+        at=event.last_us,
+        seen=seen,
+        cause=event.reason,
+        group=group,
+    )
+
+
+def _lost(event: FiresSkipped | ExecutionEnded, seen: Instant) -> Alert:
+    if isinstance(event, FiresSkipped):
+        at, run_id, status = event.last_us, event.id, Status.SKIPPED
+    else:
+        at, run_id, status = event.execution.scheduled_us, event.execution.id, event.status
+    return _job_alert(
+        AlertKind.MISSED,
+        "lost",
+        event.job,
+        "is not running" if status is Status.SKIPPED else "never finishes",
+        at=at,
+        seen=seen,
+        cause=f"the latest run was {status}: {event.reason}",
+        execution_id=run_id,
+        group=Group("lost", "Runs of several jobs are skipped or cancelled"),
+        runs_disabled=not event.job.enabled,
+    )
+
+
+def _rolled_back(event: CanaryEnded, seen: Instant) -> Alert:
+    canary = event.canary
+    problem = f"runs as version {canary.base} again"
+    cause = f"version {canary.version} was rolled back: {event.reason}"
+    return _job_alert(
+        AlertKind.FAILED, "canary", event.job, problem, at=seen, seen=seen, cause=cause
     )
 
 
@@ -187,8 +326,8 @@ def lasting(
 
 
 def alarm_alert(text: str, now: Instant) -> Alert:
-    """The alert for an alarm. Its key ignores numbers, which change while an alarm lasts."""
-    key = "alarm:" + "".join(mark for mark in text if not mark.isdigit())[:200]
+    """The alert for an alarm. Its key ignores quantities, which change while an alarm lasts."""
+    key = "alarm:" + _QUANTITY.sub("", text)[:200]
     title, _, cause = text.partition(": ")
     return Alert(AlertKind.ALARM, key, now, now, title, cause or text)
 
@@ -198,11 +337,8 @@ def _waiting(view: View, now: Instant) -> Iterator[Alert]:
     down = {one.target: one.reason for one in view.circuits() if one.is_open and not one.by}
     for one in view.open_executions() if down else ():
         job = view.job(one.job_id) if one.awaits in down else None
-        if job is not None and (target := server_reached(job.spec)):
-            # The run itself shows that it is over, once it went well.
-            key, at, title = f"failed:{target}", one.scheduled_us - 1, f"{target} does not answer"
-            cause = down[one.awaits]
-            yield Alert(AlertKind.FAILED, key, at, now, title, cause, job.id, one.id, target)
+        if job is not None and server_reached(job.spec):
+            yield _run_alert(job, one, down[one.awaits], now, is_down=True)
 
 
 def _overdrawn(
@@ -211,7 +347,7 @@ def _overdrawn(
     """The jobs that failed more often than their objective leaves room for."""
     for job_id, (runs, failed) in tallies.items():
         job, room = view.job(job_id), runs * (100 - rule.spec.objective) / 100 + ROUNDED
-        if failed > room and job is not None and job.enabled and rule.spec.covers(job):
+        if failed > room and job and job.enabled and rule.applies_to(job, AlertKind.BUDGET):
             title = f"{name_of(job)} fails more often than its objective allows"
             cause = f"{failed:,} of {runs:,} runs in 30 days, and {int(room):,} may"
             key = f"budget:{rule.key}:{job_id}"
@@ -223,7 +359,7 @@ def _long(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
     for one in view.open_executions():
         if one.started_us and now - one.started_us > most:
             job = view.job(one.job_id)
-            if job is not None and rule.spec.covers(job):
+            if job is not None and rule.applies_to(job, AlertKind.LONG):
                 title = f"{name_of(job)} has run for more than {rule.spec.longer_than}"
                 key = f"long:{rule.key}:{one.id}"
                 kind, at = AlertKind.LONG, one.scheduled_us
@@ -234,7 +370,11 @@ def _not_done(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
     """The jobs that were due within the day before the latest deadline and did not run well."""
     since, until, _ = deadlines(rule.spec, now)
     for job in view.jobs():
-        if not job.enabled or not rule.spec.covers(job) or job.created_at >= until:
+        if (
+            not job.enabled
+            or not rule.applies_to(job, AlertKind.NOT_DONE)
+            or job.created_at >= until
+        ):
             continue
         last = view.last_run(job.id)
         if last and last.status is Status.SUCCESS and last.scheduled_us > since:

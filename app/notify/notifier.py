@@ -131,7 +131,8 @@ class Notifier:
             took = self._clock.now_us() - now
             self._look_at = now + max(LOOK_US, 20 * took)
         news = {one.id: one for one in view.incidents() if self._is_sent(one)}
-        news |= {one.id: one for one in plan(view, rules, (*alerts, *self._lasting), now)}
+        changed = plan(view, rules, (*alerts, *self._lasting), now, level=self._level())
+        news |= {incident.id: incident for incident in changed}
         if news:
             sent = self._sent.copy()
             incidents = tuple(_updated(one, sent) for one in news.values())

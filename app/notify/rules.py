@@ -6,6 +6,8 @@ from typing import Final, NamedTuple
 
 from engine.core.containment import contained
 from engine.core.ids import Instant
+from engine.model.incident import AlertKind
+from engine.model.job import Job
 from engine.model.kinds.rule import RuleSpec, minute_of
 from engine.model.resource import key_of
 from engine.state.view import View
@@ -20,11 +22,31 @@ _MINUTE_US: Final = 60_000_000
 
 
 class Rule(NamedTuple):
-    """A rule and where it stands."""
+    """An alert rule. `overrides` are the rules that take jobs away from it; see `applies_to`."""
 
     key: str
     namespace: str
     spec: RuleSpec
+    overrides: tuple[RuleSpec, ...] = ()
+
+    def applies_to(self, job: Job, kind: AlertKind) -> bool:
+        """Whether the rule reports this kind of alert for a job.
+
+        A rule named `default` yields to other rules that name the job, but only for the kinds of
+        alert that they report. A deadline for a job therefore does not silence its failures.
+        """
+        return self.spec.covers(job) and not any(
+            _reports(other, kind) and other.covers(job) for other in self.overrides
+        )
+
+
+def _reports(spec: RuleSpec, kind: AlertKind) -> bool:
+    thresholds = {
+        AlertKind.LONG: spec.longer_than,
+        AlertKind.NOT_DONE: spec.done_by,
+        AlertKind.BUDGET: spec.objective,
+    }
+    return kind in spec.on and bool(thresholds.get(kind, True))
 
 
 def rules_of(view: View) -> list[Rule]:
@@ -33,9 +55,12 @@ def rules_of(view: View) -> list[Rule]:
     for rule in view.resources("rule"):
         with contained("alert rule", rule.key):
             written.append(Rule(rule.key, rule.namespace, RuleSpec.model_validate(rule.body)))
+    enabled = [rule for rule in written if rule.spec.enabled]
     if all(rule.key != DEFAULT for rule in written):
-        written.append(Rule(DEFAULT, "default", RuleSpec()))
-    return [rule for rule in written if rule.spec.enabled]
+        return [*enabled, Rule(DEFAULT, "default", RuleSpec())]
+    others = (rule.spec for rule in enabled if rule.key != DEFAULT)
+    specific = tuple(spec for spec in others if spec.jobs or spec.tags)
+    return [rule._replace(overrides=specific) if rule.key == DEFAULT else rule for rule in enabled]
 
 
 def deadlines(spec: RuleSpec, now: Instant) -> tuple[Instant, Instant, Instant]:

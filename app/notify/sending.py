@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, TypeVar
 from urllib.parse import urlencode, urlsplit
+
+import structlog
+from msgspec import structs
 
 from app.keyring import Keyring
 from app.notify.answering import answer_path
+from app.notify.excerpts import output_tail, printable
+from app.notify.grouping import is_shared
 from engine.core.clock import rfc3339
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId, incident_id
@@ -19,7 +24,19 @@ from engine.model.kinds.channel import EVERYBODYS
 from engine.state.view import View
 
 JOBS_SHOWN: Final = 10
-BEGINS: Final = {News.OPENED: "", News.ESCALATED: "Nobody answered: ", News.RESOLVED: "Over: "}
+CAUSE_SHOWN: Final = 500
+OUTPUT_HEADING: Final = "\n\nEnd of the output:\n"
+BEGINS: Final = {
+    News.OPENED: "",
+    News.UPDATED: "More jobs affected: ",
+    News.REMINDER: "Still open: ",
+    News.ESCALATED: "Nobody answered: ",
+    News.RESOLVED: "Over: ",
+}
+log = structlog.get_logger(__name__)
+
+K = TypeVar("K")
+V = TypeVar("V")
 
 
 class Undelivered(ChronosError):
@@ -36,9 +53,12 @@ class Note(NamedTuple):
     Attributes:
         id: the same whenever it is sent again.
         thread: the same for all of an incident.
-        link: to the incident in the console; empty where nobody said where that is.
+        link: to the incident in the console, or else in the REST API.
         answer: the path at the REST API by which it is acknowledged without a key, while it lasts.
         command: what acknowledges it in Slack, while it lasts and Slack is a chat of ours.
+        output: the end of the run's output or response, which `text` also ends with. It is
+            untrusted, so a channel that renders markup must escape it.
+        is_shared: further jobs may join the incident.
     """
 
     id: str
@@ -50,6 +70,13 @@ class Note(NamedTuple):
     document: Document
     answer: str = ""
     command: str = ""
+    output: str = ""
+    is_shared: bool = False
+
+    @property
+    def summary(self) -> str:
+        """The text without the output."""
+        return self.text.removesuffix(OUTPUT_HEADING + self.output)
 
 
 Carry = Callable[[str, Note], None]
@@ -73,6 +100,8 @@ class Sender:
         api: the URL of the REST API as receivers reach it, likewise.
         successes: when jobs last ran well.
         trace: the page of a run's trace; empty where there is none.
+        output: the recorded output or response of a run, in which secrets are already masked.
+        node_url: the URL of this node's API, for links when no other URL is configured.
     """
 
     def __init__(
@@ -83,6 +112,8 @@ class Sender:
         api: str = "",
         successes: Callable[[Collection[JobId]], Mapping[JobId, Instant]] = lambda _: {},
         trace: Callable[[ExecutionId], str] = lambda _: "",
+        output: Callable[[ExecutionId], str] = lambda _: "",
+        node_url: str = "",
     ):
         self._view = view
         self._keyring = keyring
@@ -90,6 +121,8 @@ class Sender:
         self._api = api.rstrip("/")
         self._successes = successes
         self._trace = trace
+        self._output = output
+        self._node_url = node_url
 
     def send(self, incident: Incident, message: Message) -> None:
         """Send one message; returns when its channel has taken it.
@@ -133,65 +166,110 @@ class Sender:
         self.carry(channel, note._replace(title=incident.title, text=cause))
 
     def note(self, incident: Incident, message: Message) -> Note:
-        """What is said of an incident."""
-        jobs = self._named(incident, message.channel.split("/")[1])
+        """The content of a message. Blocks while it reads the history."""
+        names = self._names(incident, message)
+        jobs = list(names.values())[:JOBS_SHOWN]
         rest = incident.jobs_total - len(jobs)
         more = f" and {rest} more" if rest > 0 else ""
+        incident = _focused(incident, message)
+        is_over = message.news is News.RESOLVED
+        # An incident of an earlier release may be about a run in another namespace.
+        has_run = not is_over and bool(incident.execution_id) and len(names) == len(incident.jobs)
+        run = incident.execution_id if has_run else ""
+        output = output_tail(_optional(self._output, run) or "") if run else ""
         link = self._page("notifications", incident=incident.id)
+        link = link or self._resource(f"incidents/{incident.id}")
         answer = answer_path(self._keyring, incident, message.channel) if incident.is_open else ""
+        joined = [names[job] for job in message.jobs if job in names]
+        recovered = [name for job, name in names.items() if incident.recovered_us(job)][:JOBS_SHOWN]
         lines = [
-            incident.cause,
+            printable(incident.cause)[:CAUSE_SHOWN],
+            f"Newly affected: {', '.join(joined)}" if message.news is News.UPDATED else "",
             f"Jobs: {', '.join(jobs)}{more}" if jobs else "",
-            f"Since {rfc3339(incident.opened_us)}",
-            f"Over at {rfc3339(incident.resolved_us)}" if incident.resolved_us else "",
-            *(self._help(incident, answer) if incident.is_open else ()),
+            f"Recovered: {', '.join(recovered)}" if recovered and not is_over else "",
+            f"Since {_to_the_second(incident.opened_us)}",
+            f"Over at {_to_the_second(incident.resolved_us)}" if incident.resolved_us else "",
+            *(() if is_over else self._help(incident, run, answer)),
             link,
         ]
-        title = BEGINS[message.news] + incident.title
         text = "\n".join(line for line in lines if line)
-        document = incident_document(incident, jobs) | {"message_id": message.id, "link": link}
-        document["event"] = f"incident.{message.news}"
+        document = incident_document(incident, jobs) | {
+            "event": f"incident.{message.news}",
+            "message_id": message.id,
+            "link": link,
+            "output": output,
+        }
         chats = self._view.resources("chat") if incident.is_open else ()
         has_slack = any(one.body["service"] == "slack" for one in chats)
         return Note(
             id=message.id,
             thread=incident.id,
             news=message.news,
-            title=title,
-            text=text,
+            title=BEGINS[message.news] + incident.title,
+            text=f"{text}{OUTPUT_HEADING}{output}" if output else text,
             link=link,
             document=document,
             answer=answer,
             command=f"ack {incident.id}" if has_slack else "",
+            output=output,
+            is_shared=is_shared(incident),
         )
 
-    def _help(self, incident: Incident, answer: str) -> Iterator[str]:
+    def _help(self, incident: Incident, run: ExecutionId, answer: str) -> Iterator[str]:
         """What helps whoever is called: when it last went well, and where to go."""
-        if incident.jobs_total == 1 and (
-            at := self._successes(incident.jobs).get(incident.jobs[0])
-        ):
-            yield f"Last good run: {rfc3339(at)}"
-        if self._console and incident.execution_id:
-            run = incident.execution_id
+        successes = _optional(self._successes, incident.jobs) if incident.jobs_total == 1 else None
+        if successes and (at := successes.get(incident.jobs[0])):
+            yield f"Last good run: {_to_the_second(at)}"
+        if run and self._console:
             yield f"The run: {self._page('execution', id=run)}"
             yield f"Step by step: {self._page('replay', id=run)}"
             yield f"Run it again: {self._page('again', id=run)}"
-        run, has_failed = incident.execution_id, incident.kind is AlertKind.FAILED
-        if run and has_failed and (trace := self._trace(run)):
+        elif run and (resource := self._resource(f"executions/{run}")):
+            yield f"The run: {resource}"
+        if run and incident.kind is AlertKind.FAILED and (trace := self._trace(run)):
             yield f"Its trace: {trace}"
-        if self._api:
+        if self._api and answer:
             yield f"I look after it: {self._api}{answer}"
 
     def _page(self, name: str, **asked: str) -> str:
         return page_at(self._console, name, **asked)
 
-    def _named(self, incident: Incident, place: str) -> list[str]:
-        """The first jobs by name; of several namespaces a channel is told those of its own."""
-        jobs = [(key, self._view.job(key)) for key in incident.jobs]
-        places = {job.namespace for _, job in jobs if job}
-        if len(places) > 1 and place != EVERYBODYS:
-            jobs = [(key, job) for key, job in jobs if job and job.namespace == place]
-        return [f"{job.namespace}/{job.name}" if job else key for key, job in jobs[:JOBS_SHOWN]]
+    def _resource(self, path: str) -> str:
+        """A link into the REST API, for when the address of the console is unknown."""
+        base = self._api or self._node_url
+        return f"{base}/api/v1/{path}" if base else ""
+
+    def _names(self, incident: Incident, message: Message) -> dict[JobId, str]:
+        """The names of the jobs, those of the message first.
+
+        If the jobs are in several namespaces, a channel gets only those of its own.
+        """
+        namespace = message.channel.split("/")[1]
+        jobs = {key: self._view.job(key) for key in (*message.jobs, *incident.jobs)}
+        if len({job.namespace for job in jobs.values() if job}) > 1 and namespace != EVERYBODYS:
+            jobs = {key: job for key, job in jobs.items() if job and job.namespace == namespace}
+        return {key: f"{job.namespace}/{job.name}" if job else key for key, job in jobs.items()}
+
+
+def _focused(incident: Incident, message: Message) -> Incident:
+    """A shared incident with the cause and the run of the first job that a message reports."""
+    job = incident.affected.get(message.jobs[0]) if message.jobs else None
+    if job is None or not job.cause or incident.jobs_total == 1:
+        return incident
+    return structs.replace(incident, cause=job.cause, execution_id=job.execution_id)
+
+
+def _optional(query: Callable[[K], V], key: K) -> V | None:
+    """The result of a history query, or None: a broken history must not hold back a message."""
+    try:
+        return query(key)
+    except Exception as error:
+        log.warning("a notification is sent without details from the history", error=str(error))
+        return None
+
+
+def _to_the_second(at: Instant) -> str | None:
+    return rfc3339(at - at % 1_000_000)
 
 
 def page_at(console: str, name: str, **asked: str) -> str:

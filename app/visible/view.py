@@ -356,5 +356,8 @@ class VisibleView(View):
         return found if found is not None and self._shows_incident(found) else None
 
     def _shows_incident(self, incident: Incident) -> bool:
+        if incident.namespace:  # it stays visible when one of its jobs is deleted
+            jobs = (job for job in incident.jobs if self._whole.job(job) is not None)
+            return incident.namespace in self._sight.runs and all(map(self._shows_runs, jobs))
         is_whole = 0 < len(incident.jobs) == incident.jobs_total
         return is_whole and all(map(self._shows_runs, incident.jobs))

@@ -73,4 +73,6 @@ def _values(
 def _namespace(incident: Incident, jobs: tuple[str, ...]) -> str:
     """That of its jobs, so that whoever reads it may read all that it tells; else none."""
     places = {name.partition("/")[0] for name in jobs}
+    if incident.namespace and places <= {incident.namespace}:  # also for steps and deleted jobs
+        return incident.namespace
     return places.pop() if len(places) == 1 and len(jobs) == incident.jobs_total else ""

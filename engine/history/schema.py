@@ -240,7 +240,7 @@ INCIDENTS: Final = Table(
         Column("jobs_total", "INTEGER", "How many jobs it was about"),
         Column("execution_id", "VARCHAR", "The latest run that it was about"),
         Column("channel", "VARCHAR", "Who was told, as namespace/name; empty of other changes"),
-        Column("message", "VARCHAR", "What they were told: opened, escalated or resolved"),
+        Column("message", "VARCHAR", "opened, updated, reminder, escalated or resolved"),
         Column("attempts", "INTEGER", "Attempts to deliver it"),
         Column("error", "VARCHAR", "Why the last attempt failed"),
         Column("changed_by", "VARCHAR", "Who answered; empty if it ended by itself"),

@@ -3,15 +3,21 @@
 open ──► acknowledged ──► resolved      by a person, or by itself once it is over
   └───────────────────────────▲
 
-Many alerts of one cause are one incident: a target that is down, and not each job that calls it.
+Jobs of one namespace share an incident if they have a common cause, such as a target that is down.
 """
 
 from __future__ import annotations
 
 from enum import StrEnum
+from typing import Final
+
+from msgspec import field
 
 from engine.core.ids import ExecutionId, Instant, JobId, message_id
-from engine.core.value import Record
+from engine.core.value import Record, Value
+
+TRACKING_LEVEL: Final = 4
+"""The log level that introduced affected jobs, namespaces of incidents, updates and reminders."""
 
 
 class AlertKind(StrEnum):
@@ -31,6 +37,8 @@ class News(StrEnum):
     """Why a message is sent."""
 
     OPENED = "opened"
+    UPDATED = "updated"
+    REMINDER = "reminder"
     ESCALATED = "escalated"
     RESOLVED = "resolved"
 
@@ -39,7 +47,8 @@ class Message(Record, frozen=True, kw_only=True):
     """What a channel is sent; `id` is the same for whoever sends it again.
 
     It waits until `due_us` for its next attempt; without one it is delivered or given up, and
-    `error` says why the last attempt failed. All instants are microseconds UTC.
+    `error` says why the last attempt failed. `jobs` are the first few jobs that it reports. All
+    instants are microseconds UTC.
     """
 
     id: str
@@ -50,6 +59,27 @@ class Message(Record, frozen=True, kw_only=True):
     attempts: int = 0
     delivered_us: Instant = 0
     error: str = ""
+    jobs: tuple[JobId, ...] = ()
+
+
+class AffectedJob(Value, frozen=True, kw_only=True):
+    """The state of one job in an incident. All instants are microseconds UTC.
+
+    Attributes:
+        fire_us: the fire time of its latest recorded failure.
+        joined_us: when it became part of the incident.
+        recovered_us: when its recovery was noticed; 0 while it fails.
+        runs_disabled: it failed while it was disabled, so being disabled is not a recovery.
+        notified: the keys of the channels that were sent a message about it.
+    """
+
+    fire_us: Instant
+    joined_us: Instant
+    cause: str = ""
+    execution_id: ExecutionId = ""
+    recovered_us: Instant = 0
+    runs_disabled: bool = False
+    notified: tuple[str, ...] = ()
 
 
 class Incident(Record, frozen=True, kw_only=True):
@@ -59,6 +89,8 @@ class Incident(Record, frozen=True, kw_only=True):
     and `jobs_total` counts them all. `last_us` is the fire time of the latest
     alert, to a minute. `openings`
     counts how often it came back soon after it was over. `by` and `note` are of who answered.
+    Incidents about failed or missed runs have the `namespace` of their jobs, and track each job in
+    `affected`.
     """
 
     id: str
@@ -77,6 +109,8 @@ class Incident(Record, frozen=True, kw_only=True):
     by: str = ""
     note: str = ""
     messages: tuple[Message, ...] = ()
+    namespace: str = ""
+    affected: dict[JobId, AffectedJob] = field(default_factory=dict)
 
     @property
     def is_open(self) -> bool:
@@ -90,9 +124,15 @@ class Incident(Record, frozen=True, kw_only=True):
             return "resolved"
         return "acknowledged" if self.acknowledged_us else "open"
 
+    def recovered_us(self, job_id: JobId) -> Instant:
+        """When one of its jobs recovered; 0 if it has not, or is not tracked."""
+        job = self.affected.get(job_id)
+        return job.recovered_us if job else 0
+
     def message(self, channel: str, news: News, at: Instant) -> Message:
-        """What a channel is to hear now; the same news since it began, the same message."""
-        identity = message_id(self.id, self.openings, channel, news.value)
+        """A message for a channel. Its id is fixed per opening, except for news that repeats."""
+        subject = f"{news}:{at}" if news in (News.UPDATED, News.REMINDER) else news.value
+        identity = message_id(self.id, self.openings, channel, subject)
         return Message(id=identity, channel=channel, news=news, made_us=at, due_us=at)
 
     def due(self, now: Instant) -> list[Message]:

@@ -30,7 +30,7 @@ CHOSEN: Final = "incident"
 STATES: Final = {"open": "red", "acknowledged": "orange", "resolved": "green"}
 KINDS: Final = {
     "failed": "failed runs",
-    "missed": "missed fire times",
+    "missed": "missed, skipped or replaced runs",
     "not_done": "not done in time",
     "long": "runs that take too long",
     "budget": "more failures than the objective allows",
@@ -125,7 +125,10 @@ def _told(incident: dict[str, Any]) -> str:
 def _incident(console: Console, incident: dict[str, Any]) -> None:
     with card(plain(incident["title"]), incident["state"], key="incident"):
         st.markdown(plain(incident["cause"]))
-        jobs, total = incident["jobs"][:10], incident["jobs_total"]
+        recovered = incident.get("recovered", [])  # older nodes do not report it
+        names = sorted(incident["jobs"], key=lambda name: name in recovered)[:10]
+        jobs = [f"{name} (recovered)" if name in recovered else name for name in names]
+        total = incident["jobs_total"]
         if jobs:
             more = f" and {total - len(jobs)} more" if total > len(jobs) else ""
             st.caption(plain(", ".join(jobs) + more))
@@ -236,7 +239,8 @@ def _said(rule: dict[str, Any]) -> str:
     about = ", ".join([*rule["jobs"], *rule["tags"]]) or "all jobs"
     by = f", done by {rule['done_by']}" if rule["done_by"] else ""
     to = ", ".join(rule["channels"]) or "all channels"
-    return f"{about}{by}: {to}" + ("" if rule["enabled"] else " (off)")
+    reminder = f", reminder every {rule['remind_every']}" if rule.get("remind_every") else ""
+    return f"{about}{by}: {to}{reminder}" + ("" if rule["enabled"] else " (off)")
 
 
 def _rule_form(console: Console, receivers: list[str]) -> None:
@@ -256,6 +260,9 @@ def _rule_form(console: Console, receivers: list[str]) -> None:
         "timezone": console.zone,
         "channels": st.multiselect("Channels", receivers),
     }
+    hint = "Repeats the notification until the incident is acknowledged or resolved."
+    if interval := st.text_input("Remind every", placeholder="4h", help=hint):
+        given["remind_every"] = interval
     if st.form_submit_button("Save", type="primary", icon=":material/check:"):
         save_resource(console, "rules", given, "Rule saved")
 

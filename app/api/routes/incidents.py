@@ -110,7 +110,10 @@ def _document(view: View, incident: Incident) -> Document:
     found = ((key, view.job(key)) for key in incident.jobs[:JOBS_SHOWN])
     jobs = [f"{job.namespace}/{job.name}" if job else key for key, job in found]
     messages = [_message(one) for one in incident.messages]
-    return incident_document(incident, jobs) | {"messages": messages}
+    recovered = [
+        name for key, name in zip(incident.jobs, jobs, strict=False) if incident.recovered_us(key)
+    ]
+    return incident_document(incident, jobs) | {"recovered": recovered, "messages": messages}
 
 
 def _message(message: Message) -> Document:

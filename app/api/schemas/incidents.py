@@ -15,7 +15,7 @@ class SentMessage(Shape):
 
     id: str
     channel: str = Field(description="As namespace/name.")
-    event: Literal["opened", "escalated", "resolved"]
+    event: Literal["opened", "updated", "reminder", "escalated", "resolved"]
     state: Literal["waiting", "delivered", "undelivered"]
     made_at: str
     delivered_at: str | None
@@ -33,6 +33,7 @@ class Incident(Shape):
     cause: str
     jobs: list[str] = Field(description="The first of them, as namespace/name.")
     jobs_total: int
+    recovered: list[str] = Field([], description="Those of `jobs` that have recovered.")
     execution_id: str
     opened_at: str
     last_at: str

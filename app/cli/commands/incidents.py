@@ -80,10 +80,12 @@ def show_incident(context: typer.Context, identity: Id, output: Form = Output.TA
     with connected(context) as client:
         one = client.incident(identity)
     jobs = ", ".join(one["jobs"][:10])
+    recovered = ", ".join(one.get("recovered", [])[:10])
     lines = [
         f"{one['title']}: {one['cause']}",
         f"{one['state']}, since {one['opened_at']}" + (f", by {one['by']}" if one["by"] else ""),
         *([f"jobs: {jobs}"] if jobs else []),
+        *([f"recovered: {recovered}"] if recovered else []),
         *rows(one["messages"], ("channel", "event", "state", "delivered_at", "attempts", "error")),
     ]
     show(one, output, lines)

@@ -38,6 +38,8 @@ def telling(console: Console, draft: Draft) -> list[str] | None:
         )
         if all((one["namespace"], one["name"]) != ("default", "default") for one in rules):
             st.caption("Channels hear of all jobs, as no rule named default says otherwise.")
+        elif chosen:
+            st.caption("These channels replace those of the rule named default for this job.")
     return chosen
 
 
@@ -54,6 +56,8 @@ def keep_telling(
     if chosen and (known is None or is_moved or known["channels"] != chosen):
         namespace, name = _place(job)
         about = {"jobs": [f"{job['namespace']}/{job['name']}"], "on": ON, "channels": chosen}
+        if known and known.get("remind_every"):
+            about["remind_every"] = known["remind_every"]
         rule = {"namespace": namespace, "name": name, **about}
         console.attempt(partial(console.client.save_resource, "rules", rule))
 

@@ -23,7 +23,8 @@ def send(address: str, note: Note) -> None:
     incident = note.document
     begins, ends = incident["opened_at"], incident["resolved_at"]
     labels = {"alertname": f"Chronos_{incident['kind']}", "incident": incident["id"]}
-    if incident["jobs_total"] == 1:
+    # The labels identify the alert, so they must not change when a job joins the incident.
+    if incident["jobs_total"] == 1 and not note.is_shared:
         labels["job_name"] = incident["jobs"][0]
     alert = {
         "labels": labels,

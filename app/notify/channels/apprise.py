@@ -49,6 +49,7 @@ def _main() -> None:
     is_sent = service.notify(
         title=given["title"],
         body=given["body"],
+        body_format=apprise.NotifyFormat.TEXT,  # escaped for services that expect HTML
         notify_type=given["kind"],
         log_callback=lambda entry, _: said.append(entry.message),
         log_level=logging.WARNING,

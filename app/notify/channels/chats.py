@@ -17,6 +17,8 @@ from engine.model.job import Document
 
 TEXT_MAX: Final = 1_900
 """Discord takes 2,000 characters, all others more."""
+OUTPUT_MIN: Final = 400
+"""The part of `TEXT_MAX` that is reserved for the output."""
 HEADING_MAX: Final = 150
 """Slack's."""
 HOSTS: Final = {
@@ -35,22 +37,39 @@ Form: TypeAlias = Callable[[str, Note], tuple[str, Document]]
 """Of an address and a note: where to post what."""
 
 
+def _escaped(text: str) -> str:
+    return text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
+
+
+def _code_block(text: str, length_max: int) -> str:
+    """The end of a text as a Markdown code block that the text cannot close."""
+    fence = "```"
+    text = text.replace("``", "`\u200b`\u200b")[-(length_max - 2 * len(fence) - 2) :]
+    return f"{fence}\n{text}\n{fence}"
+
+
 def _slack(url: str, note: Note) -> tuple[str, Document]:
-    text = note.text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
     heading = {"type": "plain_text", "text": note.title[:HEADING_MAX]}
     blocks: list[Document] = [
         {"type": "header", "text": heading},
-        {"type": "section", "text": {"type": "mrkdwn", "text": text[:TEXT_MAX]}},
+        {"type": "section", "text": {"type": "mrkdwn", "text": _escaped(note.summary)[:TEXT_MAX]}},
     ]
+    if note.output:  # `verbatim` keeps a bare @channel from becoming a mention
+        code = _code_block(_escaped(note.output), TEXT_MAX)
+        output = {"type": "mrkdwn", "text": code, "verbatim": True}
+        blocks.append({"type": "section", "text": output})
     if note.command:
         label = {"type": "plain_text", "text": "I look after it"}
         button = {"type": "button", "action_id": "0", "text": label, "value": note.command}
         blocks.append({"type": "actions", "elements": [button]})
-    return url, {"text": note.title, "blocks": blocks}
+    return url, {"text": _escaped(note.title), "blocks": blocks}
 
 
 def _discord(url: str, note: Note) -> tuple[str, Document]:
-    text = f"**{note.title}**\n{note.text}"[:TEXT_MAX]
+    text = f"**{note.title}**\n{note.summary}"[:TEXT_MAX]
+    if note.output:
+        text = text[: TEXT_MAX - OUTPUT_MIN]
+        text += "\n" + _code_block(note.output, TEXT_MAX - len(text))
     return url, {"content": text, "username": "Chronos", "allowed_mentions": {"parse": []}}
 
 
@@ -70,15 +89,18 @@ def _ntfy(url: str, note: Note) -> tuple[str, Document]:
 
 
 def _teams(url: str, note: Note) -> tuple[str, Document]:
-    text = note.text.replace("\n", "\n\n")
+    body: list[Document] = [
+        {"type": "TextBlock", "size": "Medium", "weight": "Bolder", "text": note.title},
+        {"type": "TextBlock", "wrap": True, "text": note.summary.replace("\n", "\n\n")},
+    ]
+    if note.output:  # unlike a TextBlock, a TextRun is not read as Markdown
+        output = {"type": "TextRun", "fontType": "Monospace", "text": note.output}
+        body.append({"type": "RichTextBlock", "inlines": [output]})
     card = {
         "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
         "type": "AdaptiveCard",
         "version": "1.4",
-        "body": [
-            {"type": "TextBlock", "size": "Medium", "weight": "Bolder", "text": note.title},
-            {"type": "TextBlock", "wrap": True, "text": text},
-        ],
+        "body": body,
     }
     kind = "application/vnd.microsoft.card.adaptive"
     return url, {"type": "message", "attachments": [{"contentType": kind, "content": card}]}

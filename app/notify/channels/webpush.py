@@ -48,10 +48,11 @@ def send(address: str, note: Note) -> None:
     is_over = note.news is News.RESOLVED
     cause, total = note.document["cause"], note.document["jobs_total"]
     jobs = f"\n{total} jobs: {', '.join(note.document['jobs'])}" if total > 1 else ""
+    last_line = "\n" + note.output.rpartition("\n")[2] if note.output else ""
     message = {
         "id": note.thread,
         "title": note.title[:TITLE_MAX],
-        "text": (cause + jobs)[:TEXT_MAX],
+        "text": (cause + jobs + last_line)[:TEXT_MAX],
         "answer": note.answer,
         "is_over": is_over,
     }

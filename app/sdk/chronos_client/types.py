@@ -3368,6 +3368,8 @@ class Incident(TypedDict):
     jobs: list[str]
     """The first of them, as namespace/name."""
     jobs_total: int
+    recovered: NotRequired[list[str]]
+    """Those of `jobs` that have recovered."""
     execution_id: str
     opened_at: str
     last_at: str
@@ -6430,6 +6432,8 @@ class Rule(TypedDict):
     """Unless somebody answers in time."""
     escalate_to: NotRequired[list[str]]
     """Channels that hear of it then."""
+    remind_every: NotRequired[str]
+    """Repeat the notification until the incident is acknowledged: 4h."""
     enabled: NotRequired[bool]
 
 
@@ -6487,6 +6491,8 @@ class RuleRequest(TypedDict):
     """Unless somebody answers in time."""
     escalate_to: NotRequired[list[str]]
     """Channels that hear of it then."""
+    remind_every: NotRequired[str]
+    """Repeat the notification until the incident is acknowledged: 4h."""
     enabled: NotRequired[bool]
 
 
@@ -6515,6 +6521,7 @@ class RuleRequestPatch(TypedDict):
     channels: NotRequired[list[str] | None]
     escalate_after: NotRequired[str | None]
     escalate_to: NotRequired[list[str] | None]
+    remind_every: NotRequired[str | None]
     enabled: NotRequired[bool | None]
 
 
@@ -6905,7 +6912,7 @@ class SentMessage(TypedDict):
     id: str
     channel: str
     """As namespace/name."""
-    event: Literal["opened", "escalated", "resolved"]
+    event: Literal["opened", "updated", "reminder", "escalated", "resolved"]
     state: Literal["waiting", "delivered", "undelivered"]
     made_at: str
     delivered_at: str | None

@@ -8,6 +8,7 @@ from typing import Annotated, Final
 from pydantic import Field, field_validator, model_validator
 
 from engine.core.clock import MINUTE_US
+from engine.core.durations import parse_duration
 from engine.core.ids import Instant
 from engine.model.checked import Duration, JobNames, JobTags, Names, TimeZone, names
 from engine.model.incident import AlertKind
@@ -72,12 +73,23 @@ class RuleSpec(Spec):
             json_schema_extra=names("channel", "@rota"),
         ),
     ] = ()
+    remind_every: Annotated[
+        Duration,
+        Field(description="Repeat the notification until the incident is acknowledged: 4h."),
+    ] = ""
     enabled: bool = True
 
     @field_validator("done_by")
     @classmethod
     def _is_time(cls, text: str) -> str:
         return text if not text or minute_of(text) >= 0 else ""
+
+    @field_validator("remind_every")
+    @classmethod
+    def _is_interval(cls, text: str) -> str:
+        if text and parse_duration(text) < 1_000_000:
+            raise ValueError("must be at least 1s; leave it out to send no reminders")
+        return text
 
     @field_validator("quiet")
     @classmethod

@@ -18,3 +18,12 @@ def test_a_channel_is_added_by_name_and_address(pages: Any, client: RecordingCli
     ((args, how),) = client.called("save_resource")
     assert args == ("channels", {"name": "chat", "address": "https://ntfy.sh/topic"})
     assert how["idempotency_key"]
+
+
+def test_a_rule_is_saved_with_a_reminder_interval(pages, client):
+    at = pages.open("operate.notifications")
+    (interval,) = (field for field in at.text_input if field.label == "Remind every")
+    interval.set_value("4h")
+    press(at, "Save")
+    (((plural, rule), _),) = client.called("save_resource")
+    assert (plural, rule["remind_every"]) == ("rules", "4h")

@@ -6,9 +6,11 @@ import httpx
 from msgspec import structs
 
 from app.notify.answering import answer_path
-from engine.model.incident import News
+from engine.model.incident import AffectedJob, News
+from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.incidents import RecordIncidents
-from tests.kit.door import Door
+from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.door import Door, open_door
 from tests.kit.incidents import incident
 
 ADDRESS = "https://hooks.slack.com/services/T0/B0/s3cret"
@@ -44,6 +46,7 @@ async def test_a_rule_names_channels_that_exist(client: httpx.AsyncClient) -> No
         {"timezone": "Mars"},
         {"escalate_after": "5m"},
         {"on": ["rain"]},
+        {"remind_every": "0s"},
         {"on": ["forecast"]},
     ):
         answer = await client.post("/api/v1/rules", json={"name": "w"} | wrong)
@@ -106,3 +109,28 @@ async def test_a_rota_names_channels_and_a_rule_names_it(client: httpx.AsyncClie
     for wrong in ({"since": "soon"}, {"turn": "1m"}, {"instead": {"x": "ops"}}, {"channels": []}):
         answer = await client.post("/api/v1/rotas", json=rota | {"name": "w"} | wrong)
         assert answer.status_code == 400, wrong
+
+
+async def test_reminders_are_refused_until_all_nodes_are_upgraded(door, client):
+    rule = {"name": "r", "remind_every": "4h"}
+    old = {"node": "old", "raft_address": "old:1", "http_address": "", "version": ""}
+    for level, status in ((3, 409), (4, 201)):
+        door.store.apply(RegisterNode(**old, level=level))
+        assert (await client.post("/api/v1/rules", json=rule)).status_code == status
+
+
+async def test_a_team_keeps_its_incident_when_one_of_the_jobs_is_deleted(tmp_path):
+    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+        job = {"name": "a", "namespace": "red", "schedule": "@daily"}
+        job["webhook"] = {"url": "http://127.0.0.1:9/"}
+        created = await client.post("/api/v1/jobs", json=job, headers=bearer(ADMIN))
+        affected = {
+            created.json()["data"]["id"]: AffectedJob(fire_us=1, joined_us=1),
+            "job_deleted": AffectedJob(fire_us=1, joined_us=1, recovered_us=2),
+        }
+        shared = incident(jobs=tuple(affected), jobs_total=2, affected=affected, namespace="red")
+        door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(shared,)))
+        red, blue = [await give_key(client, team, ["operator"], team) for team in ("red", "blue")]
+        assert (await client.get("/api/v1/incidents/inc_1", headers=blue)).status_code == 404
+        answered = await client.post("/api/v1/incidents/inc_1/acknowledge", headers=red)
+        assert answered.json()["data"]["recovered"] == ["job_deleted"]

@@ -8,10 +8,12 @@ from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
+import httpx
 import pytest
 
 from app.console.embedded import EmbeddedNode, answers
 from tests.kit.cluster import free_ports, wait_for
+from tests.kit.mailbox import mailbox
 
 pytestmark = pytest.mark.slow
 
@@ -87,3 +89,34 @@ def test_a_second_console_shows_the_node_of_the_first_and_keeps_it_running(
     finally:
         first.stop()
         second.stop()
+
+
+def test_a_notification_has_the_masked_output_and_links_to_the_console(tmp_path, monkeypatch):
+    http, raft = free_ports(2)
+    monkeypatch.setenv("CHRONOS_URL", "")  # restored afterwards
+    monkeypatch.setenv("CHRONOS_SERVER__HTTP__ADDRESS", f"127.0.0.1:{http}")
+    monkeypatch.setenv("CHRONOS_CLUSTER__RAFT__ADDRESS", f"127.0.0.1:{raft}")
+    monkeypatch.setenv("CHRONOS_DISPATCHER__COMMANDS__MODES", "host")
+    command = {"run": "echo disk full, token $TOKEN; exit 3", "env": {"TOKEN": "${secret:t}"}}
+    job = {"name": "a", "schedule": "@manually", "retry_policy": {"max_attempts": 1}}
+    node = EmbeddedNode(tmp_path, "http://console.test:8501")
+    node.start()
+    try:
+        wait_for(lambda: answers(f"127.0.0.1:{http}"))
+        api = httpx.Client(base_url=f"http://127.0.0.1:{http}/api/v1", timeout=60)
+        with api, mailbox() as box:
+            for path, body in {
+                "channels": {"name": "ops", "address": f"smtp://127.0.0.1:{box.port}?to=a@b.test"},
+                "secrets": {"name": "t", "value": "hunter2-hunter2"},
+                "jobs": job | {"dispatch": {"type": "command", "command": command}},
+                "jobs/default/a/trigger": {},
+            }.items():
+                response = api.post(path, json=body)
+                assert response.is_success, response.text
+            wait_for(lambda: any(mail["Subject"] == "a failed" for _, mail in box.mails))
+    finally:
+        node.stop()
+    (mail,) = (mail for _, mail in box.mails if mail["Subject"] == "a failed")
+    text = mail.get_payload(decode=True).decode()
+    assert "http://console.test:8501/execution?id=" in text
+    assert text.rstrip().endswith("disk full, token ***")

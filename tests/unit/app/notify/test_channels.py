@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from app.notify.channels.chats import FORMS, form_at
-from app.notify.sending import Note, Undelivered, carrier_of
+from app.notify.sending import OUTPUT_HEADING, Note, Undelivered, carrier_of
 from engine.model.incident import News
 from tests.kit.mailbox import mailbox
 from tests.kit.push import Subscription, claims
@@ -175,3 +175,19 @@ def test_an_address_that_no_phone_gave_is_refused_for_good() -> None:
         with pytest.raises(Undelivered, match="/phone") as caught:
             carrier_of(address)(address, NOTE)
         assert caught.value.is_final
+
+
+def test_chat_services_get_the_output_as_inert_text():
+    output = "x" * 1_400 + "\n```\n<!channel> [a](http://b)"
+    note = NOTE._replace(text="y" * 900 + OUTPUT_HEADING + output, output=output)
+    sent = {name: form("http://127.0.0.1/", note)[1] for name, form in FORMS.items()}
+    slack = sent["slack"]["blocks"][-1]["text"]
+    assert slack["verbatim"]
+    assert "<" not in slack["text"] + sent["slack"]["text"]
+    for text in (slack["text"], sent["discord"]["content"]):
+        assert text.count("```") == 2
+        assert text.endswith("[a](http://b)\n```")
+        assert len(text) <= 2_000
+    *markdown, verbatim = sent["teams"]["attachments"][0]["content"]["body"]
+    assert verbatim["inlines"][0]["text"] == output
+    assert "http://b" not in str(markdown)

@@ -12,7 +12,7 @@ from app.notify.planning import BACK_US, GATHERED_US, plan
 from app.notify.rules import rules_of
 from engine.model.canary import CanaryRule
 from engine.model.circuit import Circuit
-from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.execution import AttemptOutcome, AttemptResult, Trigger
 from engine.model.incident import Incident
 from engine.model.kinds import KINDS
 from engine.model.pause import Pause
@@ -56,10 +56,10 @@ class Story:
         draft = Draft(kind=kind, namespace=place, name=name, body=written.body)
         self.log.ok(ApplyResources(save=(draft,)))
 
-    def run(self, name: str, code: int = 200) -> None:
+    def run(self, name: str, code: int = 200, trigger: Trigger = Trigger.MANUAL) -> None:
         log, key = self.log, f"exe_{self.log.index}"
         log.now += SECOND
-        log.ok(TriggerJob(job_id=f"job_{name}", execution_id=key))
+        log.ok(TriggerJob(job_id=f"job_{name}", execution_id=key, trigger=trigger))
         execution = log.state.executions[key]
         if not execution.attempt_started_us:
             begin = Begin(key, execution.attempt)
@@ -138,8 +138,11 @@ def test_a_target_that_is_down_is_one_incident() -> None:
     assert story.round(GATHERED_US) == OPENED
     assert len(story.view.incidents()) == 1
     assert (story.incident.title, story.incident.jobs_total) == ("127.0.0.1:9 does not answer", 200)
+    for name in names[1:]:
+        story.run(name)
+    assert story.round(10 * SECOND) == []
     story.run(names[0])
-    assert story.round(10 * SECOND) == RESOLVED
+    assert story.round() == RESOLVED
 
 
 def test_many_failing_jobs_of_a_target_are_one_incident_and_few_are_not() -> None:
@@ -328,14 +331,14 @@ def test_runs_that_wait_for_a_target_are_an_incident_of_it_until_it_is_back() ->
     assert story.incident.jobs_total == 2
     log.ok(RecordTargets(epoch=epoch, closed=("127.0.0.1:9",)))
     assert story.round(SECOND) == []
-    log.ok(StartExecutions(epoch=epoch, begins=(Begin("exe_b", 1),)))
-    success = AttemptOutcome.SUCCESS
-    at = log.now
-    result = AttemptResult(
-        execution_id="exe_b", attempt=1, outcome=success, started_us=at, finished_us=at
-    )
-    log.ok(RecordExecutions(results=(result,)))
-    assert story.round(SECOND) == RESOLVED
+    for run, expected in (("exe_b", []), ("exe_a", RESOLVED)):
+        log.ok(StartExecutions(epoch=epoch, begins=(Begin(run, 1),)))
+        success, at = AttemptOutcome.SUCCESS, log.now
+        result = AttemptResult(
+            execution_id=run, attempt=1, outcome=success, started_us=at, finished_us=at
+        )
+        log.ok(RecordExecutions(results=(result,)))
+        assert story.round(SECOND) == expected
 
 
 def test_a_heartbeat_that_fails_during_a_pause_raises_no_alert() -> None:

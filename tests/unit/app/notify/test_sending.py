@@ -8,11 +8,12 @@ from http.server import BaseHTTPRequestHandler, HTTPServer, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
+from msgspec import structs
 
 from app.keyring import Keyring
 from app.notify.sending import Sender, Undelivered
 from app.notify.watcher import Watcher
-from engine.model.incident import News
+from engine.model.incident import AffectedJob, News
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.view import View
 from tests.kit.cluster import wait_for
@@ -53,8 +54,10 @@ async def test_a_channel_is_told_no_names_of_other_namespaces(tmp_path: Path) ->
     keyring = Keyring(tmp_path / "keys")
     await keyring.ready()
     jobs = (new_job("a", namespace="red"), new_job("b", namespace="blue"))
-    sender = Sender(View(Log().with_jobs(*jobs).state, threading.Lock()), keyring)
-    told = incident(jobs=("job_a", "job_b"), jobs_total=2)
+    view = View(Log().with_jobs(*jobs).state, threading.Lock())
+    sender = Sender(view, keyring, "http://c", output=lambda _: "output of blue")
+    told = incident(jobs=("job_a", "job_b"), jobs_total=2, execution_id="exe_blue")
+    assert "blue" not in sender.note(told, told.message("channel/red/x", News.OPENED, 0)).text
     said = [
         sender.note(told, told.message(f"channel/{place}/x", News.OPENED, 0)).text.splitlines()[1]
         for place in ("default", "red")
@@ -117,3 +120,44 @@ async def test_a_watcher_outside_hears_only_of_a_cluster_that_is_well() -> None:
         server.shutdown()
         server.server_close()
     assert calls == ["/True"]
+
+
+async def sender_of(tmp_path, **options):
+    keyring = Keyring(tmp_path / "keys")
+    await keyring.ready()
+    view = View(Log().with_jobs(new_job("a"), new_job("b")).state, threading.Lock())
+    return Sender(view, keyring, node_url="http://node", **options)
+
+
+async def test_an_update_has_the_cause_output_and_link_of_the_job_that_joined(tmp_path):
+    outputs = {"exe_b": "".join(f"\x1b[31mline {number}\r\n" for number in range(100))}
+    sender = await sender_of(tmp_path, output=outputs.get)
+    affected = {
+        "job_a": AffectedJob(fire_us=1, joined_us=1, recovered_us=2),
+        "job_b": AffectedJob(fire_us=1, joined_us=1, cause="exit status 3", execution_id="exe_b"),
+    }
+    shared = incident(jobs=tuple(affected), jobs_total=2, affected=affected, opened_us=1_234_567)
+    message = shared.message("channel/default/ops", News.UPDATED, 5)
+    note = sender.note(shared, structs.replace(message, jobs=("job_b",)))
+    assert note.summary.splitlines() == [
+        "exit status 3",
+        "Newly affected: default/b",
+        "Jobs: default/b, default/a",
+        "Recovered: default/a",
+        "Since 1970-01-01T00:00:01Z",
+        "The run: http://node/api/v1/executions/exe_b",
+        "http://node/api/v1/incidents/inc_1",
+    ]
+    assert note.output.split("\n") == ["…", *(f"line {number}" for number in range(80, 100))]
+    assert note.text.endswith(note.output)
+    assert note.document["output"] == note.output
+
+
+async def test_a_message_is_sent_when_the_history_cannot_be_read(tmp_path):
+    def broken(_):
+        raise OSError("disk error")
+
+    sender = await sender_of(tmp_path, output=broken, successes=broken)
+    failed = incident(jobs=("job_a",), jobs_total=1, execution_id="exe_1")
+    note = sender.note(failed, failed.message("channel/default/ops", News.OPENED, 0))
+    assert note.text.startswith("HTTP 500\nJobs: default/a")

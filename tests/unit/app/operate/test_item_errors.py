@@ -12,7 +12,7 @@ import pytest
 
 from app.gate import events
 from app.gitops.syncing import Repositories
-from app.notify import alerts, planning
+from app.notify import alerts, planning, routing
 from app.notify.planning import GATHERED_US
 from app.operate import canaries, spending
 from app.operate.new_files import NewFiles
@@ -69,7 +69,7 @@ def test_failing_alert_rules_and_incidents_do_not_suppress_notifications(injecto
     story.log.ok(ApplyResources(save=(invalid,)))
     story.define("rule", "b", longer_than="1h")
     injector.fail(alerts, "_long", lambda *_: True)
-    injector.fail(planning, "_wants", lambda _view, rule, *_: rule.key.endswith("/b"))
+    injector.fail(routing, "_reported_jobs", lambda _view, rule, *_: rule.key.endswith("/b"))
     injector.fail(
         planning, "_with_alerts", lambda _, found, __: found[:1] and "bad" in found[0].key
     )

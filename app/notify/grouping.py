@@ -1,0 +1,125 @@
+"""Decides whether a job's alert gets its own incident or shares one with other jobs.
+
+An incident is never shared across namespaces. Each team can therefore see and acknowledge its
+incidents, and no message contains another team's job names or output.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
+from itertools import count, takewhile
+from typing import Final
+
+from app.notify.alerts import Alert, Group
+from engine.core.containment import contained
+from engine.core.ids import Instant, JobId
+from engine.dispatch.reached import server_reached
+from engine.model.execution import Status
+from engine.model.incident import Incident
+from engine.state.view import View
+
+JOBS_MAX: Final = 1_000
+"""The number of jobs in one incident. Further jobs open another."""
+SEPARATE_MAX: Final = 5
+"""Up to this many jobs with a possible common cause get separate incidents."""
+RESPONSIVE_US: Final = 300_000_000
+"""A target is not called down while a job's latest run succeeded there within this time."""
+
+
+def is_shared(incident: Incident) -> bool:
+    """Whether an incident is about a common cause, so that further jobs may join it."""
+    return bool(incident.namespace) and f"@{incident.namespace}" in incident.key
+
+
+class Grouper:
+    """Assigns the alerts of one round of the notifier to incidents.
+
+    Args:
+        known: the latest incident of each key.
+    """
+
+    def __init__(self, view: View, known: Mapping[str, Incident], now: Instant):
+        self._view = view
+        self._known = known
+        self._now = now
+
+    def assign(self, alerts: Sequence[Alert]) -> Iterator[Alert]:
+        """The alerts, each with the key and title of its incident."""
+        groups: dict[str, list[Alert]] = defaultdict(list)
+        for alert in alerts:
+            own = self._known.get(alert.key)
+            if alert.group is None or (own is not None and own.is_open):
+                yield alert
+            elif own is None or alert.seen > own.resolved_us:
+                groups[f"{alert.group.key}@{alert.namespace}"].append(alert)
+        for key, members in groups.items():
+            assigned = members  # if grouping fails, each job is still reported
+            with contained("incident", key):
+                assigned = list(self._assign_group(key, members))
+            yield from assigned
+
+    def _assign_group(self, key: str, alerts: list[Alert]) -> Iterator[Alert]:
+        parts = [self._known[part] for part in takewhile(self._known.__contains__, _part_keys(key))]
+        open_parts = [part for part in parts if part.is_open]
+        homes = {job: part.key for part in open_parts for job in part.jobs}
+        resolved = {job: part.resolved_us for part in parts for job in part.jobs}
+        yield from (old._replace(key=homes[old.job_id]) for old in alerts if old.job_id in homes)
+        # A new leader also has the alerts of incidents that are already resolved.
+        new = [
+            alert
+            for alert in alerts
+            if alert.job_id not in homes and alert.seen > resolved.get(alert.job_id, 0)
+        ]
+        groups = {alert.job_id: alert.group for alert in new if alert.group}
+        title = self._shared_title(groups, new[0].namespace, bool(open_parts)) if new else ""
+        if not title:
+            yield from new
+            return
+        sizes = Counter(homes.values())
+        for job in groups:
+            homes[job] = next(part for part in _part_keys(key) if sizes[part] < JOBS_MAX)
+            sizes[homes[job]] += 1
+        yield from (alert._replace(key=homes[alert.job_id], title=title) for alert in new)
+
+    def _shared_title(self, groups: Mapping[JobId, Group], namespace: str, is_open: bool) -> str:
+        """The title of the incident that these jobs share; empty if each gets its own."""
+        group = next(iter(groups.values()))
+        title, target = group.title, group.target
+        if len(groups) > SEPARATE_MAX or any(member.is_certain for member in groups.values()):
+            is_down = all(member.is_down for member in groups.values())
+            if is_down and not is_open and target not in self._responsive_targets:
+                title = f"{target} does not answer"
+        elif not target or not (
+            is_open or len(groups) + self._failing_alone[target, namespace] > SEPARATE_MAX
+        ):
+            return ""
+        return title if namespace == "default" else f"{title} ({namespace})"
+
+    @cached_property
+    def _failing_alone(self) -> Counter[tuple[str, str]]:
+        """The number of jobs that have their own open incident, by target and namespace."""
+        jobs = (
+            self._view.job(incident.jobs[0])
+            for key, incident in self._known.items()
+            if incident.is_open and incident.jobs and key == f"failed:{incident.jobs[0]}"
+        )
+        return Counter((server_reached(job.spec), job.namespace) for job in jobs if job)
+
+    @cached_property
+    def _responsive_targets(self) -> set[str]:
+        """The targets of recent successes. This visits every job, once per outage."""
+        since = self._now - RESPONSIVE_US
+        return {
+            server_reached(job.spec)
+            for job in self._view.jobs()
+            if (last := self._view.last_run(job.id))
+            and last.status is Status.SUCCESS
+            and last.scheduled_us > since
+        }
+
+
+def _part_keys(key: str) -> Iterator[str]:
+    yield key
+    yield from (f"{key}#{number}" for number in count(2))

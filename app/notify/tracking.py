@@ -1,0 +1,117 @@
+"""Tracks each job of an incident about failed or missed runs until it has recovered."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import Final
+
+from msgspec import structs
+
+from app.notify.alerts import Alert
+from app.notify.grouping import is_shared
+from engine.core.ids import Instant, JobId
+from engine.model.execution import Status
+from engine.model.incident import AffectedJob, AlertKind, Incident, News
+from engine.model.workflow import graph_of, is_step, workflow_id
+from engine.state.view import View
+
+TRACKED: Final = frozenset({AlertKind.FAILED, AlertKind.MISSED})
+BACK_US: Final = 600_000_000
+"""A problem that returns within this time counts as the same problem."""
+NOTED_US: Final = 60_000_000
+"""Repeated failures are written to the log at most this often."""
+CAUSE_MAX: Final = 300
+
+
+def with_failures(incident: Incident, alerts: Sequence[Alert], now: Instant) -> Incident:
+    """The incident with the jobs of these alerts marked as failing; the same one if they are."""
+    changes = {}
+    for alert in alerts:
+        old = incident.affected.get(alert.job_id)
+        if old is not None and not _is_change(old, alert):
+            continue
+        job = AffectedJob(
+            fire_us=alert.at,
+            joined_us=now,
+            cause=alert.cause[:CAUSE_MAX],
+            execution_id=alert.execution_id,
+            runs_disabled=alert.runs_disabled,
+        )
+        # A job that flaps is not announced again: the channels still take it to be failing.
+        if old is not None and (not old.recovered_us or now - old.recovered_us < BACK_US):
+            job = structs.replace(job, joined_us=old.joined_us, notified=old.notified)
+        changes[alert.job_id] = job
+    if not changes:
+        return incident
+    affected = incident.affected | changes
+    return structs.replace(incident, affected=affected, namespace=alerts[-1].namespace)
+
+
+def _is_change(job: AffectedJob, alert: Alert) -> bool:
+    if job.recovered_us:
+        return alert.seen > job.recovered_us
+    # Whether a step has recovered depends on the exact run in which it failed.
+    interval_us = 1 if is_step(alert.job_id) else NOTED_US
+    return alert.at - job.fire_us >= interval_us or alert.runs_disabled != job.runs_disabled
+
+
+def with_recoveries(
+    view: View, incident: Incident, failing: Collection[JobId], now: Instant
+) -> Incident:
+    """The incident with the recoveries noted, except for the jobs that are `failing` now."""
+    recovered = {
+        job_id: structs.replace(job, recovered_us=now)
+        for job_id, job in incident.affected.items()
+        if not job.recovered_us and job_id not in failing and _has_recovered(view, incident, job_id)
+    }
+    if not recovered:
+        return incident
+    return structs.replace(incident, affected=incident.affected | recovered)
+
+
+def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
+    """Whether a job has succeeded since its failure, or was deleted, disabled or moved."""
+    job, failure = view.job(job_id), incident.affected[job_id]
+    if job is None or not (job.enabled or failure.runs_disabled):
+        return True
+    if job.namespace != incident.namespace and is_shared(incident):
+        return True
+    last = view.last_run(workflow_id(job_id))  # steps have no record of their own
+    if last is None or last.status is not Status.SUCCESS:
+        return False
+    if last.scheduled_us == failure.fire_us and is_step(job_id):
+        # The run in which the step failed succeeded: it retried the step, or handled the failure.
+        workflow = view.job(workflow_id(job_id))
+        return not (workflow and graph_of(workflow).handles_failure(job_id.partition(".")[2]))
+    return last.scheduled_us >= failure.fire_us
+
+
+def upgraded(view: View, incident: Incident) -> Incident:
+    """An open incident that was recorded without `affected`, with an estimate of that field."""
+    if incident.affected or not incident.is_open or incident.kind not in TRACKED:
+        return incident
+    notified = tuple(
+        message.channel
+        for message in incident.messages
+        if message.id == incident.message(message.channel, News.OPENED, 0).id
+    )
+    affected = {
+        job_id: AffectedJob(
+            fire_us=incident.last_us,
+            joined_us=incident.opened_us,
+            runs_disabled=bool(job and not job.enabled and job.updated_at <= incident.last_us),
+            notified=notified,
+        )
+        for job_id, job in zip(incident.jobs, map(view.job, incident.jobs), strict=True)
+    }
+    return structs.replace(incident, affected=affected)
+
+
+def downgraded(incident: Incident) -> Incident:
+    """The incident without the fields and messages that nodes of an older release cannot read."""
+    messages = tuple(
+        structs.replace(message, jobs=())
+        for message in incident.messages
+        if message.news not in (News.UPDATED, News.REMINDER)
+    )
+    return structs.replace(incident, affected={}, namespace="", messages=messages)
