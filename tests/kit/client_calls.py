@@ -25,7 +25,7 @@ Schema = dict[str, Any]
 
 LEFT_OUT: Final = re.compile(
     r"/(ping|hooks|chat|echo|live|ready)\b"
-    r"|/api/v1/workers/"
+    r"|/api/v1/(workers|heartbeats)/"
     r"|/api/v1/executions/{execution_id}/(complete|heartbeat|log)$"
 )
 """What others than programs call: targets, workers, chats and probes."""

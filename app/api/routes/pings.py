@@ -15,6 +15,7 @@ from starlette.requests import Request
 from starlette.responses import PlainTextResponse, Response
 
 from app.api.deps import node_services
+from engine.model.job import Job
 from engine.state.messages.pings import Signal
 from engine.state.rules.pings import SAID_MAX
 
@@ -39,7 +40,7 @@ Run = Annotated[str, Query(alias="rid", description="Tells runs apart that overl
 async def ping(request: Request, key: UUID, signal: str = "", rid: Run = "") -> Response:
     """Take a ping: `success` or nothing, `start`, `fail`, `log`, or an exit status."""
     services = node_services(request)
-    meaning = _meaning(signal.strip("/").lower())
+    meaning = meaning_of(signal.strip("/").lower())
     if meaning is None or len(rid) > RUN_MAX:
         return PlainTextResponse("invalid url format", 400, _HEADERS)
     job = services.gate.pings.find(str(key))
@@ -48,19 +49,25 @@ async def ping(request: Request, key: UUID, signal: str = "", rid: Run = "") -> 
         job = services.gate.pings.find(str(key))
     if job is None:
         return PlainTextResponse("not found", 404, _HEADERS)
-    means, exit_status = meaning
-    await services.gate.pings.take(
+    await take_ping(request, job, meaning, rid)
+    return PlainTextResponse("OK", headers=_HEADERS)
+
+
+async def take_ping(request: Request, job: Job, meaning: tuple[Signal, int], rid: str) -> None:
+    """Record a ping with the request's body as its output."""
+    signal, exit_status = meaning
+    await node_services(request).gate.pings.take(
         job,
-        means,
+        signal,
         run=rid,
         exit_status=exit_status,
         text=await _text(request),
         source=request.client.host if request.client else "",
     )
-    return PlainTextResponse("OK", headers=_HEADERS)
 
 
-def _meaning(written: str) -> tuple[Signal, int] | None:
+def meaning_of(written: str) -> tuple[Signal, int] | None:
+    """The signal and the exit status that a word stands for, or None if it is unknown."""
     if written.isdecimal():
         status = int(written[:9])
         failed = Signal.FAIL if status else Signal.SUCCESS

@@ -393,3 +393,10 @@ class Why(Shape):
     facts: list[WhyFact]
     before: str | None
     after: str | None
+
+
+class HeartbeatPinged(Shape):
+    """A ping that was recorded."""
+
+    job_id: str
+    created: bool = Field(description="Whether this ping created the job.")

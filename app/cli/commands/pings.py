@@ -9,13 +9,14 @@ import time
 from contextlib import suppress
 from threading import Thread
 from typing import IO, Annotated, Final
-from urllib.parse import urljoin
+from urllib.parse import urlencode, urljoin
 
 import httpx
 import typer
 
 from app.cli.output import Form, Output, show
 from app.cli.session import WRONG_USAGE, connected, refuse, say
+from app.client.reaching import reaching
 
 KEPT: Final = 10_000
 """So much of the output is reported, the end of it."""
@@ -61,37 +62,57 @@ def watch(
 
 def execute(
     context: typer.Context,
-    address: Annotated[str, typer.Argument(help="Where the job reports: its address, or UUID.")],
+    address: Annotated[
+        str, typer.Argument(help="The heartbeat job: its ping URL, UUID or namespace/name.")
+    ],
     command: Annotated[list[str], typer.Argument(help="After --, the command and its arguments.")],
     tries: Annotated[int, typer.Option(min=1, max=12, help="Of reporting its end.")] = TRIES,
+    create: Annotated[
+        str,
+        typer.Option(
+            metavar="SCHEDULE", help="Create a missing namespace/name with this schedule."
+        ),
+    ] = "",
+    timezone: Annotated[str, typer.Option(help="The time zone of the --create schedule.")] = "UTC",
 ) -> None:
     """Run a command and report its start, its end and the end of its output.
 
     It runs and exits as it would alone, also where nobody takes the reports.
     """
-    if "://" not in address:
-        url = context.find_root().obj[0]
-        address = urljoin(url, f"/ping/{address.removeprefix('/ping/')}")
-    _report(f"{address}/start", b"", 1)
+    url, api_key, _ = context.find_root().obj
+    if "://" not in address and "/" in address.removeprefix("/ping/"):
+        new = {"create": "true", "schedule": create, "timezone": timezone} if create else {}
+        prefix = urljoin(
+            url, f"/api/v1/heartbeats/{address}/ping?{urlencode(new | {'signal': ''})}"
+        )
+        headers = {"Authorization": f"Bearer {api_key}"} if api_key else {}
+    elif create:
+        refuse("--create needs the job as namespace/name", WRONG_USAGE)
+    else:
+        if "://" not in address:
+            address = urljoin(url, f"/ping/{address.removeprefix('/ping/')}")
+        prefix, headers = f"{address}/", {}
+    _report(f"{prefix}start", headers, b"", 1)
     try:
         process = subprocess.Popen(
             command, stdout=subprocess.PIPE, stderr=subprocess.PIPE
         )  # what the user asks for
     except OSError as error:
-        _report(f"{address}/{NOT_FOUND}", str(error).encode(), tries)
+        _report(f"{prefix}{NOT_FOUND}", headers, str(error).encode(), tries)
         refuse(str(error), NOT_FOUND)
     kept = bytearray()
     assert process.stdout is not None, "both are pipes"
     assert process.stderr is not None, "both are pipes"
     streams = ((process.stdout, sys.stdout), (process.stderr, sys.stderr))
     copies = [Thread(target=_copy, args=(one, to.buffer, kept)) for one, to in streams]
-    for copy in copies:
-        copy.start()
-    for copy in copies:
-        copy.join()
+    with process:  # closes the pipes
+        for copy in copies:
+            copy.start()
+        for copy in copies:
+            copy.join()
     status = process.wait()
     status = status if status >= 0 else 128 - status  # ended by a signal, as shells say it
-    _report(f"{address}/{status}", bytes(kept[-KEPT:]), tries)
+    _report(f"{prefix}{status}", headers, bytes(kept[-KEPT:]), tries)
     raise typer.Exit(status)
 
 
@@ -110,14 +131,17 @@ def _copy(source: IO[bytes], target: IO[bytes], kept: bytearray) -> None:
     kept += line
 
 
-def _report(address: str, text: bytes, tries: int) -> None:
+def _report(address: str, headers: dict[str, str], text: bytes, tries: int) -> None:
     """Send a ping, again while it may help; what fails is said, and stops nothing."""
     problem = ""
     for number in range(tries):
         if number:
             time.sleep(2 ** (number - 1))
         try:
-            answer = httpx.post(address, content=text, timeout=TIMEOUT_S)
+            options = reaching(address) if headers else {}  # send a key as other commands do
+            answer = httpx.post(
+                address, content=text, headers=headers, timeout=TIMEOUT_S, **options
+            )
         except httpx.HTTPError as error:
             problem = str(error) or type(error).__name__
         except (httpx.InvalidURL, ValueError) as error:
@@ -125,7 +149,7 @@ def _report(address: str, text: bytes, tries: int) -> None:
         else:
             if answer.is_success:
                 return
-            problem = f"HTTP {answer.status_code} {answer.text[:100]}"
+            problem = f"HTTP {answer.status_code} {answer.text[:300]}"
             if answer.is_client_error:
                 break
     say(f"not reported to {address}: {problem}")

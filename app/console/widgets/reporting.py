@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from typing import Any
 from urllib.parse import urljoin
 
@@ -18,4 +19,10 @@ def reporting(console: Console, job: dict[str, Any]) -> None:
         st.code(f"COMMAND && curl -fsS -m 10 --retry 5 {address}", language=None)
         st.caption("With its duration, its exit status and the end of its output:")
         st.code(f"chronosctl exec {address} -- COMMAND", language=None)
+        st.caption(
+            "By name, with an API key. If the job does not exist, the first ping creates it:"
+        )
+        options = ["--create", job["schedule"], "--timezone", job["timezone"]]
+        words = ["chronosctl", "exec", f"{job['namespace']}/{job['name']}", *options]
+        st.code(f"{shlex.join(words)} -- COMMAND", language=None)
         st.caption("By hand: /start, /fail, /log or an exit status at the end of the address.")

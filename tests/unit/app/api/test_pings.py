@@ -11,6 +11,7 @@ import pytest
 
 from app.config import load_config
 from engine.core.clock import SECOND_US
+from tests.kit.access import give_key, guarded
 from tests.kit.door import Door, open_door
 
 KEY = "5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278"
@@ -145,3 +146,38 @@ async def test_runs_are_tallied_for_objectives(door: Door, client: httpx.AsyncCl
     assert len(await runs(door, client, job)) == 4
     assert door.queries.tallies(0) == {job["id"]: (4, 2)}
     assert door.queries.tallies(door.clock.now_us()) == {}
+
+
+BY_NAME = "/api/v1/heartbeats/ops/backup/ping"
+
+
+async def test_the_first_ping_creates_the_job_once(door: Door, client: httpx.AsyncClient) -> None:
+    assert (await client.post(BY_NAME)).status_code == 404
+    assert (await client.post(f"{BY_NAME}?create=1&signal=up")).status_code == 400
+    assert (await client.post(f"{BY_NAME}?create=1&schedule=often")).status_code == 400
+    assert not door.store.view.jobs()
+    first = [client.post(f"{BY_NAME}?create=1&grace=10m") for _ in range(3)]
+    assert sorted(one.status_code for one in await asyncio.gather(*first)) == [200, 200, 201]
+    await client.post(f"{BY_NAME}?create=1&schedule=@daily&signal=3", content=b"no space")
+    job = (await client.get("/api/v1/jobs/ops/backup")).json()["data"]
+    assert (job["schedule"], job["enabled"], job["version"]) == ("@every 24h", True, 1)
+    assert job["dispatch"]["heartbeat"]["grace"] == "10m"
+    latest, *earlier = await runs(door, client, job)
+    assert (latest["error"], latest["response"], len(earlier)) == ("exit status 3", "no space", 3)
+
+
+async def test_a_ping_by_name_leaves_other_kinds_of_jobs_alone(client: httpx.AsyncClient) -> None:
+    job = {"name": "backup", "namespace": "ops", "schedule": "@daily"}
+    await client.post("/api/v1/jobs", json=job | {"webhook": {"url": "http://127.0.0.1:9/"}})
+    refused = await client.post(f"{BY_NAME}?create=1")
+    assert (refused.status_code, "not a heartbeat job" in refused.text) == (409, True)
+
+
+async def test_a_ping_by_name_needs_permissions_in_the_namespace(tmp_path: Path) -> None:
+    async with open_door(tmp_path, guarded(str(tmp_path))) as (_, client):
+        viewer = await give_key(client, "viewer", ["viewer"], "ops")
+        stranger = await give_key(client, "stranger", ["operator"], "other")
+        operator = await give_key(client, "operator", ["operator"], "ops")
+        callers = ({}, viewer, stranger, operator, viewer, stranger)
+        answers = [await client.post(f"{BY_NAME}?create=1", headers=one) for one in callers]
+        assert [one.status_code for one in answers] == [401, 403, 403, 201, 200, 403]

@@ -40,3 +40,10 @@ def test_a_command_runs_where_nobody_listens() -> None:
     done = executed("http://127.0.0.1:9/ping/x", "true")
     assert done.returncode == 0
     assert b"not reported" in done.stderr
+
+
+def test_a_command_creates_its_heartbeat_job(run: Run, door: Door) -> None:
+    run("exec", "ops/backup", "--create", "0 3 * * *", "--", "true")
+    (job,) = door.store.view.jobs()
+    assert (job.namespace, job.name, job.spec.schedule) == ("ops", "backup", "0 3 * * *")
+    assert latest(door)["status"] == "success"

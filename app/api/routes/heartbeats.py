@@ -1,0 +1,95 @@
+"""Pings that name their heartbeat job, and can create it.
+
+A job's UUID is a secret, but its name is not. So unlike the addresses in `pings.py`, this one needs
+an API key. Sending a ping needs `job:read`, which also reveals the UUID.
+"""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+from fastapi import Query
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.deps import actor_of, services_of
+from app.api.problems import Refusal, answer, invalid, not_found
+from app.api.routes.pings import RUN_MAX, meaning_of, take_ping
+from app.api.routing import ApiRouter
+from app.api.schemas.envelope import documents
+from app.api.schemas.jobs import HeartbeatPinged
+from app.gate.refused import Refused
+from engine.core.ids import new_request_id
+from engine.model.job import HEARTBEAT, Document, Job
+
+router = ApiRouter(prefix="/api/v1/heartbeats", tags=["heartbeats"], needs="job:read")
+
+_OUTPUT: Final = {"requestBody": {"content": {"text/plain": {"schema": {"type": "string"}}}}}
+_NEW_ONLY: Final = "Applies only if the ping creates the job."
+
+
+@router.post(
+    "/{namespace}/{name}/ping",
+    responses=documents(200, HeartbeatPinged, 404, 409, 503) | documents(201, HeartbeatPinged),
+    openapi_extra=_OUTPUT,
+)
+async def ping_heartbeat(
+    request: Request,
+    namespace: str,
+    name: str,
+    *,
+    signal: Annotated[
+        str, Query(description="`success`, `start`, `fail`, `log` or an exit status.")
+    ] = "success",
+    rid: Annotated[
+        str, Query(max_length=RUN_MAX, description="Distinguishes runs that overlap.")
+    ] = "",
+    create: Annotated[
+        bool, Query(description="Create a missing job; needs `job:create` and `job:enable`.")
+    ] = False,
+    schedule: Annotated[str, Query(description=_NEW_ONLY)] = "@every 24h",
+    timezone: Annotated[str, Query(description=_NEW_ONLY)] = "UTC",
+    grace: Annotated[str, Query(description=_NEW_ONLY)] = "1h",
+    longest: Annotated[str, Query(description=_NEW_ONLY)] = "1h",
+) -> Response:
+    """Ping a heartbeat job by its name, and with `create`, create it if it does not exist."""
+    meaning = meaning_of(signal.lower())
+    if meaning is None:
+        raise invalid("signal", "is unknown", "success, start, fail, log, or 0 to 255")
+    ref = f"{namespace}/{name}"
+    job, created = await _find(request, ref), False
+    if job is None and create:
+        document = {
+            "name": name,
+            "namespace": namespace,
+            "schedule": schedule,
+            "timezone": timezone,
+            "dispatch": {"type": HEARTBEAT, HEARTBEAT: {"grace": grace, "longest": longest}},
+            "enabled": True,
+        }
+        job, created = await _create(request, ref, document)
+    if job is None:
+        raise not_found("job", ref, "add create=true to create it with this ping")
+    if not job.spec.runs_elsewhere:
+        raise Refusal("CONFLICT", f"{ref} is not a heartbeat job; choose another name")
+    await take_ping(request, job, meaning, rid)
+    return answer({"job_id": job.id, "created": created}, 201 if created else 200)
+
+
+async def _find(request: Request, ref: str) -> Job | None:
+    services = services_of(request)
+    if services.view.job(ref) is None:
+        await services.gate.proposer.barrier()  # another node may know it already
+    return services.view.job(ref)
+
+
+async def _create(request: Request, ref: str, document: Document) -> tuple[Job, bool]:
+    """Return the job, and whether this request created it rather than a concurrent one."""
+    jobs = services_of(request).gate.jobs
+    try:
+        (job,) = await jobs.create([document], actor=actor_of(request), request_id=new_request_id())
+    except Refused:
+        if (existing := await _find(request, ref)) is None:
+            raise
+        return existing, False
+    return job, True
