@@ -157,7 +157,7 @@ async def test_the_first_ping_creates_the_job_once(door: Door, client: httpx.Asy
     assert (await client.post(f"{BY_NAME}?create=1&schedule=often")).status_code == 400
     assert not door.store.view.jobs()
     first = [client.post(f"{BY_NAME}?create=1&grace=10m") for _ in range(3)]
-    assert sorted(one.status_code for one in await asyncio.gather(*first)) == [200, 200, 201]
+    assert sorted(reply.status_code for reply in await asyncio.gather(*first)) == [200, 200, 201]
     await client.post(f"{BY_NAME}?create=1&schedule=@daily&signal=3", content=b"no space")
     job = (await client.get("/api/v1/jobs/ops/backup")).json()["data"]
     assert (job["schedule"], job["enabled"], job["version"]) == ("@every 24h", True, 1)
@@ -179,5 +179,5 @@ async def test_a_ping_by_name_needs_permissions_in_the_namespace(tmp_path: Path)
         stranger = await give_key(client, "stranger", ["operator"], "other")
         operator = await give_key(client, "operator", ["operator"], "ops")
         callers = ({}, viewer, stranger, operator, viewer, stranger)
-        answers = [await client.post(f"{BY_NAME}?create=1", headers=one) for one in callers]
-        assert [one.status_code for one in answers] == [401, 403, 403, 201, 200, 403]
+        answers = [await client.post(f"{BY_NAME}?create=1", headers=key) for key in callers]
+        assert [reply.status_code for reply in answers] == [401, 403, 403, 201, 200, 403]
