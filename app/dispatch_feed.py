@@ -76,7 +76,11 @@ class DispatchFeed:
 
     def _request(self, execution: Execution, job: Job) -> Request:
         # What is tried again has failed, and the traces of all failures are kept.
-        if self._is_chosen is None or execution.attempt > 1 or self._is_chosen(execution.id):
+        if (
+            self._is_chosen is None
+            or execution.attempt > 1
+            or self._is_chosen(execution.root or execution.id)
+        ):
             return Request(execution=execution, job=job)
         return Request(execution=execution, job=job, is_sampled=False)
 

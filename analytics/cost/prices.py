@@ -106,7 +106,7 @@ def priced(
 def _covers(spec: RateSpec, ran: Ran) -> bool:
     if spec.protocols and ran.protocol not in spec.protocols:
         return False
-    return selects(spec.jobs, spec.tags, f"{ran.namespace}/{ran.name}", ran.tags)
+    return selects(spec.jobs, spec.tags, ran.job_id, f"{ran.namespace}/{ran.name}", ran.tags)
 
 
 def _on(services: Mapping[str, Sequence[Service]], name: str, day: str) -> Service | None:

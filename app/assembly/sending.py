@@ -60,13 +60,14 @@ class Sending:
             view, base.keyring, base.machine_clock, config.dispatcher, base.note_use
         )
         self.vaults = self.opener.vaults
+        links = TraceLinks(config.traces)
         self.sender = Sender(
             view,
             base.keyring,
             told.console_url,
             told.api_url,
             base.queries.last_successes,
-            TraceLinks(config.traces).of,
+            lambda run: links.of(self.traces.ended.root_of(run) if self.traces else run),
             output=partial(recorded_output, base.history, view),
             node_url=config.server.http.url(),
         )

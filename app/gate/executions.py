@@ -23,6 +23,7 @@ from engine.model.job import Job
 from engine.model.reader import one_of
 from engine.model.resource import key_of
 from engine.model.targets.workflow import Approval
+from engine.model.trace_context import valid_traceparent
 from engine.model.workflow import graph_of
 from engine.state.messages.executions import CancelExecution, TriggerJob
 from engine.state.messages.workflows import AnswerStep
@@ -67,10 +68,12 @@ class Executions:
         request_id: str,
         inputs: Mapping[str, Any] | None = None,
         version: int = 0,
+        traceparent: str | None = None,
     ) -> Execution:
         """Run a job now; one whose request has expressions, and a workflow, with `inputs`.
 
         While a new version is tried, the one before is run unless `version` asks for the new one.
+        The trace of the run links to `traceparent`, once all nodes can store it.
 
         Raises:
             InvalidDocument: the job takes no inputs, or they do not fit.
@@ -86,6 +89,7 @@ class Executions:
             job_id=job.id,
             execution_id=requested_execution_id(job.id, request_id),
             version=self._tried(job),
+            traceparent=valid_traceparent(traceparent) if self._view.level() >= 4 else "",
         )
         return await self._start(given(command, job, inputs or {}), actor, request_id)
 

@@ -11,7 +11,7 @@ from app.gate.refused import Refused
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.policy.book import Book
-from engine.guard.policy.rules import Subject, Violation, job_subject, run_subject
+from engine.guard.policy.rules import Subject, Violation, job_subject, run_subject, step_subjects
 from engine.guard.policy.samples import faults
 from engine.model.job import Job, JobSpec
 from engine.model.kinds import Written
@@ -112,15 +112,11 @@ class Policies:
             Change(job_subject(spec, enabled), known, place)
             for place, (spec, enabled) in zip(places, jobs, strict=True)
         ]
-        steps = before.spec.steps if before else {}
+        steps = step_subjects(before.spec, before.enabled) if before else {}
         changes += [
-            Change(
-                job_subject(step, enabled),
-                job_subject(steps[name], enabled) if name in steps else None,
-                f"{place}nodes.{name}.",
-            )
+            Change(step, steps.get(node), f"{place}nodes.{node}.")
             for place, (spec, enabled) in zip(places, jobs, strict=True)
-            for name, step in spec.steps.items()
+            for node, step in step_subjects(spec, enabled).items()
         ]
         self.check(changes)
 
@@ -131,7 +127,9 @@ class Policies:
             Violated: with every rule that does not hold.
         """
         if self._book.policies.are_about(EXECUTION):
-            self.check([Change(run_subject(job.spec))])
+            steps = step_subjects(job.spec, type_=EXECUTION)
+            changes = [Change(step, None, f"nodes.{node}.") for node, step in steps.items()]
+            self.check([Change(run_subject(job.spec)), *changes])
 
     def check_documents(self, documents: Sequence[Written], *, is_one: bool = False) -> None:
         """The same for things of other kinds; of policies, their own tests.

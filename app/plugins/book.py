@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from app.plugins.terms import Terms
 from engine.core.durations import parse_duration
+from engine.core.ids import JobId
 from engine.guard.policy.book import readable
 from engine.model.job import Job, JobSpec
 from engine.model.kinds.plugin import PluginSpec
@@ -64,7 +65,7 @@ class Book:
         if found is None:
             if len(edition.of) >= JOBS_KEPT:
                 edition.of.clear()
-            found = edition.of[key] = _about(edition.plugins, job.spec)
+            found = edition.of[key] = _about(edition.plugins, job.spec, job.id)
         return found
 
     def about(self, spec: JobSpec) -> tuple[Plugin, ...]:
@@ -91,8 +92,8 @@ class Book:
         return edition
 
 
-def _about(plugins: Iterable[Plugin], spec: JobSpec) -> tuple[Plugin, ...]:
-    name = spec.namespace, spec.name, spec.tags
+def _about(plugins: Iterable[Plugin], spec: JobSpec, job_id: JobId = "") -> tuple[Plugin, ...]:
+    name = job_id, spec.namespace, spec.name, spec.tags
     return tuple(one for one in plugins if one.spec.covers(*name))
 
 

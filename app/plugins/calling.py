@@ -27,9 +27,10 @@ from engine.core.clock import Clock
 from engine.core.containment import report_item_failure
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.extras import lacks
+from engine.core.ids import ExecutionId
 from engine.dispatch.dispatcher import Request, Unsendable
-from engine.model.execution import AttemptResult
-from engine.model.job import Document, JobSpec
+from engine.model.execution import AttemptResult, Execution
+from engine.model.job import Document, Job, JobSpec
 from engine.state.messages import Committed
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.view import View
@@ -81,7 +82,10 @@ class Plugins:
         self.book = Book(view.resources, lambda: view.resource_changes)
         self.lacking = lacks("plugins") or ""
         """Why no plugin runs here; empty where they do."""
+        self._view = view
         self._epoch = epoch
+        self._admissions: dict[ExecutionId, Future[Request | Unsendable]] = {}
+        """The result of `before` for each open workflow run; all its steps wait for it."""
         self._lanes = Lane(folder, "plugin-calls"), Lane(folder, "slow-plugin-calls")
         self._slow: set[str] = set()
         self._hooks: dict[str, tuple[str, ...]] = {}
@@ -109,15 +113,54 @@ class Plugins:
         """As in `Between`."""
         if not self.book.plugins or request.execution.lease is not None:
             return False
-        return any(self._wants(one, BEFORE, REQUEST) for one in self.book.of(request.job))
+        plugins = self._of(request.execution, request.job)
+        return any(self._wants(plugin, BEFORE, REQUEST) for plugin in plugins)
 
     def prepare(self, request: Request, then: Callable[[Request | Unsendable], None]) -> None:
         """As in `Between`."""
-        self._go(self._prepared(request), then, Unsendable(BROKEN))
+        self._admit(self._view.enclosing_runs(request.execution), request, then)
 
-    def _prepared(self, request: Request) -> Steps[Request | Unsendable]:
-        plugins = self.book.of(request.job)
-        for hook in (BEFORE, REQUEST):
+    def _of(self, execution: Execution, job: Job) -> Sequence[Plugin]:
+        """The plugins of a job, and of the workflows that run it as a step, by name."""
+        if execution.part is None:
+            return self.book.of(job)
+        jobs = (job, *(workflow for _, workflow in self._view.enclosing_runs(execution)))
+        found = {plugin.name: plugin for member in jobs for plugin in self.book.of(member)}
+        return [found[name] for name in sorted(found)]
+
+    def _admit(
+        self,
+        runs: Sequence[tuple[Execution, Job]],
+        request: Request,
+        then: Callable[[Request | Unsendable], None],
+    ) -> None:
+        """Call `before` once for each of these workflow runs, then prepare the step's request.
+
+        A workflow sends nothing itself, so its hook is called when its first step is about to.
+        """
+        if not runs:
+            self._go(self._prepared(request, BEFORE, REQUEST), then, Unsendable(BROKEN))
+            return
+        (run, workflow), *inner = runs
+
+        def proceed(admission: Future[Request | Unsendable]) -> None:
+            if isinstance(outcome := admission.result(), Unsendable):
+                if not outcome.is_final:  # the plugin failed, so the next attempt calls it again
+                    self._admissions.pop(run.id, None)
+                then(outcome)
+            else:
+                self._admit(inner, request, then)
+
+        new: Future[Request | Unsendable] = Future()
+        admission = self._admissions.setdefault(run.id, new)
+        admission.add_done_callback(proceed)
+        if admission is new:
+            hook = self._prepared(Request(execution=run, job=workflow), BEFORE)
+            self._go(hook, new.set_result, Unsendable(BROKEN))
+
+    def _prepared(self, request: Request, *hooks: str) -> Steps[Request | Unsendable]:
+        plugins = self._of(request.execution, request.job)
+        for hook in hooks:
             if hook == BEFORE and request.execution.attempt > 1:
                 continue
             for plugin in plugins:
@@ -142,7 +185,8 @@ class Plugins:
         """As in `Between`."""
         if not self.book.plugins:
             return False
-        return any(self._wants(one, ANSWER) for one in self.book.of(request.job))
+        plugins = self._of(request.execution, request.job)
+        return any(self._wants(plugin, ANSWER) for plugin in plugins)
 
     def judge(
         self, request: Request, result: AttemptResult, then: Callable[[AttemptResult], None]
@@ -154,7 +198,7 @@ class Plugins:
             self._go(self._judged(request, result), then, result)
 
     def _judged(self, request: Request, result: AttemptResult) -> Steps[AttemptResult]:
-        for plugin in self.book.of(request.job):
+        for plugin in self._of(request.execution, request.job):
             if not self._wants(plugin, ANSWER):
                 continue
             given = said.of_run(request.execution, request.job) | said.of_answer(result)
@@ -171,13 +215,17 @@ class Plugins:
     def take(self, committed: Committed) -> None:
         """Tell plugins of runs that ended while this node leads."""
         if not self._epoch() or not self.book.plugins:
+            if self._admissions:
+                self._admissions.clear()
             return
         for event in committed.events:
             if type(event) is ExecutionEnded:
+                self._admissions.pop(event.execution.id, None)
                 try:
-                    told = [one for one in self.book.of(event.job) if self._wants(one, AFTER)]
-                    if told:
-                        self._go(self._ended(event, told), lambda _: None, None)
+                    plugins = self._of(event.execution, event.job)
+                    hooked = [plugin for plugin in plugins if self._wants(plugin, AFTER)]
+                    if hooked:
+                        self._go(self._ended(event, hooked), lambda _: None, None)
                 except Exception as error:
                     report_item_failure("job", event.job.id, error)
 

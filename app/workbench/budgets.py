@@ -102,7 +102,9 @@ def _outlook(seen: Seen, spec: BudgetSpec, period: Period, now: Ledger, past: Le
     jobs = [
         job
         for job in view.jobs()
-        if spec.covers(f"{job.namespace}/{job.name}", job.spec.tags, teams.get(job.namespace, ""))
+        if spec.covers(
+            job.id, f"{job.namespace}/{job.name}", job.spec.tags, teams.get(job.namespace, "")
+        )
     ]
     usual = usual_costs(past, with_machines=not spec.is_about_all)
     coming = defaultdict(
@@ -118,6 +120,7 @@ def _outlook(seen: Seen, spec: BudgetSpec, period: Period, now: Ledger, past: Le
         sums.total
         for key, sums in now.jobs.items()
         if spec.covers(
+            now.ran[key].job_id,
             f"{now.ran[key].namespace}/{now.ran[key].name}",
             now.ran[key].tags,
             teams.get(now.ran[key].namespace, ""),

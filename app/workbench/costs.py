@@ -170,7 +170,7 @@ def cost_of(seen: Seen, run: Document) -> Document:
     ran = [
         one
         for one in ran_in(seen.history, at, at + 1, [run["job_id"]])
-        if one.version == run["job_version"]
+        if (one.job_id, one.version) == (run["job_id"], run["job_version"])
     ]
     found, _, _ = priced(ran, seen.rates, services(), written(at // DAY_US))
     prices = [*found.values()]

@@ -7,7 +7,6 @@ more than that, nor the node that has them.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from fnmatch import fnmatchcase
 from functools import partial
 from typing import NamedTuple
 from zlib import crc32
@@ -21,6 +20,7 @@ from engine.dispatch.dispatcher import Disturbed, Ended, Request, result_of
 from engine.dispatch.reactor import Reactor
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.faults import FAILS, SLOW
+from engine.model.selecting import matches_name
 
 
 class Fault(NamedTuple):
@@ -40,7 +40,7 @@ class Fault(NamedTuple):
         return (
             spec.namespace == self.namespace
             and crc32(f"{run.id} {run.attempt}".encode()) % 100 < self.percent
-            and any(fnmatchcase(spec.name, pattern) for pattern in self.jobs)
+            and matches_name(self.jobs, request.job.id, spec.name)
         )
 
 

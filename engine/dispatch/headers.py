@@ -35,6 +35,7 @@ def identity(request: Request) -> str:
     """
     execution = request.execution
     execution_id, job_id, attempt = execution.id, execution.job_id, execution.attempt
+    context = traceparent(execution_id, attempt, request.is_sampled, execution.root)
     return (
         f"Idempotency-Key: {execution_id}\r\n"
         f"X-Chronos-Job: {job_id}\r\n"
@@ -43,7 +44,7 @@ def identity(request: Request) -> str:
         f"X-Chronos-Execution-ID: {execution_id}\r\n"
         f"X-Chronos-Attempt: {attempt}\r\n"
         f"X-Chronos-Scheduled-Time: {_written(execution.scheduled_us)}\r\n"
-        f"traceparent: {traceparent(execution_id, attempt, request.is_sampled)}{request.lines}"
+        f"traceparent: {context}{request.lines}"
     )
 
 
@@ -51,7 +52,8 @@ def named_identity(request: Request) -> dict[str, str]:
     """The same headers by their names, for protocols that have their own way to write them."""
     execution = request.execution
     run, job, attempt = execution.id, execution.job_id, execution.attempt
-    at, trace = _written(execution.scheduled_us), traceparent(run, attempt, request.is_sampled)
+    at = _written(execution.scheduled_us)
+    trace = traceparent(run, attempt, request.is_sampled, execution.root)
     return dict(zip(_OURS, (run, job, job, run, run, str(attempt), str(at), trace), strict=True))
 
 
@@ -78,14 +80,16 @@ _TRACE = blake2b(digest_size=16)
 _SPAN = blake2b(digest_size=8)
 
 
-def traceparent(execution_id: str, attempt: int, is_sampled: bool = True) -> str:
+def traceparent(execution_id: str, attempt: int, is_sampled: bool = True, root: str = "") -> str:
     """The W3C trace context of an attempt: one trace an execution, one span an attempt.
+
+    A step is part of the trace of `root`, its outermost workflow run.
 
     >>> traceparent("exe_1", 1)
     '00-2a47fd9cc2df31bcadc5a14db655e571-57064a9013c9b35f-01'
     """
     trace, span = _TRACE.copy(), _SPAN.copy()
-    trace.update(execution_id.encode())
+    trace.update((root or execution_id).encode())
     span.update(f"{execution_id}/{attempt}".encode())
     return f"00-{trace.hexdigest()}-{span.hexdigest()}-{'01' if is_sampled else '00'}"
 

@@ -140,6 +140,10 @@ class Execution(Record, frozen=True, kw_only=True):
     awaits: str = ""
     part: Part | None = None
     after: tuple[JobId, ...] = ()
+    root: ExecutionId = ""
+    """For a step, the outermost workflow run, whose trace it is part of."""
+    traceparent: str = ""
+    """The trace context of the request or event that started it."""
     captures_output: bool = False
 
     @property

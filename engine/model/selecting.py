@@ -2,23 +2,35 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
 
+from engine.core.ids import JobId
 from engine.model.tags import has_tag, split_tag
+from engine.model.workflow import owner_name
+
+
+def matches_name(patterns: Iterable[str], job_id: JobId, name: str) -> bool:
+    """Whether a pattern matches the name of a job or, for a step, that of its workflow."""
+    names = {name, owner_name(job_id, name)}
+    return any(fnmatchcase(known, pattern) for pattern in patterns for known in names)
 
 
 def selects(
-    names: Sequence[str], tags: Sequence[str], job: str, job_tags: Mapping[str, str]
+    names: Sequence[str], tags: Sequence[str], job_id: JobId, job: str, job_tags: Mapping[str, str]
 ) -> bool:
     """Whether names or tags cover a job, `namespace/name`; without any they cover all.
 
-    >>> selects(["etl/*"], [], "etl/orders", {}), selects(["orders"], [], "etl/orders", {})
-    (True, True)
+    >>> selects(["etl/*"], [], "job_1", "etl/orders", {})
+    True
+    >>> selects(["orders"], [], "job_1.load", "etl/orders.load", {})
+    True
+    >>> selects(["orders"], [], "job_2", "etl/orders.load", {})
+    False
     """
     if not names and not tags:
         return True
-    wanted = (text if "/" in text else f"*/{text}" for text in names)
-    return any(fnmatchcase(job, text) for text in wanted) or any(
+    patterns = (text if "/" in text else f"*/{text}" for text in names)
+    return matches_name(patterns, job_id, job) or any(
         has_tag(job_tags, split_tag(text)) for text in tags
     )

@@ -1,7 +1,9 @@
 """A workflow as the machine follows it: what comes before and after each step, and when it begins.
 
 Its steps are known by the ids of nodes. Those that do something are runs of jobs: of others, or of
-the step's own, whose id is the workflow's with the node's behind it.
+the step's own, whose id is the workflow's with the node's behind it. Such a job has the workflow's
+tags (`step_spec`) and also goes by its name (`owner_name`), so whatever selects a workflow selects
+its steps.
 """
 
 from __future__ import annotations
@@ -10,6 +12,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from enum import StrEnum
 from typing import Final, NamedTuple
+
+from msgspec import structs
 
 from engine.core.ids import Instant, JobId
 from engine.core.value import Record
@@ -184,9 +188,24 @@ def is_step(job_id: JobId) -> bool:
     return "." in job_id
 
 
+def owner_name(job_id: JobId, name: str) -> str:
+    """The name of the workflow that a step belongs to; for any other job, its own name.
+
+    >>> owner_name("job_1.load", "etl/v1.2.load"), owner_name("job_2", "etl/v1.2")
+    ('etl/v1.2', 'etl/v1.2')
+    """
+    return name.removesuffix(job_id[len(workflow_id(job_id)) :])
+
+
+def step_spec(workflow: JobSpec, node: str) -> JobSpec | None:
+    """The spec of a step, with the tags that it inherits; None if there is no such step."""
+    spec = workflow.steps.get(node)
+    return structs.replace(spec, tags=workflow.tags) if spec and workflow.tags else spec
+
+
 def step_job(workflow: Job, node: str) -> Job | None:
     """The job that a step of this version is; None where it has no such step."""
-    spec = workflow.spec.steps.get(node)
+    spec = step_spec(workflow.spec, node)
     if spec is None:
         return None
     return Job(

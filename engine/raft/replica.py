@@ -99,7 +99,7 @@ class Replica:
     ):
         self.lock = threading.RLock()
         self._state = State()
-        self.view = View(self._state, self.lock)
+        self.view = View(self._state, self.lock, members)
         self._sinks: list[Sink] = []
         self._contained: list[Sink] = []
         self._watermark = watermark

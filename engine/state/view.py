@@ -83,8 +83,11 @@ class View:
     ask for all the time do without, since a writer with much to apply hardly ever lets go of it.
     """
 
-    def __init__(self, state: State, lock: AbstractContextManager[object]):
+    def __init__(
+        self, state: State, lock: AbstractContextManager[object], members: Collection[str] = ()
+    ):
         self._state = state
+        self._configured_members = members
         self._lock = lock
         self._sorted: dict[Callable[[Job], Any], tuple[Job, ...]] = {}
         self._passing: tuple[Job, ...] | None = None
@@ -448,6 +451,15 @@ class View:
         """An open execution."""
         return self._state.executions.get(execution_id)
 
+    def enclosing_runs(self, execution: Execution) -> list[tuple[Execution, Job]]:
+        """The open workflow runs that an execution is a step of, outermost first."""
+        runs: list[tuple[Execution, Job]] = []
+        with self._lock:
+            while execution.part and (run := self._state.executions.get(execution.part.run)):
+                runs.insert(0, (run, self._state.sent_by(run)))
+                execution = run
+        return runs
+
     def is_busy(self, job_id: JobId) -> bool:
         """Whether a job has any open execution."""
         return job_id in self._state.open_by_job
@@ -723,7 +735,9 @@ class View:
             members: the Raft addresses of the cluster. Where each of them is in the address book,
                 other entries of it are of nodes that are gone, and do not count. One that is not
                 there may be of the first release: a node that is new has no address book yet.
+                The default is the members in this node's configuration.
         """
+        members = members or self._configured_members
         least = min((node.level for node in self._members(members)), default=LEVEL)
         return min(least, RELEASED_LEVEL) if self._unheard(members) else least
 

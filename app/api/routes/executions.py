@@ -49,6 +49,7 @@ from engine.model.change import differences
 from engine.model.document import execution_document
 from engine.model.execution import Execution, Status, Trigger
 from engine.model.job import Document
+from engine.model.trace_context import TRACEPARENT
 
 if TYPE_CHECKING:
     from app.services import Services
@@ -342,12 +343,14 @@ async def _linked(services: Services, execution: Document) -> Document:
     if change is not None:
         original = await _look(services, execution["replay_of"])
         found = requests_apart(services, execution, original)
-    trace = TraceLinks(services.config.traces).shown(execution)
+    step_of = await _step_of(services, execution)
+    root = await _root_run(services, step_of["run_id"]) if step_of else ""
+    trace = TraceLinks(services.config.traces).shown(execution, root)
     return execution | {
         "replays": replays[:REPLAYS_MAX],
         "differences": found,
         "trace_url": trace,
-        "step_of": await _step_of(services, execution),
+        "step_of": step_of,
         "progress": await _progress(services, identity),
     }
 
@@ -359,6 +362,16 @@ async def _progress(services: Services, identity: str) -> Document | None:
         return None
     usual = await run_in_threadpool(usual_duration_ms, services.history, execution.job_id)
     return progress_of(execution, usual, services.clock.now_us())
+
+
+async def _root_run(services: Services, run: str) -> str:
+    """The outermost workflow run around a run, or the run itself."""
+    while (open_run := services.view.execution(run)) is None:
+        parent = await run_in_threadpool(run_of, services.history, run)
+        if parent is None:
+            return run
+        run = parent[0]
+    return open_run.root or run
 
 
 async def _step_of(services: Services, execution: Document) -> Document | None:
@@ -440,6 +453,7 @@ async def trigger_job(
         request_id=key,
         inputs=await inputs_in(request),
         version=version,
+        traceparent=request.headers.get(TRACEPARENT),
     )
     if patience_us:
         ended = await wait_for_end(services, execution, patience_us)

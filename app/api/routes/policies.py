@@ -24,7 +24,7 @@ from app.services import Services
 from app.workbench.policy_shelf import shelf
 from engine.guard.policy.book import readable
 from engine.guard.policy.preview import preview
-from engine.guard.policy.rules import Subject, job_subject
+from engine.guard.policy.rules import Subject, job_subject, step_subjects
 from engine.guard.policy.samples import faults
 from engine.model.job import Document
 from engine.model.kinds import KINDS
@@ -101,6 +101,7 @@ def _subjects(services: Services, spec: PolicySpec) -> Iterator[Subject]:
         for job in services.view.jobs():
             if not (job.spec.runs_elsewhere and spec.rules_runs):
                 yield job_subject(job.spec, job.enabled)
+                yield from step_subjects(job.spec, job.enabled).values()
         return
     for one in services.view.resources(spec.type):
         yield Subject(spec.type, one.namespace, one.name, partial(_written, one))

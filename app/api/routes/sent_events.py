@@ -35,6 +35,7 @@ from engine.model.event import (
 )
 from engine.model.job import Document
 from engine.model.kinds import KINDS
+from engine.model.trace_context import TRACEPARENT, valid_traceparent
 
 router = ApiRouter(prefix="/api/v1/events", needs="event:create", tags=["events"])
 of_triggers = ApiRouter(
@@ -101,6 +102,9 @@ async def send_events(
         problems.append(Problem("type", f"begins with {OWN}, as only the cluster's own do"))
     if problems:
         raise InvalidDocument(problems)
+    if caller := valid_traceparent(request.headers.get(TRACEPARENT)):
+        for event in events:
+            event.setdefault(TRACEPARENT, caller)
     if not dry_run:
         await gate.subscriptions.publish(events, actor=actor, namespace=namespace)
     fates = await gate.events.take(events, actor=actor, namespace=namespace, dry_run=dry_run)

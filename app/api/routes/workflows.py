@@ -43,6 +43,7 @@ from app.workbench.workflows import ended_run, kept_outputs, open_run, summary
 from engine.model.document import job_document
 from engine.model.job import Document, Job
 from engine.model.reader import one_of
+from engine.model.trace_context import TRACEPARENT
 from engine.model.workflow import graph_of
 from engine.model.workflow_document import as_job, as_workflow, own_fields
 
@@ -158,7 +159,11 @@ async def trigger_workflow(request: Request, ref: str, key: Key) -> Response:
     """Run a workflow now, with these inputs."""
     services, job = services_of(request), _find(request, ref)
     run = await services.gate.executions.trigger(
-        job.id, actor=actor_of(request), request_id=key, inputs=await inputs_in(request)
+        job.id,
+        actor=actor_of(request),
+        request_id=key,
+        inputs=await inputs_in(request),
+        traceparent=request.headers.get(TRACEPARENT),
     )
     return answer(await _run(services, job, run.id), 202, _place(job, run.id))
 

@@ -2,7 +2,7 @@
 
 Each entry is heard by the one node that owned scheduling when it was committed: each run is told
 once, and nothing again when a node reads its log after a start. What waits here when that node dies
-is lost. Nothing else is remembered of a run, since all ids of its trace follow from its own.
+is lost. All ids of a trace follow from the id of its run, or of the outermost workflow run.
 """
 
 from __future__ import annotations
@@ -56,6 +56,10 @@ class EndedRuns:
         # Apart, so that many successes never push out a failure.
         self._failures: deque[Ended] = deque(maxlen=KEPT_MAX)
         self._successes: deque[Ended] = deque(maxlen=KEPT_MAX)
+        self._failed_steps: dict[ExecutionId, ExecutionId] = {}
+        """The outermost workflow run of each step that failed recently."""
+        self._parents: dict[ExecutionId, ExecutionId] = {}
+        """The same for the parents of those steps, whose spans are kept whatever the sampling."""
         self.dropped = 0
         """How many had to make room."""
 
@@ -82,15 +86,27 @@ class EndedRuns:
         if attempt is not None and attempt.execution.id == execution.id:
             result = attempt.result  # also of one that was cancelled
         ended = Ended(run.job, execution, result, run)
-        if run.status is not Status.SUCCESS or execution.attempt > 1:
+        if (
+            run.status is not Status.SUCCESS
+            or execution.attempt > 1
+            or execution.id in self._parents
+        ):
             self._keep(self._failures, ended)
-        elif self._is_chosen is None or self._is_chosen(execution.id):
+        elif self._is_chosen is None or self._is_chosen(execution.root or execution.id):
             self._keep(self._successes, ended)
 
     def _keep(self, where: deque[Ended], ended: Ended) -> None:
         if len(where) == KEPT_MAX:
             self.dropped += 1
         where.append(ended)
+        execution = ended.execution
+        if execution.root and execution.part and where is self._failures:
+            _remember(self._failed_steps, execution.id, execution.root)
+            _remember(self._parents, execution.part.run, execution.root)
+
+    def root_of(self, run: ExecutionId) -> ExecutionId:
+        """The run whose trace contains a run that failed recently."""
+        return self._failed_steps.get(run, run)
 
     def next(self, most: int) -> list[Ended]:
         """The next ones, at most so many, failures first; they are forgotten here."""
@@ -102,3 +118,9 @@ class EndedRuns:
 
     def __len__(self) -> int:
         return len(self._failures) + len(self._successes)
+
+
+def _remember(roots: dict[ExecutionId, ExecutionId], run: ExecutionId, root: ExecutionId) -> None:
+    roots[run] = root
+    if len(roots) > KEPT_MAX:
+        del roots[next(iter(roots))]

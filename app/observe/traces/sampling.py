@@ -59,11 +59,14 @@ class TraceLinks:
         xray = f"1-{digits[:8]}-{digits[8:]}"
         return self._link.replace("{trace_id}", digits).replace("{xray_id}", xray)
 
-    def shown(self, execution: dict[str, Any]) -> str:
-        """The same for an execution as the public sees it; empty where no trace of it was kept."""
+    def shown(self, execution: dict[str, Any], root: ExecutionId = "") -> str:
+        """The same for an execution document; empty if its trace was not kept.
+
+        `root` is the outermost workflow run, if the execution is a step.
+        """
         status, attempts = execution["status"], execution["attempts"]
         is_here = status != Status.SKIPPED and not execution["node_id"].startswith("import:")
         if not is_here or (status in _OPEN and attempts < 2):
             return ""
-        run = execution["id"]
+        run = root or execution["id"]
         return self.of(run) if self._sampling.keeps(run, status, attempts) else ""

@@ -4,6 +4,8 @@ run       |-----------------------------|   from the fire time to the end
 claim     |--|                              until the log had decided that it runs
 dispatch     |---|                          until a place was free for the attempt
 POST             |----------------------|   the attempt; its target's own spans are below it
+
+The runs of a workflow's steps are children of the workflow's run.
 """
 
 from __future__ import annotations
@@ -20,7 +22,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from app.observe.traces.calls import INTERNAL, Call, call_of
 from app.observe.traces.ended import Ended
 from engine.core.clock import SECOND_US
-from engine.core.ids import ExecutionId, Instant, JobId
+from engine.core.ids import Instant, JobId
 from engine.core.version import VERSION
 from engine.dispatch.headers import span_id, trace_id
 from engine.model.change import changed
@@ -58,7 +60,7 @@ class Batches:
         scope.name, scope.version = "chronos", VERSION
         self._empty: bytes = empty.SerializeToString()
         self._jobs: dict[tuple[JobId, int], tuple[Call, bytes, bytes]] = {}
-        self._before: dict[JobId, ExecutionId] = {}
+        self._before: dict[JobId, tuple[bytes, bytes]] = {}
 
     def batch(self, ended: Iterable[Ended]) -> Any:
         """An `ExportTraceServiceRequest` with all of their spans."""
@@ -74,7 +76,7 @@ class Batches:
     def _tell(self, spans: Any, ended: Ended) -> None:
         execution = ended.execution
         call, of_call, of_run = self._known(ended)
-        trace, root = trace_id(execution.id), span_id(execution.id, RUN)
+        trace, root = trace_id(execution.root or execution.id), span_id(execution.id, RUN)
         result = ended.result
         if result is not None and not ended.job.spec.runs_elsewhere:
             begun_us = execution.attempt_started_us
@@ -98,7 +100,9 @@ class Batches:
         if since_us < begun_us:
             claim = span_id(execution.id, "claim")
             _add(spans, trace, claim, root, since_us, begun_us, _CLAIM)
-        span = _add(spans, trace, root, b"", since_us, max(since_us, run.completed_us), known)
+        part = execution.part
+        parent = span_id(part.run, RUN) if part and execution.root else b""
+        span = _add(spans, trace, root, parent, since_us, max(since_us, run.completed_us), known)
         span.MergeFromString(_ended(run.status, execution.trigger, execution.attempt))
         late_s = (begun_us - due_us) / SECOND_US
         _add_all(
@@ -108,13 +112,21 @@ class Batches:
         if run.status not in (Status.SUCCESS, Status.CANCELLED):
             why = run.reason or (run.result.error if run.result else "")
             span.status.code, span.status.message = ERROR, why[:WORDS_MAX]
-        if execution.replay_of:
-            _link(span, execution.replay_of, "replay_of")
+        if part is not None:
+            step = {"chronos.workflow.run_id": part.run, "chronos.workflow.step": part.node}
+            _add_all(span.attributes, step)
+            if part.item >= 0:
+                _add_all(span.attributes, {"chronos.workflow.item": part.item})
+        if execution.traceparent:
+            _, caller_trace, caller_span, _ = execution.traceparent.split("-")
+            _link(span, bytes.fromhex(caller_trace), bytes.fromhex(caller_span), "caller")
+        if original := execution.replay_of:
+            _link(span, trace_id(original), span_id(original, RUN), "replay_of")
         if before := self._before.get(ended.job.id):
-            _link(span, before, "before")
+            _link(span, *before, "before")
         if len(self._before) >= JOBS_KEPT:
             self._before.clear()
-        self._before[ended.job.id] = execution.id
+        self._before[ended.job.id] = trace, root
 
     def _known(self, ended: Ended) -> tuple[Call, bytes, bytes]:
         """What the spans of a job's version share, made once: parsing it is quicker."""
@@ -179,8 +191,8 @@ def _add_all(where: Any, attributes: Mapping[str, str | float]) -> None:
             said.double_value = value
 
 
-def _link(span: Any, run: ExecutionId, why: str) -> None:
-    link = span.links.add(trace_id=trace_id(run), span_id=span_id(run, RUN))
+def _link(span: Any, trace: bytes, target: bytes, why: str) -> None:
+    link = span.links.add(trace_id=trace, span_id=target)
     link.attributes.add(key="chronos.link").value.string_value = why
 
 

@@ -38,6 +38,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     options: dict[str, Any]
     secrets: dict[str, str] = {}
     is_sampled: bool = True
+    root: ExecutionId = ""
     captures_output: bool = False
 
     @property
@@ -55,7 +56,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
             "CHRONOS_JOB": f"{self.namespace}/{self.name}",
             "CHRONOS_ATTEMPT": str(self.attempt),
             "CHRONOS_SCHEDULED_TIME": rfc3339(self.scheduled_us) or "",
-            "TRACEPARENT": traceparent(self.execution_id, self.attempt, self.is_sampled),
+            "TRACEPARENT": traceparent(self.execution_id, self.attempt, self.is_sampled, self.root),
         }
 
 
@@ -123,5 +124,6 @@ def order_of(request: Request) -> Order:
         options=spec.target.options,
         secrets=dict(request.secrets),
         is_sampled=request.is_sampled,
+        root=execution.root,
         captures_output=execution.captures_output,
     )

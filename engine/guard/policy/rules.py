@@ -15,6 +15,7 @@ from engine.model.kinds.exception import ExceptionSpec
 from engine.model.kinds.policy import EXECUTION, JOB, Action, PolicySpec, instant_of
 from engine.model.pattern import TooLong
 from engine.model.tags import has_tag, split_tag
+from engine.model.workflow import step_spec
 from engine.model.written import as_written
 
 _PATTERN_SIGNS: Final = frozenset("*?[")
@@ -23,13 +24,17 @@ VALUE_SHOWN: Final = 500
 
 
 class Subject(NamedTuple):
-    """What is judged: a thing and where it belongs; `document` makes it as somebody wrote it."""
+    """A resource that policies check; `document` returns it as the user wrote it.
+
+    `workflow` is the name of the workflow, if the subject is one of its steps.
+    """
 
     type: str
     namespace: str
     name: str
     document: Callable[[], Mapping[str, Any]]
     tags: Mapping[str, str] = {}
+    workflow: str = ""
 
 
 def job_subject(spec: JobSpec, enabled: bool) -> Subject:
@@ -40,6 +45,15 @@ def job_subject(spec: JobSpec, enabled: bool) -> Subject:
 def run_subject(spec: JobSpec) -> Subject:
     """A job, to be judged before it runs."""
     return job_subject(spec, True)._replace(type=EXECUTION)
+
+
+def step_subjects(spec: JobSpec, enabled: bool = True, type_: str = JOB) -> dict[str, Subject]:
+    """The steps of a workflow by node id, each to be judged like a job."""
+    return {
+        node: job_subject(step, enabled)._replace(type=type_, workflow=spec.name)
+        for node in spec.steps
+        if (step := step_spec(spec, node))
+    }
 
 
 class Violation(NamedTuple):
@@ -149,12 +163,12 @@ class _Exception(NamedTuple):
     until_us: Instant
 
     def covers(self, policy: str, rule: str, subject: Subject) -> bool:
-        spec = self.spec
+        spec, names = self.spec, (subject.name, subject.workflow or subject.name)
         return (
             spec.policy == policy
             and spec.rule in ("", rule)
             and self.namespace == subject.namespace
-            and any(fnmatchcase(subject.name, one) for one in spec.about)
+            and any(fnmatchcase(name, pattern) for name in names for pattern in spec.about)
         )
 
 

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from engine.core.ids import Instant, JobId
 from engine.guard.policy.book import Book
-from engine.guard.policy.rules import Policies, Policy, run_subject
+from engine.guard.policy.rules import Policies, Policy, run_subject, step_subjects
 from engine.model.job import Job, JobSpec
 from engine.model.kinds.policy import EXECUTION, Action
 from engine.model.pause import Pause, Scope, ScopeKind
@@ -109,9 +109,11 @@ class RunPolicies:
             return known[1]
         found = []
         if not job.spec.runs_elsewhere:
+            subject = run_subject(job.spec)
             found = [
                 _Verdict(policy, f"policy {one.policy}: {one.message}", one.excepted_until)
-                for policy, one in policies.broken(run_subject(job.spec))
+                for judged in (subject, *step_subjects(job.spec, type_=subject.type).values())
+                for policy, one in policies.broken(judged)
                 if policy.spec.action is Action.DENY
             ]
         if len(passed) >= KEPT_MAX:  # most are of jobs that are gone

@@ -1,4 +1,5 @@
 -- The versions of jobs that ran in [$since, $until), with all that a price may go by.
+-- A workflow among $jobs includes its steps.
 WITH ran AS (
     SELECT job_id, job_version, any_value(job_name) AS job_name, any_value(namespace) AS namespace,
         any_value(tags) AS tags, any_value(url) AS url, any_value(method) AS method,
@@ -6,7 +7,7 @@ WITH ran AS (
     FROM executions
     WHERE completed_at >= make_timestamp($since) AND completed_at < make_timestamp($until)
         AND attempts > 0 AND status <> 'skipped'
-        AND ($jobs IS NULL OR list_contains($jobs::VARCHAR[], job_id))
+        AND ($jobs IS NULL OR list_has_any($jobs::VARCHAR[], [job_id, split_part(job_id, '.', 1)]))
     GROUP BY job_id, job_version
 ),
 said AS (

@@ -7,6 +7,7 @@ from typing import Annotated, Final, Literal
 
 from pydantic import Field, field_validator
 
+from engine.core.ids import JobId
 from engine.model.checked import JobNames, JobTags, Names, TimeZone, names
 from engine.model.kinds import Spec, kind
 from engine.model.resource import key_of
@@ -57,10 +58,10 @@ class BudgetSpec(Spec):
         """The namespaces whose costs it shows."""
         return self.namespaces if self.namespaces and not self.teams else ("",)
 
-    def covers(self, job: str, tags: Mapping[str, str], team: str) -> bool:
+    def covers(self, job_id: JobId, job: str, tags: Mapping[str, str], team: str) -> bool:
         """Whether a job, `namespace/name`, counts."""
         if self.namespaces and job.partition("/")[0] not in self.namespaces:
             return False
         if self.teams and team not in self.teams:
             return False
-        return selects(self.jobs, self.tags, job, tags)
+        return selects(self.jobs, self.tags, job_id, job, tags)

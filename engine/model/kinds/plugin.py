@@ -9,6 +9,7 @@ from typing import Annotated, Any, Final, Literal
 from pydantic import Field, field_validator
 
 from engine.core.durations import parse_duration
+from engine.core.ids import JobId
 from engine.model.checked import Duration, JobNames, JobTags, Names, names
 from engine.model.kinds import Spec, kind
 from engine.model.selecting import selects
@@ -79,8 +80,8 @@ class PluginSpec(Spec):
             raise ValueError(f"has more than {SETTINGS_MAX:,} characters")
         return settings
 
-    def covers(self, namespace: str, name: str, tags: Mapping[str, str]) -> bool:
+    def covers(self, job_id: JobId, namespace: str, name: str, tags: Mapping[str, str]) -> bool:
         """Whether it is about a job."""
         if self.namespaces and namespace not in self.namespaces:
             return False
-        return selects(self.jobs, self.tags, f"{namespace}/{name}", tags)
+        return selects(self.jobs, self.tags, job_id, f"{namespace}/{name}", tags)

@@ -120,7 +120,7 @@ class RuleSpec(Spec):
 
     def covers(self, job: Job) -> bool:
         """Whether it is about a job."""
-        return selects(self.jobs, self.tags, f"{job.namespace}/{job.name}", job.spec.tags)
+        return selects(self.jobs, self.tags, job.id, f"{job.namespace}/{job.name}", job.spec.tags)
 
     def is_quiet(self, at: Instant) -> bool:
         """Whether nobody is to be told at an instant."""

@@ -37,9 +37,12 @@ class TriggerJob(Command, frozen=True, kw_only=True):
     inputs: dict[str, Any] = field(default_factory=dict)
     kept: dict[str, str] = field(default_factory=dict)
     version: int = 0
+    traceparent: str = ""
 
     def needed(self) -> tuple[int, str]:
         """As in `Command`."""
+        if self.traceparent:
+            return 4, "the trace context of a caller"
         if self.version:
             return 3, "a version that is tried"
         return (3, "inputs of workflows") if self.inputs or self.kept else (0, "")

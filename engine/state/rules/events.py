@@ -14,6 +14,7 @@ from engine.core.ids import ExecutionId, Instant
 from engine.model.event_batch import BATCH_BYTES_MAX, EventBatch, Intake, due_us
 from engine.model.execution import Execution, Status, Trigger
 from engine.model.job import Concurrency, Job
+from engine.model.trace_context import traceparent_of_events
 from engine.state.event_batches import (
     PLACES_MAX,
     TAKEN_MAX,
@@ -247,14 +248,15 @@ def start(state: State, command: StartBatches, context: Context) -> Decision:
                 yield from stop(state, state.executions[old], f"replaced by {batch.id}", context)
         yield BatchLeft(id=batch.id)
         if batch.id not in state.executions:
-            yield from _begin(state, job, batch, ready, context.at)
+            yield from _begin(state, job, batch, ready, context)
             begun += 1
     return Accepted(value=begun)
 
 
 def _begin(
-    state: State, job: Job, batch: EventBatch, ready: ReadyBatch, at: Instant
+    state: State, job: Job, batch: EventBatch, ready: ReadyBatch, context: Context
 ) -> Generator[Event, None, None]:
+    at = context.at
     run = Execution(
         id=batch.id,
         job_id=job.id,
@@ -264,6 +266,7 @@ def _begin(
         status=Status.PENDING,
         due_us=at,
         change=ready.change,
+        traceparent=traceparent_of_events(batch.events) if context.level >= 4 else "",
     )
     if ready.error:
         yield ExecutionAdded(execution=run)

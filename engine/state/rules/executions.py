@@ -346,6 +346,7 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
         due_us=context.at,
         replay_of=command.replay_of,
         change=command.change,
+        traceparent=command.traceparent,
     )
     if command.inputs or command.kept:
         yield FlowPrepared(run=execution.id, inputs=command.inputs, kept=command.kept)

@@ -120,6 +120,7 @@ def _go(state: State, going: Going, context: Context) -> Generator[Event, None, 
         planned_us=context.at,
         change=going.change,
         part=Part(run.id, going.node, going.item),
+        root=(run.root or run.id) if context.level >= 4 else "",
         captures_output=context.level >= 4 and going.node in graph_of(state.sent_by(run)).read,
     )
     yield StepBegun(part=Part(run.id, going.node, going.item), execution=identity, at=context.at)

@@ -17,6 +17,7 @@ from engine.dispatch.dispatcher import Request, Unsendable
 from engine.model.execution import AttemptOutcome, AttemptResult
 from tests.kit.door import Door
 from tests.kit.modules import answering, module, plugin
+from tests.kit.steps import SENDERS, create_nightly, start_nightly
 
 PATH = "/api/v1/plugins"
 JOB = {
@@ -257,3 +258,26 @@ async def test_a_run_that_needs_a_plugin_waits_until_its_module_is_compiled(
     assert done.wait(60)
     assert isinstance(found[0], Request)
     assert found[0].job.spec.webhook.body == "new"
+
+
+@pytest.mark.parametrize("selector", [{"tags": ["team:etl"]}, {"jobs": ["nightly"]}])
+async def test_a_plugin_that_selects_a_workflow_reaches_every_step(pair, made, selector):
+    door, client = pair
+    await create_nightly(client)
+    await made({"request": {"body": "signed", "method": "POST"}}, "request", **selector)
+    _, requests = await start_nightly(door, client)
+    bodies = [prepared(door, request).job.spec.webhook.body for request in requests]
+    assert bodies == ["signed"] * len(SENDERS)
+    assert not door.plugins.prepares(await begun(door, client))
+
+
+async def test_before_is_called_once_for_a_workflow_run_and_its_refusal_stops_all_steps(pair, made):
+    door, client = pair
+    await create_nightly(client)
+    name = await made({"refuse": "frozen"}, "before", tags=["team:etl"], on_error="fail")
+    _, requests = await start_nightly(door, client)
+    for request in requests:
+        refusal = prepared(door, request)
+        assert (str(refusal), refusal.is_final) == (f"the plugin {name}: frozen", True)
+    status = (await client.get(f"{PATH}/-/status")).json()["data"]["plugins"][0]
+    assert status["calls"]["before"]["calls"] == 1

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from app.config import load_config
 from app.dispatch_feed import DispatchFeed
 from app.observe.traces import ended as waiting
 from app.observe.traces.calls import call_of
@@ -15,12 +16,15 @@ from app.observe.traces.ended import EndedRuns
 from app.observe.traces.sampling import Sampling
 from app.observe.traces.spans import Batches
 from engine.core.ids import execution_id
-from engine.dispatch.headers import named_identity, traceparent
+from engine.dispatch.headers import identity, named_identity, trace_id, traceparent
 from engine.model.execution import AttemptOutcome, Trigger
+from engine.scheduler.events import DueBatches, ready
+from engine.state.messages.events import StartBatches
 from engine.state.messages.executions import CancelExecution, TriggerJob
 from engine.state.messages.jobs import CreateJobs
 from tests.kit.door import Door, open_door
 from tests.kit.jobs import known, new_job, spec
+from tests.kit.steps import advance, create, create_nightly, start_nightly
 
 SECRET = "canary-5d1f"
 
@@ -236,3 +240,95 @@ def test_each_protocol_is_named_as_everybody_names_it(
     call = call_of(job)
     assert call.name == name
     assert attributes.items() <= call.attributes.items()
+
+
+CALLER = f"00-{'a' * 32}-{'b' * 16}-01"
+
+
+@pytest.fixture
+async def api(tmp_path):
+    config = load_config(None, {"traces": {"to": "jaeger", "endpoint": "http://127.0.0.1:9"}})
+    async with open_door(tmp_path, config) as (door, client):
+        await create_nightly(client)
+        yield Traced(door), client
+
+
+def all_spans(traced):
+    return traced.batches.batch(traced.ended.next(100)).resource_spans[0].scope_spans[0].spans
+
+
+def run_spans(spans):
+    return [span for span in spans if "chronos.execution.id" in said(span)]
+
+
+async def test_a_workflow_run_is_one_trace_with_its_steps_as_children(api):
+    traced, client = api
+    run, requests = await start_nightly(traced.door, client)
+    for request in requests:
+        traced.door.finish(request.execution.id)
+    advance(traced.door)
+    spans = all_spans(traced)
+    assert {span.trace_id for span in spans} == {trace_id(run)}
+    names = {span.span_id: span.name for span in spans}
+    assert {span.name: names.get(span.parent_span_id) for span in run_spans(spans)} == {
+        "default/nightly": None,
+        "default/nightly.load": "default/nightly",
+        "default/nightly.fan": "default/nightly",
+        "default/plain": "default/nightly",
+        "default/inner": "default/nightly",
+        "default/inner.deep": "default/inner",
+    }
+    fan = [said(span) for span in spans if span.name == "default/nightly.fan"]
+    assert {(row["chronos.workflow.run_id"], row["chronos.workflow.item"]) for row in fan} == {
+        (run, 0),
+        (run, 1),
+    }
+    for request in requests:
+        context = named_identity(request)["traceparent"]
+        _, trace, span, _ = context.split("-")
+        assert (trace, names[bytes.fromhex(span)]) == (trace_id(run).hex(), "GET")
+        assert context in identity(request)
+    assert traced.door.history.wait_for(traced.door.store.index, 60)
+    deepest = (await client.get(f"/api/v1/executions/{requests[0].execution.id}")).json()["data"]
+    assert trace_id(run).hex() in deepest["trace_url"]
+
+
+async def test_a_step_that_failed_keeps_its_ancestors_whatever_the_sampling(api):
+    traced, client = api
+    ended = traced.follow(share=0.0)
+    run, (deepest, *others) = await start_nightly(traced.door, client)
+    traced.door.finish(deepest.execution.id, AttemptOutcome.FAILED)
+    traced.door.begin(deepest.execution.id)
+    for request in (deepest, *others):
+        traced.door.finish(request.execution.id)
+    advance(traced.door)
+    names = [span.name for span in run_spans(all_spans(traced))]
+    assert names == ["default/inner.deep", "default/inner", "default/nightly"]
+    assert ended.root_of(deepest.execution.id) == run
+
+
+@pytest.mark.parametrize("way", ["job", "workflow", "event attribute", "event header", "invalid"])
+async def test_a_trace_links_to_the_span_of_its_caller(api, way):
+    traced, client = api
+    door, view = traced.door, traced.door.store.view
+    context = {"traceparent": "00-wrong" if way == "invalid" else CALLER}
+    if way.startswith("event"):
+        await create(client, "triggers", {"name": "paid", "job": "plain"})
+        event = {"id": "e1", "source": "/shop", "type": "paid", "data": {}}
+        if way == "event header":
+            await create(client, "events", event, headers=context)
+        else:
+            await create(client, "events", event | context)
+        due = DueBatches(view)
+        due.rebuild()
+        batches = ready(due.take(door.store.now_us()))
+        door.store.apply(StartBatches(epoch=view.epoch, batches=batches))
+    else:
+        path = "workflows/default/inner" if way == "workflow" else "jobs/default/plain"
+        await create(client, f"{path}/trigger", {}, headers=context)
+    (request,) = advance(door)
+    door.finish(request.execution.id)
+    advance(door)
+    links = [link for span in all_spans(traced) for link in span.links]
+    contexts = [f"00-{link.trace_id.hex()}-{link.span_id.hex()}-01" for link in links]
+    assert contexts == ([] if way == "invalid" else [CALLER])
