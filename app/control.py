@@ -20,6 +20,7 @@ from app.health import (
 )
 from app.keyring import Keyring
 from app.observe.backups import backup_alarms
+from app.observe.repositories import repository_alarms
 from app.observe.sources import SourceStates
 from app.observe.subscriptions import failing
 from app.observe.traces.exporter import TraceExporter
@@ -122,6 +123,7 @@ class Control:
                 *self.sources.alarms(),
                 *self.fleet.alarms(),
                 *region_alarms(self.view, self.scheduler.regions.peer),
+                *repository_alarms(self.view),
                 *self.pull_plans.alarms(),
                 *self.disturbed.alarms(),
                 *failing(self.view, self.view.now_us),

@@ -29,9 +29,13 @@ class Checkout(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Found(msgspec.Struct, omit_defaults=True):
-    """First the commit alone; then each document, or the `digest` of a file that is known."""
+    """First the commit alone; then each document, or the `digest` of a file that is known.
+
+    A file that is skipped, wholly or in part, has the reason in `ignored`.
+    """
 
     commit: str = ""
     path: str = ""
     digest: str = ""
+    ignored: str = ""
     document: dict[str, Any] | None = None

@@ -14,6 +14,7 @@ LENGTH_MAX: Final = 60_000
 SUMMARY_MAX: Final = 140
 """GitHub takes descriptions of so many characters."""
 FIELDS_SHOWN: Final = 8
+IGNORED_SHOWN: Final = 20
 _TICKS: Final = re.compile("`+")
 
 
@@ -41,7 +42,9 @@ def summary(plan: Preview) -> str:
     words = {CREATED: "created", UPDATED: "changed", REMOVED: "removed"}
     counts = {word: plan.count(result) for result, word in words.items()}
     said = ", ".join(f"{count:,} {word}" for word, count in counts.items() if count)
-    return f"{said or 'Nothing changes'}{'; a person is asked first' if plan.asks else ''}"
+    count = len(plan.ignored)
+    ignored = f"; {count:,} file{'s' if count > 1 else ''} ignored" if count else ""
+    return f"{said or 'Nothing changes'}{ignored}{'; a person is asked first' if plan.asks else ''}"
 
 
 def markdown(repository: str, plan: Preview, link: str = "") -> str:
@@ -52,15 +55,14 @@ def markdown(repository: str, plan: Preview, link: str = "") -> str:
     lines.add(f"\n{about}{f' · [Console]({link})' if link else ''}")
     lines.add_list("Why", [code(fault) for fault in plan.faults])
     if plan.asks:
-        lines.add(
-            "\n**So much is removed that a person is asked first.** Until then nothing changes."
-        )
+        lines.add("\n**For these removals, a person is asked first.** Until then nothing changes.")
     before, after = plan.fires
     if before or after:
         lines.add(f"\nFires of these jobs in the next 24 h: {before:,} before, {after:,} after.")
     lines.add_list("Policies warn", [code(warning) for warning in plan.warnings])
     for title, result in (("Removed", REMOVED), ("Changed", UPDATED), ("Created", CREATED)):
         lines.add_list(title, [_line(one) for one in plan.changes if one.result == result])
+    lines.add_list("Ignored", [code(line) for line in plan.ignored[:IGNORED_SHOWN]])
     return "\n".join(lines.said)
 
 

@@ -7,10 +7,13 @@ from functools import reduce
 from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
+from app.gitops.digests import enabled_in
+from app.gitops.plan import is_switched, live_resource
 from app.gitops.planning import differing
 from engine.history.queries import Queries
 from engine.history.readable import Readable
 from engine.history.resource_versions import past_of
+from engine.history.sqlfiles import sql
 from engine.model.job import Document
 from engine.model.synced import Held
 from engine.model.things import JOB
@@ -42,6 +45,27 @@ class Drift:
 
     def edits(self, key: str, held: Held) -> list[Edit]:
         """Those of a thing; none where it is gone, or this node knows nothing of the past."""
+        edits = self._versioned_edits(key, held)
+        if is_switched(self._view, key, held) and all(edit.field != "enabled" for edit in edits):
+            in_git = enabled_in(held.digest)
+            edits.append(Edit("enabled", in_git, not in_git, self._switched_by(key)))
+        return edits
+
+    def changed_by(self, key: str, held: Held) -> str:
+        """The user who last changed a drifted resource; empty if it was deleted."""
+        live = live_resource(self._view, key)
+        if live is None:
+            return ""
+        return self._switched_by(key) if live.version == held.version else live.updated_by
+
+    def _switched_by(self, key: str) -> str:
+        job = self._view.job(key.partition("/")[2])
+        self._history.wait_for(self._view.applied_index, WAIT_S)
+        with self._history.cursor() as db:
+            row = db.execute(sql("job_switched_by"), {"job_id": job.id if job else ""}).fetchone()
+        return str(row[0]) if row else "unknown"
+
+    def _versioned_edits(self, key: str, held: Held) -> list[Edit]:
         self._history.wait_for(self._view.applied_index, WAIT_S)
         versions = self._versions(key)
         past = [one for one in versions if one["version"] >= held.version]

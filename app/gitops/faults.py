@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
+from app.gitops.documents import KUBERNETES
 from app.gitops.plan import Thing
 from engine.core.errors import InvalidDocument, Problem
 
@@ -20,6 +21,12 @@ def placed(problem: Problem, things: Sequence[Thing]) -> Problem:
     thing = things[int(found[1])] if found else things[0]
     field = problem.field[found.end() :] if found else problem.field
     return replace(problem, field=f"{thing.path}: {thing.document.get('name')}.{field}".rstrip("."))
+
+
+def describe_ignored(ignored: Mapping[str, str]) -> list[str]:
+    """Skipped paths as `path: reason`. Kubernetes manifests come last, being least surprising."""
+    paths = sorted(ignored, key=lambda path: (ignored[path] == KUBERNETES, path))
+    return [f"{path}: {ignored[path]}" for path in paths]
 
 
 def words(error: BaseException) -> str:

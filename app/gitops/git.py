@@ -14,7 +14,7 @@ from collections.abc import Container, Iterator, Mapping
 from contextlib import contextmanager
 from hashlib import sha256
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from app.gitops.asked import Checkout
 from engine.core.errors import InvalidDocument, Problem
@@ -30,7 +30,23 @@ _AUTHOR: Final = {
     for role in ("AUTHOR", "COMMITTER")
     for name, text in (("NAME", "Chronos"), ("EMAIL", "chronos@localhost"))
 }
+_SYMLINK: Final = b"120000"
+_SUBMODULE: Final = b"160000"
 _LINE: Final = re.compile(rb"(\d{6}) (\w+) ([0-9a-f]{40,64}) +(\d+|-)\t(.*)", re.DOTALL)
+
+
+class Listing(NamedTuple):
+    """The entries of a tree that may hold documents, by path.
+
+    Attributes:
+        files: the Git hash of each file that is read.
+        links: symbolic links that are named like such a file.
+        ignored: why other entries that could hold documents are not read.
+    """
+
+    files: dict[str, str]
+    links: list[str]
+    ignored: dict[str, str]
 
 
 @contextmanager
@@ -234,30 +250,40 @@ class Git:
         except InvalidDocument:  # Git says nothing of a commit without a signature
             raise _fault(f"commit {commit[:12]} is signed by none of the signers") from None
 
-    def files(self, tree: str, path: str) -> dict[str, str]:
-        """The digest of each file that may have documents, by its path.
+    def files(self, tree: str, path: str) -> Listing:
+        """List the entries below a path that may hold documents.
 
         Raises:
             InvalidDocument: they are too many, or too large.
         """
         within = ["--", f"{path}/"] if path else []
-        found, size = {}, 0
+        found, links, ignored, size = {}, [], {}, 0
         listed = self._run("ls-tree", "-r", "-z", "-l", "--full-tree", tree, *within)
         for line in filter(None, listed.split(b"\0")):
             parts = _LINE.fullmatch(line)
             assert parts is not None, line
             mode, name = parts[1], os.fsdecode(parts[5])
-            is_hidden = any(one.startswith(".") for one in name.split("/"))
-            if mode in (b"100644", b"100755") and name.endswith(ENDINGS) and not is_hidden:
+            if any(part.startswith(".") for part in name.split("/")):
+                continue
+            printable = parts[5].decode(errors="backslashreplace")
+            if mode == _SUBMODULE:
+                ignored[printable] = "submodules are not read"
+            elif mode == _SYMLINK and name.endswith(ENDINGS):
+                links.append(printable)
+            elif mode == _SYMLINK:
+                ignored[printable] = "symbolic links are not followed"
+            elif name.endswith(ENDINGS):
                 found[name] = parts[3].decode()
                 size += int(parts[4])
-        if path and not found:
+            elif name.lower().endswith(ENDINGS):
+                ignored[printable] = "its extension is not in lower case"
+        if path and not (found or links):
             raise _fault(f"has no documents below {path}", "say another path")
         if len(found) > FILES_MAX or size > BYTES_MAX:
             what = f"{len(found):,} files with {size >> 20} MiB"
             most = f"{FILES_MAX:,} files with {BYTES_MAX >> 20} MiB"
             raise _fault(f"has {what}: at most {most}", "say a path within it")
-        return found
+        return Listing(found, links, ignored)
 
     def contents(self, files: Mapping[str, str]) -> Iterator[tuple[str, bytes]]:
         """What stands in files, by their paths."""

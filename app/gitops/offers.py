@@ -12,11 +12,13 @@ from app.files.document import parse
 from app.files.text import decode
 from app.gitops.asked import Checkout
 from app.gitops.comment import code
+from app.gitops.digests import location_of
+from app.gitops.documents import flatten
 from app.gitops.drift import Drift
 from app.gitops.fetcher import Fetcher, ref_of
 from app.gitops.forges import Forge
 from app.gitops.git import opened
-from app.gitops.plan import drifted, version_of
+from app.gitops.plan import drifted, is_switched, live_resource, version_of
 from app.gitops.rewriting import rewritten
 from engine.core.errors import InvalidDocument
 from engine.model.document import Defaults
@@ -24,7 +26,6 @@ from engine.model.job import Job
 from engine.model.kinds.repository import RepositorySpec
 from engine.model.resource import Resource
 from engine.model.synced import Held
-from engine.model.things import JOB
 from engine.state.view import View
 
 TITLE: Final = "Say what was changed in the cluster"
@@ -76,6 +77,7 @@ class Offers:
         things = self._view.synced(one.name).things
         lost = {key: things[key] for key in sorted(drifted(self._view, things))}
         text = "".join(f"{key} {version_of(self._view, key)}\n" for key in lost)
+        text += "".join(key for key, held in lost.items() if is_switched(self._view, key, held))
         return f"<!-- chronos:{one.name}:{sha256(text.encode()).hexdigest()[:16]} -->", lost
 
     async def look(self, one: Resource, spec: RepositorySpec, forge: Forge) -> None:
@@ -109,18 +111,14 @@ class Offers:
 
     async def _written(self, asked: Checkout, lost: Mapping[str, Held], ref: str) -> list[str]:
         """Have a branch say what is so here; what people are told of it, if any of it can be."""
-        live = {key: self._live(key) for key in lost}
-        wanted = {held.digest: live[key] for key, held in lost.items()}
+        live = {key: live_resource(self._view, key) for key in lost}
+        wanted = {location_of(held.digest): live[key] for key, held in lost.items()}
         refused = await asyncio.to_thread(
             write, self._fetcher.folder, asked, wanted, self._defaults, ref
         )
         if refused is None:
             return []
         return await asyncio.to_thread(lambda: [*self._lines(lost, live, refused)])
-
-    def _live(self, key: str) -> Live:
-        kind, _, name = key.partition("/")
-        return self._view.job(name) if kind == JOB else self._view.resource(key)
 
     def _lines(
         self, lost: Mapping[str, Held], live: Mapping[str, Live], refused: Mapping[str, str]
@@ -129,7 +127,7 @@ class Offers:
         for key, held in [*lost.items()][:SHOWN_MAX]:
             about = "" if live[key] else ": deleted here"
             yield f"- {code(key)}{about}"
-            if reason := refused.get(held.digest):
+            if reason := refused.get(location_of(held.digest)):
                 yield f"  - **Not in this change**: {code(reason)}"
             for edit in self._drift.edits(key, held):
                 here = f"{_value(edit.here)} here, set by {code(edit.by)}"
@@ -166,10 +164,11 @@ def write(
     with opened(folder, asked) as git:
         head = git.head()
         git.fetch()
-        there = {path: one for path, one in git.files(head, asked.path).items() if one in blobs}
+        files = git.files(head, asked.path).files
+        there = {path: blob for path, blob in files.items() if blob in blobs}
         for path, data in git.contents(there):
             text = before = decode(data, path)
-            documents = parse(text, path)
+            documents = flatten(parse(text, path))
             for number, said in enumerate(documents):
                 digest = f"{there[path]}.{number}"
                 if digest in wanted:

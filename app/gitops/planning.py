@@ -14,9 +14,9 @@ from app.gate.gate import Gate
 from app.gate.policies import WARNED
 from app.gate.refused import Refused
 from app.gitops.caller import caller_of
-from app.gitops.faults import placed
+from app.gitops.faults import describe_ignored, placed
 from app.gitops.fetcher import Fetcher, ref_of
-from app.gitops.plan import Plan, Thing, file_of, is_much, plan_of, version_of
+from app.gitops.plan import Plan, Thing, known_files, plan_of, version_of
 from app.workbench.costs import seen_by_node
 from app.workbench.planned_costs import Planned, planned_costs
 from engine.core.clock import Clock
@@ -61,7 +61,7 @@ class Preview:
     """What a commit would do.
 
     `faults` say why it would not be taken, and `warnings` what policies say of it; `asks` is
-    whether a person would have to agree to what it removes.
+    whether a person would have to agree to what it removes. `ignored` lists the skipped files.
     """
 
     commit: str
@@ -69,6 +69,7 @@ class Preview:
     faults: Sequence[str] = ()
     warnings: Sequence[str] = ()
     asks: bool = False
+    ignored: Sequence[str] = ()
 
     def count(self, result: str) -> int:
         """How many things are created, updated or removed."""
@@ -118,13 +119,12 @@ class Planner:
             # The merge has to be signed, which nobody can do before.
             asked = structs.replace(asked, ref=ref_of(ref), onto=asked.ref, signers="")
         commit = await self._fetcher.head(asked)
-        digests = sorted({file_of(held) for held in synced.things.values()})
+        digests = await asyncio.to_thread(known_files, self._view, synced)
         try:
             commit, found = await self._fetcher.read(structs.replace(asked, digests=digests))
-            plan = await asyncio.to_thread(plan_of, commit, found, synced)
+            plan = await asyncio.to_thread(plan_of, self._view, one.name, synced, commit, found)
         except InvalidDocument as error:
             return Preview(commit, faults=[str(problem) for problem in error.problems])
-        gone = plan.gone(synced)
         check = _Check(self._view, self._gate, caller_of(one.name, spec), self._clock.now_us())
         gathered: dict[object, Violation] = {}
         token = WARNED.set(gathered)
@@ -137,13 +137,14 @@ class Planner:
         costs = await asyncio.to_thread(planned_costs, seen, [*check.jobs.values()], now)
         words = {key: one["words"] for key, one in zip(check.jobs, costs, strict=True) if one}
         priced = [one._replace(cost=words.get(one.thing, "")) for one in check.changes]
-        changes = [*priced, *await asyncio.to_thread(check.removals, gone)]
+        changes = [*priced, *await asyncio.to_thread(check.removals, plan.deleted)]
         return Preview(
             commit,
             changes=sorted(changes, key=lambda change: change.thing),
             faults=check.faults,
             warnings=[f"{one.title}: {one.message}" for one in gathered.values()],
-            asks=is_much(gone, synced, spec.removals),
+            asks=plan.needs_approval(synced, spec.removals),
+            ignored=describe_ignored(plan.ignored),
         )
 
 

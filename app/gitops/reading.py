@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from pathlib import Path
 
 from app.files.document import parse
 from app.files.text import decode
 from app.gitops.asked import Checkout, Found
+from app.gitops.documents import flatten, reason_to_ignore
 from app.gitops.git import Git, opened
 from engine.core.errors import InvalidDocument, Problem
 
@@ -41,28 +43,31 @@ def read(folder: Path, asked: Checkout) -> Iterator[Found]:
 
 
 def _documents(git: Git, tree: str, asked: Checkout) -> Iterator[Found]:
-    files = git.files(tree, asked.path)
+    files, links, ignored = git.files(tree, asked.path)
     known = {*asked.digests}
-    problems: list[Problem] = []
+    problems = [Problem(path, "is a symbolic link", "commit the file itself") for path in links]
     fresh = {path: digest for path, digest in files.items() if digest not in known}
-    yield from (Found(digest=digest) for digest in files.values() if digest in known)
+    yield from (Found(path=path, ignored=reason) for path, reason in ignored.items())
+    for path, digest in files.items():
+        if digest in known:
+            yield Found(path=_printable(path), digest=digest)
     for path, data in git.contents(fresh):
         try:
-            documents = parse(decode(data, path), path)
+            yield from _documents_of(_printable(path), fresh[path], data)
         except InvalidDocument as error:
             problems += error.problems
-            continue
-        for number, document in enumerate(documents):
-            if is_ours(document):
-                yield Found(path=path, digest=f"{fresh[path]}.{number}", document=document)
     if problems:
         raise InvalidDocument(problems)
 
 
-def is_ours(document: object) -> bool:
-    """Whether a document is for Chronos: others may lie beside, such as those of Kubernetes.
+def _documents_of(path: str, digest: str, data: bytes) -> Iterator[Found]:
+    for index, document in enumerate(flatten(parse(decode(data, path), path))):
+        if reason := reason_to_ignore(document, path):
+            yield Found(path=path, ignored=reason)
+        else:
+            yield Found(path=path, digest=f"{digest}.{index}", document=document)
 
-    >>> is_ours({"kind": "job"}), is_ours({"kind": "Pod", "apiVersion": "v1"}), is_ours([])
-    (True, False, False)
-    """
-    return isinstance(document, dict) and "kind" in document and "apiVersion" not in document
+
+def _printable(path: str) -> str:
+    """A path that can be encoded as JSON even if it is not valid UTF-8."""
+    return os.fsencode(path).decode(errors="backslashreplace")

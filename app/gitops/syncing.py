@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine, Iterable, Sequence
+from collections.abc import Callable, Coroutine, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -11,21 +11,23 @@ import structlog
 from msgspec import structs
 
 from app.gate.gate import Gate
+from app.gate.refused import Refused
 from app.gitops.caller import caller_of
 from app.gitops.faults import placed, words
 from app.gitops.fetcher import Fetcher
-from app.gitops.plan import Plan, Thing, drifted, file_of, is_much, plan_of, version_of
+from app.gitops.plan import Plan, Thing, drifted, known_files, plan_of, version_of
+from app.gitops.removal import remove
 from engine.core.clock import Clock
 from engine.core.containment import report_item_failure
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, InvalidDocument, NotReady, OutcomeUnknown
 from engine.core.ids import Instant, new_request_id
 from engine.dispatch.secrets import OpenConnection
+from engine.model.job_references import creation_order
 from engine.model.kinds import KINDS
 from engine.model.kinds.repository import RepositorySpec
 from engine.model.resource import REPOSITORY, Resource
 from engine.model.synced import Held, Synced
-from engine.model.things import JOB
 from engine.raft.store import Store
 from engine.state.messages.repositories import NoteSync
 
@@ -105,7 +107,7 @@ class Repositories:
         interval = parse_duration(one.body.get("interval", "1m"))
         if now - looked_us >= interval:
             return "time"
-        heals = one.body.get("drift", "heal") == "heal" and not synced.fault
+        heals = one.body.get("drift", "heal") == "heal" and not (synced.fault or synced.removing)
         if heals and await asyncio.to_thread(drifted, view, synced.things):
             return "drift"
         return ""
@@ -140,30 +142,30 @@ class Repositories:
             await self._fetcher.head(asked) == synced.tried
         ):
             return
-        # Files are read again that have something which is not as they say.
-        kept = {file_of(held) for held in synced.things.values()}
-        kept -= {file_of(synced.things[key]) for key in lost}
-        commit, found = await self._fetcher.read(structs.replace(asked, digests=sorted(kept)))
-        plan = await asyncio.to_thread(plan_of, commit, found, synced)
-        gone = plan.gone(synced)
-        if is_much(gone, synced, spec.removals) and synced.agreed != commit:
-            if synced.removing != gone or synced.tried != commit:
-                await self._note(one, commit, removing=gone)
+        view, reverted = self._store.view, frozenset(lost)
+        digests = await asyncio.to_thread(known_files, view, synced, reverted)
+        commit, found = await self._fetcher.read(structs.replace(asked, digests=digests))
+        plan = await asyncio.to_thread(plan_of, view, one.name, synced, commit, found, reverted)
+        if plan.needs_approval(synced, spec.removals) and synced.agreed != commit:
+            if synced.removing != plan.gone or synced.tried != commit:
+                await self._note(one, commit, removing=plan.gone)
             return
-        kept_now: dict[str, Held] = {}
+        kept_now = dict(plan.moved)
         try:
             await self._apply(one, spec, plan, kept_now)
-            await self._remove(one, spec, gone)
+            await remove(view, self._gate, plan.deleted, caller_of(one.name, spec), FROM_GIT)
         except (ChronosError, ExceptionGroup) as error:
             fault = words(error)
-            if fault != synced.fault or any(
+            if (fault, commit) != (synced.fault, synced.tried) or any(
                 synced.things.get(key) != held for key, held in kept_now.items()
             ):
                 # What was written is the repository's from now on, also if it says otherwise next.
                 await self._note(one, commit, kept=kept_now, fault=fault)
             return
-        if kept_now or gone or synced.commit != commit or synced.fault or synced.removing:
-            await self._note(one, commit, kept=kept_now, gone=gone)
+        ignored = plan.ignored if view.level() >= 4 and plan.ignored != synced.ignored else None
+        is_changed = kept_now or plan.gone or ignored is not None or synced.commit != commit
+        if is_changed or synced.fault or synced.removing:
+            await self._note(one, commit, kept=kept_now, gone=plan.gone, ignored=ignored)
 
     # ---- writing ----------------------------------------------------------------------------
 
@@ -191,6 +193,8 @@ class Repositories:
                 self._gate.resources.apply(told, actor=actor, request_id=new_request_id()),
             )
         new = [thing for thing in jobs if view.job(thing.name) is None]
+        if len(new) > CREATED_AT_ONCE:
+            new = await asyncio.to_thread(_referenced_first, new)
         for first in range(0, len(new), CREATED_AT_ONCE):
             part = new[first : first + CREATED_AT_ONCE]
             documents = [thing.as_job() for thing in part]
@@ -198,35 +202,39 @@ class Repositories:
                 part,
                 self._gate.jobs.create(documents, actor=actor, request_id=new_request_id()),
             )
-        at_once = asyncio.Semaphore(AT_ONCE)
+        at_once, conflicting = asyncio.Semaphore(AT_ONCE), list[Thing]()
 
         async def update(thing: Thing) -> None:
+            edit = self._gate.jobs.update(
+                thing.name,
+                thing.as_job(),
+                actor=actor,
+                request_id=new_request_id(),
+                comment=FROM_GIT,
+            )
+            await do([thing], edit)
+
+        async def try_update(thing: Thing) -> None:
             async with at_once:
-                edit = self._gate.jobs.update(
-                    thing.name,
-                    thing.as_job(),
-                    actor=actor,
-                    request_id=new_request_id(),
-                    comment=FROM_GIT,
-                )
-                await do([thing], edit)
+                try:
+                    await update(thing)
+                except Refused as error:
+                    if error.code != "CONFLICT":
+                        raise
+                    conflicting.append(thing)
 
         async with asyncio.TaskGroup() as tasks:
             for thing in jobs:
                 if thing.key not in kept:
-                    tasks.create_task(update(thing))
-
-    async def _remove(self, one: Resource, spec: RepositorySpec, gone: Iterable[str]) -> None:
-        actor, view = caller_of(one.name, spec), self._store.view
-        for key in gone:
-            kind, _, name = key.partition("/")
-            how = {"actor": actor, "request_id": new_request_id()}
-            if kind == JOB:
-                if view.job(name) is not None:
-                    await self._gate.jobs.delete(name, **how)
-            elif (resource := view.resource(key)) is not None:
-                await self._gate.resources.delete(resource, **how, comment=FROM_GIT)
+                    tasks.create_task(try_update(thing))
+        # A reversed dependency forms a cycle until the other job is updated.
+        for thing in _referenced_first(conflicting):
+            await update(thing)
 
     async def _note(self, one: Resource, commit: str, **how: Any) -> None:
         command = NoteSync(epoch=self._epoch(), repository=one.name, commit=commit, **how)
         await self._store.propose(command, actor=self._node)
+
+
+def _referenced_first(jobs: Sequence[Thing]) -> list[Thing]:
+    return [jobs[index] for index in creation_order([job.document for job in jobs])]

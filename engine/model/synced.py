@@ -23,6 +23,7 @@ class Synced(Record, frozen=True, kw_only=True):
     `things` are those that it brought, by `kind/namespace/name`. A `fault` says why `tried`, the
     latest commit, is not there yet; or `removing` has what it would remove, for a person to agree:
     `agreed` is the commit to which one has. `asked_us` is when somebody wanted it looked at.
+    `ignored` maps the paths that were skipped in `commit` to the reason.
     """
 
     commit: str = ""
@@ -33,3 +34,4 @@ class Synced(Record, frozen=True, kw_only=True):
     removing: tuple[str, ...] = ()
     agreed: str = ""
     asked_us: Instant = 0
+    ignored: dict[str, str] = field(default_factory=dict)

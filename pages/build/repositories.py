@@ -82,7 +82,7 @@ def _one(console: Console, one: Mapping[str, Any]) -> None:
         if removing := one["removing"]:
             st.markdown(
                 f"Commit `{one['tried'][:SHORT]}` removes {counted(len(removing), 'thing')}. "
-                "That is much, so somebody has to agree:"
+                "This needs approval:"
             )
             _list(removing)
             effect = f"{counted(len(removing), 'thing')} are deleted, and all else is synced."
@@ -90,6 +90,7 @@ def _one(console: Console, one: Mapping[str, Any]) -> None:
         if changed := one["drifted"]:
             st.markdown("Set here, and otherwise in Git:")
             _list([line for thing in changed for line in _edits(thing)])
+        _ignored(one)
         if not (removing or changed or one["fault"]):
             st.caption("The cluster has what the repository says.")
         if st.button("Look now", icon=":material/sync:", key="sync_now"):
@@ -113,6 +114,7 @@ def _plan(console: Console, name: str) -> None:
         st.markdown(f":red[{plain(fault)}]")
     for warning in plan["warnings"]:
         st.markdown(f":orange[{plain(warning)}]")
+    _ignored(plan)
     if changes := plan["changes"]:
         _changes(changes)
     if branch and changes and not plan["faults"]:
@@ -162,6 +164,12 @@ def _edits(thing: Mapping[str, Any]) -> Iterator[str]:
     yield f"{thing['thing']} by {thing['by']}" if thing["by"] else f"{thing['thing']} was deleted"
     for edit in thing.get("fields", ()):
         yield f"  {edit['field']}: {edit['here']!r} by {edit['by']}, {edit['git']!r} in Git"
+
+
+def _ignored(result: Mapping[str, Any]) -> None:
+    if ignored := result.get("ignored"):
+        st.markdown("Ignored files:")
+        _list(ignored)
 
 
 def _list(lines: list[str]) -> None:

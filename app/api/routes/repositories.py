@@ -26,6 +26,7 @@ from app.api.schemas.repositories import (
 )
 from app.gitops.comment import fires_words, summary
 from app.gitops.drift import Drift
+from app.gitops.faults import describe_ignored
 from app.gitops.plan import drifted
 from app.gitops.planning import CREATED, REMOVED, UPDATED, Preview
 from app.services import Services
@@ -39,7 +40,6 @@ from engine.model.kinds import KINDS
 from engine.model.reader import Reader
 from engine.model.resource import REPOSITORY, Resource, key_of
 from engine.model.signatures import Hook
-from engine.model.things import JOB
 
 router = ApiRouter(
     prefix="/api/v1/repositories",
@@ -50,6 +50,7 @@ router = ApiRouter(
 hooks = ApiRouter(prefix="/hooks/-/repositories", needs="", tags=["repositories"])
 BRANCH: Final = r"[A-Za-z0-9_][A-Za-z0-9._/-]*"
 DRIFTED_SHOWN: Final = 100
+IGNORED_SHOWN: Final = 100
 CHANGES_SHOWN: Final = 1_000
 
 
@@ -93,6 +94,7 @@ def _shown(services: Services, one: Resource) -> Document:
     else:
         state = "synced" if synced.commit else "new"
     changed = drifted(services.view, synced.things)
+    drift = Drift(services.view, services.history)
     return {
         "repository": one.name,
         "state": state,
@@ -102,16 +104,12 @@ def _shown(services: Services, one: Resource) -> Document:
         "fault": synced.fault,
         "things": len(synced.things),
         "removing": list(synced.removing),
+        "ignored": describe_ignored(synced.ignored)[:IGNORED_SHOWN],
         "drifted": [
-            {"thing": key, "by": _changed_by(services, key)} for key in changed[:DRIFTED_SHOWN]
+            {"thing": key, "by": drift.changed_by(key, synced.things[key])}
+            for key in changed[:DRIFTED_SHOWN]
         ],
     }
-
-
-def _changed_by(services: Services, key: str) -> str:
-    kind, _, name = key.partition("/")
-    found = services.view.job(name) if kind == JOB else services.view.resource(key)
-    return found.updated_by if found else ""
 
 
 @router.get("/{ref:jobref}/-/plan", responses=documents(200, Envelope[RepositoryPlan], 400, 404))
@@ -146,6 +144,7 @@ def _planned(one: Resource, plan: Preview) -> Document:
         "asks": plan.asks,
         "faults": plan.faults,
         "warnings": plan.warnings,
+        "ignored": plan.ignored[:IGNORED_SHOWN],
         "changes": [
             {
                 "thing": change.thing,

@@ -37,6 +37,7 @@ class RepositoryStatus(Shape):
     fault: str = Field(description="Why the cluster does not have that.")
     things: int = Field(description="How many it brought that are here.")
     removing: list[str] = Field(description="What the latest commit removes, if a person is asked.")
+    ignored: list[str] = Field([], description="The first 100 skipped files, as `path: reason`.")
     drifted: list[Drifted] = Field(description="The first of them.")
 
 
@@ -72,6 +73,7 @@ class RepositoryPlan(Shape):
     asks: bool = Field(description="Whether a person has to agree to the removals.")
     faults: list[str] = Field(description="Why it would not be taken.")
     warnings: list[str] = Field(description="What policies warn of.")
+    ignored: list[str] = Field([], description="The first 100 skipped files, as `path: reason`.")
     changes: list[PlannedChange] = Field(description="The first 1,000.")
 
 

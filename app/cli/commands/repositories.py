@@ -30,9 +30,13 @@ def _lines(one: Json) -> list[str]:
         for thing in one["drifted"]
         for edit in thing.get("fields") or [{"by": thing["by"]}]
     ]
-    plain = {title: value for title, value in one.items() if title != "drifted"}
+    plain = {title: value for title, value in one.items() if title not in ("drifted", "ignored")}
     more = ["", "Set here, and otherwise in Git:", *rows(edits, EDITS)] if edits else []
-    return [*fields(plain), *more]
+    return [*fields(plain), *more, *_ignored_lines(one)]
+
+
+def _ignored_lines(result: Json) -> list[str]:
+    return [f"ignored: {line}" for line in result.get("ignored", ())]
 
 
 add_status(app, "repository", COLUMNS, "Say how far the cluster is.", _lines)
@@ -61,7 +65,8 @@ def _plan_lines(found: dict[str, Any]) -> list[str]:
         changes = [one | {"fields": ", ".join(one["fields"])} for one in found["changes"]]
         lines += ["", *rows(changes, CHANGES)]
     notes = (("refused", found["faults"]), ("warning", found["warnings"]))
-    return lines + [f"{title}: {text}" for title, texts in notes for text in texts]
+    lines += [f"{title}: {text}" for title, texts in notes for text in texts]
+    return lines + _ignored_lines(found)
 
 
 @app.command()

@@ -6062,6 +6062,8 @@ class RepositoryPlan(TypedDict):
     """Why it would not be taken."""
     warnings: list[str]
     """What policies warn of."""
+    ignored: NotRequired[list[str]]
+    """The first 100 skipped files, as `path: reason`."""
     changes: list[PlannedChange]
     """The first 1,000."""
 
@@ -6165,6 +6167,8 @@ class RepositoryStatus(TypedDict):
     """How many it brought that are here."""
     removing: list[str]
     """What the latest commit removes, if a person is asked."""
+    ignored: NotRequired[list[str]]
+    """The first 100 skipped files, as `path: reason`."""
     drifted: list[Drifted]
     """The first of them."""
 

@@ -14,6 +14,7 @@ class NoteSync(Command, frozen=True, kw_only=True):
     """A commit was tried: `kept` are the things that it brought or changed, `gone` the others.
 
     The rest is as in `Synced`; without a `fault` and `removing` the cluster has all of it.
+    `ignored` is set only from level 4 on; None leaves it unchanged.
     """
 
     LEVEL = 3
@@ -27,6 +28,7 @@ class NoteSync(Command, frozen=True, kw_only=True):
     gone: tuple[str, ...] = ()
     fault: str = ""
     removing: tuple[str, ...] = ()
+    ignored: dict[str, str] | None = None
 
 
 class AskSync(Command, frozen=True, kw_only=True):

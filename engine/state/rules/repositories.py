@@ -34,6 +34,7 @@ def note(state: State, command: NoteSync, context: Context) -> Decision:
         tried=command.commit,
         fault=command.fault,
         removing=command.removing,
+        ignored=known.ignored if command.ignored is None else command.ignored,
     )
     yield RepositorySynced(repository=command.repository, synced=now)
     return Accepted()

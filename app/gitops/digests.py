@@ -1,0 +1,53 @@
+"""The digest that records which document a synced resource came from.
+
+Its form is `BLOB.INDEX.CONTENT.SWITCH`: the file's Git hash, the document's index in the file, a
+hash of the parsed document, and `on` or `off` if the document sets `enabled`. Below log level 4
+only the first two parts are stored.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from hashlib import sha256
+from typing import Any, Final
+
+_SWITCHES: Final = {"on": True, "off": False}
+
+
+def full_digest(location: str, document: Mapping[str, Any]) -> str:
+    """The digest of the document at `BLOB.INDEX`. Comments and key order do not affect CONTENT."""
+    content = sha256(json.dumps(document, sort_keys=True).encode()).hexdigest()[:16]
+    switch = next((text for text, on in _SWITCHES.items() if document.get("enabled") is on), "")
+    return f"{location}.{content}.{switch}"
+
+
+def file_of(digest: str) -> str:
+    """The Git hash of the document's file."""
+    return digest.partition(".")[0]
+
+
+def location_of(digest: str) -> str:
+    """`BLOB.INDEX`."""
+    return ".".join(digest.split(".")[:2])
+
+
+def is_short(digest: str) -> bool:
+    """Whether only the location was stored."""
+    return digest.count(".") == 1
+
+
+def enabled_in(digest: str) -> bool | None:
+    """The document's `enabled`, or None if it leaves that to the cluster."""
+    return _SWITCHES.get(digest.rpartition(".")[2])
+
+
+def is_same_document(before: str, after: str) -> bool:
+    """Whether two digests are known to stand for documents with equal content.
+
+    >>> is_same_document("a.0.x.on", "b.1.x.on"), is_same_document("a.0", "b.0.x.on")
+    (True, False)
+    """
+    if is_short(before) or is_short(after):
+        return location_of(before) == location_of(after)
+    return before.split(".")[2] == after.split(".")[2]

@@ -1,0 +1,73 @@
+"""Sorts the contents of a file into documents for Chronos, foreign documents and mistakes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, Final
+
+from engine.core.errors import InvalidDocument, Problem
+
+KUBERNETES: Final = "it has a document with an apiVersion"
+NO_KIND: Final = "it has a document without a kind"
+
+
+def flatten(documents: Iterable[Any]) -> list[Any]:
+    """Replace lists of Chronos documents, such as `chronosctl job list` prints, by their items.
+
+    >>> flatten([[{"name": "a", "schedule": "@daily", "webhook": {}}], [1, 2]])
+    [{'kind': 'job', 'name': 'a', 'schedule': '@daily', 'webhook': {}}, [1, 2]]
+    """
+    flat = []
+    for document in documents:
+        is_wrapped = isinstance(document, dict) and set(document) == {"jobs"}
+        items = document["jobs"] if is_wrapped else document
+        if isinstance(items, list) and any(map(_resembles_ours, items)):
+            flat += [{"kind": "job", **item} if _resembles_job(item) else item for item in items]
+        else:
+            flat.append(document)
+    return flat
+
+
+def reason_to_ignore(document: object, path: str) -> str:
+    """Why a document is not for Chronos; empty if it is.
+
+    Raises:
+        InvalidDocument: it seems meant for Chronos, so ignoring it would hide a mistake.
+    """
+    if not isinstance(document, dict):
+        return NO_KIND
+    if "apiVersion" in document:
+        if _is_our_kind(document.get("kind")):
+            reason = f"has a {document['kind']} with an apiVersion"
+            raise InvalidDocument([Problem(path, reason, "remove the apiVersion")])
+        return KUBERNETES
+    if "kind" in document:
+        return ""
+    if _resembles_ours(document):
+        reason = f"{document.get('name', 'a document')} has no kind"
+        raise InvalidDocument([Problem(path, reason, "add it in lower case, such as kind: job")])
+    return NO_KIND
+
+
+def _resembles_ours(document: object) -> bool:
+    if not isinstance(document, dict):
+        return False
+    kinds = (value for key, value in document.items() if key.lower() == "kind")
+    return _resembles_job(document) or any(map(_is_our_kind, kinds))
+
+
+def _resembles_job(document: object) -> bool:
+    if not isinstance(document, dict):
+        return False
+    return {"name", "schedule"} <= document.keys() and bool({"webhook", "dispatch"} & {*document})
+
+
+def _is_our_kind(kind: object) -> bool:
+    if not isinstance(kind, str) or not kind.islower():
+        return False
+    if kind in ("job", "workflow"):
+        return True
+    # Imported late, because a process is started for every commit and seldom gets here.
+    from engine.model.kinds import KINDS
+
+    return kind in KINDS

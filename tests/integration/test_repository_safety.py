@@ -1,0 +1,183 @@
+"""Git sync never reports `synced` while it skips, duplicates or fails to remove something."""
+
+from __future__ import annotations
+
+import gc
+
+import pytest
+import yaml
+
+from app.files.document import write_yaml
+from app.notify import notifier
+from engine.model.synced import Held
+from engine.state.messages.repositories import NoteSync
+from tests.integration.test_repositories import keeping
+from tests.integration.test_supervision import create, running_node, until, webhook  # noqa: F401
+from tests.kit.cluster import free_ports
+from tests.kit.git_server import git_server
+from tests.kit.repositories import job
+
+pytestmark = pytest.mark.external
+
+
+def workflow(name, runs):
+    nodes = {"a": {"type": "job", "config": {"job": runs}}}
+    return yaml.safe_dump({"kind": "workflow", "name": name, "nodes": nodes})
+
+
+def is_enabled(keeper, name):
+    return keeper.door.store.view.job(f"default/{name}").enabled
+
+
+async def test_resources_are_removed_before_what_they_refer_to(tmp_path):
+    documents = [
+        "kind: semaphore\nname: db\n",
+        job("src", semaphores="[db]"),
+        job("dst", dependencies="[src]"),
+        workflow("flow", "dst"),
+        job("cycle", dependencies="[loop]"),
+        workflow("loop", "cycle"),
+        "kind: trigger\nname: t\njob: flow\n",
+    ]
+    async with keeping(tmp_path) as (forge, keeper):
+        forge.commit({"all.yaml": "---\n".join(documents), "b.yaml": job("b")})
+        assert (await keeper.look())["things"] == 8
+        commit = forge.commit({"all.yaml": None, "b.yaml": None})
+        await keeper.post("triggers", {"name": "manual", "job": "b"})
+        await keeper.now()
+        await keeper.post("repositories/ops/-/sync", {"agreed": commit})
+        fault = (await keeper.look())["fault"]
+        assert fault.startswith("job/default/b: cannot be removed: the trigger default/manual")
+        assert (keeper.jobs(), keeper.door.store.view.resources("semaphore")) == ({"b"}, [])
+        await keeper.client.delete("/api/v1/triggers/manual")
+        assert ((await keeper.now())["state"], keeper.jobs()) == ("synced", set())
+
+
+async def test_a_mistyped_or_linked_file_fails_the_sync_and_deletes_nothing(tmp_path):
+    async with keeping(tmp_path) as (forge, keeper):
+        forge.commit({"a.yaml": job("a"), "b.yaml": job("b"), "c.yaml": job("c")})
+        await keeper.look()
+        (forge.tree / "b.yaml").rename(forge.tree / "b.txt")
+        (forge.tree / "b.yaml").symlink_to("b.txt")
+        forge.commit({"a.yaml": job("a").replace("kind", "Kind"), "c.yaml": job("c", apiVersion=1)})
+        status = await keeper.now()
+        assert (status["state"], keeper.jobs()) == ("failing", {"a", "b", "c"})
+        assert all(f"{name}.yaml: " in status["fault"] for name in "abc")
+
+
+async def test_a_list_of_jobs_is_read_and_ignored_files_are_listed(tmp_path):
+    async with keeping(tmp_path) as (forge, keeper):
+        await keeper.post(
+            "jobs", {"name": "a", "schedule": "@daily", "webhook": {"url": "http://h"}}
+        )
+        listed = (await keeper.client.get("/api/v1/jobs")).json()["data"]["jobs"]
+        await keeper.client.delete("/api/v1/jobs/default/a")
+        mixed = job("b") + "---\nreplicas: 2\n"
+        commit = forge.commit(
+            {"jobs.yaml": write_yaml(listed), "mixed.yaml": mixed, "x/c.yaml": job("c")}
+        )
+        await keeper.look()
+        assert keeper.jobs() == {"a", "b", "c"}
+        forge.git("rm", "-r", "x")
+        forge.git("update-index", "--add", "--cacheinfo", f"160000,{commit},x")
+        forge.git("commit", "--message=move a folder into a submodule")
+        ignored = ["mixed.yaml: it has a document without a kind", "x: submodules are not read"]
+        plan = (await keeper.client.get("/api/v1/repositories/ops/-/plan")).json()["data"]
+        assert (plan["ignored"], "2 files ignored" in plan["summary"]) == (ignored, True)
+        status = await keeper.now()
+        assert (status["state"], status["removing"]) == ("asking", ["job/default/c"])
+        await keeper.post("repositories/ops/-/sync", {"agreed": status["tried"]})
+        assert (await keeper.look())["ignored"] == ignored
+
+
+async def test_a_job_cannot_be_defined_in_two_files_or_repositories(tmp_path):
+    async with keeping(tmp_path, path="first") as (forge, keeper):
+        view = keeper.door.store.view
+        forge.commit({"first/a.yaml": job("a")})
+        await keeper.look()
+        forge.commit({"first/b.yaml": job("a", "@hourly")})
+        assert (
+            "first/b.yaml: has job/default/a, and so has first/a.yaml"
+            in (await keeper.now())["fault"]
+        )
+        forge.commit({"first/b.yaml": None, "second/a.yaml": job("a", "@hourly")})
+        second = {"name": "two", "url": "/jobs.git", "connection": "forge", "path": "second"}
+        await keeper.post("repositories", second)
+        await keeper.syncing.look(view.resource("repository//two"), is_forced=True)
+        assert "so has the repository ops" in view.synced("two").fault
+        assert view.job("default/a").spec.schedule == "@daily"
+
+
+async def test_a_file_that_was_applied_in_part_is_applied_again(tmp_path):
+    async with keeping(tmp_path) as (forge, keeper):
+        forge.commit({"a.yaml": "kind: semaphore\nname: db\n---\n" + job("a", semaphores="[x]")})
+        await keeper.look()
+        assert (await keeper.now())["state"] == "failing"
+        await keeper.post("semaphores", {"name": "x"})
+        assert ((await keeper.now())["state"], keeper.jobs()) == ("synced", {"a"})
+
+
+async def test_a_dependency_is_reversed_in_one_commit(tmp_path, monkeypatch):
+    monkeypatch.setattr("app.gitops.syncing.AT_ONCE", 1)
+    monkeypatch.setattr("app.gitops.syncing.CREATED_AT_ONCE", 1)
+    async with keeping(tmp_path) as (forge, keeper):
+        forge.commit({"a.yaml": job("a", dependencies="[b]") + "---\n" + job("b")})
+        assert (await keeper.look())["state"] == "synced"
+        forge.commit({"a.yaml": job("b", dependencies="[a]") + "---\n" + job("a")})
+        assert (await keeper.now())["state"] == "synced"
+
+
+async def test_reported_drift_stays_until_the_document_changes(tmp_path):
+    async with keeping(tmp_path, drift="report") as (forge, keeper):
+        forge.commit({"a.yaml": job("a", enabled="true")})
+        await keeper.look()
+        await keeper.post("jobs/default/a/disable", None)
+        forge.commit({"a.yaml": f"# note\n{job('b')}---\n{job('a', enabled='true')}"})
+        (drift,) = (await keeper.now())["drifted"]
+        assert drift["fields"] == [
+            {"field": "enabled", "git": True, "here": False, "by": "anonymous"}
+        ]
+        assert (drift["by"], is_enabled(keeper, "a")) == ("anonymous", False)
+        forge.commit({"a.yaml": f"{job('b')}---\n{job('a', '@hourly', enabled='true')}"})
+        assert ((await keeper.now())["drifted"], is_enabled(keeper, "a")) == ([], True)
+
+
+async def test_enabled_is_healed_only_if_the_document_sets_it(tmp_path):
+    async with keeping(tmp_path) as (forge, keeper):
+        forge.commit({"a.yaml": job("a", enabled="true"), "b.yaml": job("b")})
+        await keeper.look()
+        await keeper.post("jobs/default/a/disable", None)
+        await keeper.post("jobs/default/b/enable", None)
+        assert not (await keeper.look())["drifted"]
+        assert (is_enabled(keeper, "a"), is_enabled(keeper, "b")) == (True, True)
+
+
+async def test_an_upgrade_does_not_enable_a_job_that_was_disabled_before(tmp_path):
+    async with keeping(tmp_path) as (forge, keeper):
+        store = keeper.door.store
+        commit = forge.commit({f"{name}.yaml": job(name, enabled="true") for name in "ab"})
+        await keeper.look()
+        short = {
+            key: Held(held.version, ".".join(held.digest.split(".")[:2]))
+            for key, held in store.view.synced("ops").things.items()
+        }
+        store.apply(NoteSync(epoch=store.view.epoch, repository="ops", commit=commit, kept=short))
+        await keeper.post("jobs/default/a/disable", None)
+        await keeper.now()
+        await keeper.post("jobs/default/b/disable", None)
+        await keeper.look()
+        assert (is_enabled(keeper, "a"), is_enabled(keeper, "b")) == (False, True)
+
+
+async def test_a_failing_sync_opens_an_incident(tmp_path, monkeypatch, webhook, request):  # noqa: F811  # the fixture
+    monkeypatch.setattr(notifier, "LOOK_US", 0)
+    request.addfinalizer(gc.unfreeze)
+    with git_server(tmp_path / "forge") as forge:
+        async with running_node(tmp_path, "n1", *free_ports(1)) as (_, client):
+            await create(client, "channels", name="ops", address=webhook.url)
+            await create(client, "repositories", name="jobs", url=f"{forge.url}/jobs.git")
+            title = "Git sync of the repository jobs fails"
+            await until(lambda: title in webhook.titles("opened"), "the incident is opened")
+            await client.patch("/api/v1/repositories/jobs", json={"enabled": False})
+            status = await client.get("/api/v1/cluster/status")
+            assert title not in status.text
