@@ -128,7 +128,7 @@ async def test_a_pull_request_says_what_it_changes_in_one_comment(
         project.push("hourly", {"a.yaml": on("a", "@weekly")}, "hourly")
         await project.look()
         (text,) = project.comments(number)
-        assert "1 fire a day" not in text.partition("**Changed**")[2].partition("**Created**")[0]
+        assert "24 fires" not in text.partition("**Changed**")[2].partition("**Created**")[0]
         assert "job/default/e" not in text
 
 
