@@ -17,6 +17,7 @@ from app.health import (
     clock_alarms,
     missing_workers,
     time_alarm,
+    wait_alarms,
 )
 from app.keyring import Keyring
 from app.observe.backups import backup_alarms
@@ -119,6 +120,7 @@ class Control:
                 *time_alarm(self.clock.now_us(), self.view.now_us),
                 *missing_workers(self.view, self.view.now_us),
                 *self.keyring.alarms(cluster.node_id),
+                *wait_alarms(self.view, self.clock.now_us(), self.config.scheduler.wait_alarm_us),
                 *self.audit_keeper.alarms(),
                 *self.sources.alarms(),
                 *self.fleet.alarms(),

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from engine.core.clock import rfc3339
+from engine.core.durations import format_duration
 from engine.core.ids import Instant
 from engine.history.store import History
 from engine.raft.pysync.disk import NO_DESCRIPTOR
@@ -24,6 +25,7 @@ SILENT_S: Final = 5.0
 PROBE_S: Final = 2.0
 PROBE_BYTES: Final = 4 << 20
 PROBES: Final = 3
+WAIT_ALARMS_MAX: Final = 20
 """So often in a row the disk must take a file before a node that it refused trusts it again."""
 
 
@@ -124,6 +126,16 @@ def missing_workers(view: View, now_us: Instant) -> Iterator[str]:
     if runs:
         words = "1 run waits" if runs == 1 else f"{runs:,} runs wait"
         yield f"{words} for a worker that is not there: see chronosctl worker list"
+
+
+def wait_alarms(view: View, now_us: Instant, limit_us: int) -> Iterator[str]:
+    """An alarm for each semaphore, quota or job that runs have waited for unusually long."""
+    waits = view.long_waits(now_us, limit_us) if limit_us else {}
+    for subject in sorted(waits)[:WAIT_ALARMS_MAX]:
+        yield (
+            f"runs wait unusually long for {subject}: {waits[subject]} waiting for more than "
+            f"{format_duration(limit_us)}; chronosctl why shows what a job waits for"
+        )
 
 
 async def disk_works(folder: Path) -> None:

@@ -52,4 +52,5 @@ def plan_lines(plan: Json) -> Iterator[str]:
             yield preview["clock_change"]["words"]
     yield from (one["words"] for one in (plan["effect"], plan["cost"]) if one)
     for one in plan["warnings"]:
-        yield f"warning: {one['message']} (policy {one['policy_id']})"
+        policy = f" (policy {one['policy_id']})" if one["policy_id"] else ""
+        yield f"warning: {one['message']}{policy}"

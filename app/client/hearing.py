@@ -46,4 +46,5 @@ def warning_words(warning: Mapping[str, Any]) -> str:
     >>> warning_words({"policy": "timeout-set", "message": "Jobs must have a timeout"})
     'Jobs must have a timeout (policy timeout-set)'
     """
-    return f"{warning.get('message', '')} (policy {warning.get('policy', '')})"
+    message, policy = str(warning.get("message", "")), warning.get("policy")
+    return f"{message} (policy {policy})" if policy else message

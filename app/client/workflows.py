@@ -78,10 +78,13 @@ class WorkflowCalls(Transport):
         steps: list[str] | None = None,
         inputs: Json | None = None,
         *,
+        force: bool = False,
         idempotency_key: str | None = None,
     ) -> Json:
-        """Go on from where a run broke, or from these steps: a new run."""
-        body = {"from": steps or [], "inputs": inputs or {}}
+        """Resume a finished run as a new run. A second resume needs `force`."""
+        body: Json = {"from": steps or [], "inputs": inputs or {}}
+        if force:  # older nodes reject the field
+            body["force"] = True
         path = f"/api/v1/workflows/{ref}/runs/{run}/restart"
         return self._write("POST", path, body, key=idempotency_key)
 

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from msgspec import structs
 
+from app.gate.level import ClusterLevel
 from app.gate.policies import Policies
 from app.gate.proposer import Proposer
 from app.gate.refused import Refused, known_job
@@ -16,6 +17,7 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, requested_execution_id
 from engine.model.change import changed
 from engine.model.change_document import parse_change
+from engine.model.checkpoint import Checkpoint
 from engine.model.execution import Execution, Status, Trigger
 from engine.model.expression import Faulty
 from engine.model.inputs import with_values
@@ -44,6 +46,7 @@ class Executions:
         find: a finished execution by id, from this node's history.
         found_upto: waits a moment for an entry of the log; up to which one that history is written.
         policies: say what may run.
+        level: the log level that all nodes support.
     """
 
     def __init__(
@@ -53,7 +56,9 @@ class Executions:
         find: FindExecution,
         found_upto: Callable[[int], int],
         policies: Policies,
+        level: ClusterLevel,
     ):
+        self._level = level
         self._proposer = proposer
         self._view = view
         self._find = find
@@ -95,18 +100,19 @@ class Executions:
 
     async def restart(
         self,
-        run: str,
-        kept: Mapping[str, str],
+        checkpoint: Checkpoint,
         inputs: Mapping[str, Any],
+        *,
+        force: bool,
         actor: str,
         request_id: str,
     ) -> Execution:
-        """Have a workflow go on from where a run of it broke.
+        """Resume a finished workflow run as a new run.
 
         Args:
-            run: the execution that broke.
-            kept: the outputs of the steps that are not run again.
-            inputs: what it is given; all that it takes.
+            checkpoint: the finished run, and the work that is not repeated.
+            inputs: of the new run.
+            force: whether to resume a run that was resumed before.
             actor: who asks.
             request_id: of the intention.
 
@@ -114,6 +120,7 @@ class Executions:
             InvalidDocument: the inputs do not fit.
             Refused: as by `trigger`.
         """
+        run = checkpoint.run
         known = self._find(run)
         if known is None:
             raise Refused("NOT_FOUND", f"no run {run} is over")
@@ -124,8 +131,11 @@ class Executions:
             trigger=Trigger.REPLAY,
             replay_of=run,
             version=self._tried(job),
-            kept=dict(kept),
         )
+        if self._level.has_checkpoints or checkpoint.entries or checkpoint.sub_runs:
+            command = structs.replace(command, checkpoint=checkpoint, force=force)
+        else:
+            command = structs.replace(command, kept=checkpoint.steps)
         return await self._start(given(command, job, inputs), actor, request_id)
 
     async def answer_step(

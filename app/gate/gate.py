@@ -96,7 +96,7 @@ class Gate:
         self.jobs = Jobs(proposer, view, fires, level, *how, check_jobs)
         self.versions = Versions(self.jobs, view, find_version)
         self.canaries = Canaries(proposer, view)
-        self.executions = Executions(proposer, view, find_execution, found_upto, policies)
+        self.executions = Executions(proposer, view, find_execution, found_upto, policies, level)
         self.pauses = Pauses(proposer, store, clock)
         self.pings = Pings(proposer, view, clock)
         self.events = Events(proposer, view, clock, find_taken, found_upto)

@@ -35,6 +35,11 @@ class ClusterLevel:
         """Whether all nodes understand what a job says of how it was written."""
         return self._level >= 3
 
+    @property
+    def has_checkpoints(self) -> bool:
+        """Whether all nodes can resume a workflow run from a checkpoint."""
+        return self._level >= 4
+
     def check(self, command: Command) -> None:
         """Let a command pass that all nodes understand.
 

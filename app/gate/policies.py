@@ -16,6 +16,7 @@ from engine.guard.policy.samples import faults
 from engine.model.job import Job, JobSpec
 from engine.model.kinds import Written
 from engine.model.kinds.policy import EXECUTION, JOB, PolicySpec
+from engine.model.workflow_warnings import workflow_warnings
 from engine.state.view import View
 
 WARNED: Final[ContextVar[dict[object, Violation] | None]] = ContextVar("warned", default=None)
@@ -104,6 +105,9 @@ class Policies:
         Raises:
             Violated: with every rule that does not hold.
         """
+        for spec, _ in jobs:
+            if spec.is_workflow:
+                _warn_about_workflow(spec)
         if not self._book.policies.are_about(JOB):
             return
         known = job_subject(before.spec, before.enabled) if before else None
@@ -178,3 +182,14 @@ def _thing(written: Written) -> Subject:
 def _problem(violation: Violation, place: str) -> Problem:
     hint = f"rule {violation.rule} of the policy {violation.policy}"
     return Problem(f"{place}{violation.field}", violation.message, hint)
+
+
+def _warn_about_workflow(spec: JobSpec) -> None:
+    """Add the built-in warnings about a workflow to the response. They belong to no policy."""
+    gathered = WARNED.get()
+    if gathered is None:
+        return
+    for problem in workflow_warnings(spec):
+        message = f"{spec.name}: {problem.reason}; {problem.hint}"
+        warning = Violation("", "", "workflow", message, "warning", problem.field, None)
+        gathered[(spec.namespace, spec.name), warning.key] = warning

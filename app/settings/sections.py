@@ -156,6 +156,7 @@ class SchedulerSettings(Section):
     execution_timeout_us: Duration = Field(
         default=5 * MINUTE_US, alias="execution_timeout", ge=1000
     )
+    wait_alarm_us: Duration = Field(default=15 * MINUTE_US, alias="wait_alarm", ge=0)
     missed_run_policy: Literal["ignore", "execute_one", "execute_all"] = "execute_one"
     default_retry_policy: RetryPolicySettings = RetryPolicySettings()
     watched_folders: Paths = ()

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from graphlib import TopologicalSorter
 from typing import Any, Final
 
-import msgspec
-
+from app.workbench.resume import PastWork
 from engine.core.clock import rfc3339
 from engine.history.readable import Readable
+from engine.history.workflow_records import records_of
 from engine.history.workflow_steps import PastStep, steps_of
 from engine.model.document import execution_document
 from engine.model.job import Document, Job
@@ -21,6 +21,7 @@ from engine.state.rules.steps import fate_by
 
 OUTPUT_SHOWN: Final = 10_000
 PENDING: Final = "pending"
+REUSED: Final = "reused"
 _FIRST: Final = Step(status=StepStatus.READY)
 _PASSED: Final = Step(status=StepStatus.SUCCESS)
 _TOO_LATE: Final = Step(status=StepStatus.SKIPPED, error="the run ended before")
@@ -36,29 +37,38 @@ def open_run(progress: Progress) -> Document:
     }
     run = execution_document(progress.run, progress.workflow)
     inputs = graph.workflow.inputs | progress.inputs
-    return _run(run, progress.workflow.version) | {"inputs": inputs, "node_states": states}
+    cleaning_up = progress.abort.reason if progress.abort else ""
+    details = {"inputs": inputs, "node_states": states, "cleaning_up": cleaning_up}
+    return _run(run, progress.workflow.version) | details
 
 
 def ended_run(history: Readable, run: Document, workflow: Job) -> Document:
     """A run that is over, by the history and the workflow as it is now."""
+    steps, records = steps_of(history, run["id"]), records_of(history, run["id"])
     written: defaultdict[str, list[PastStep]] = defaultdict(list)
-    for step in steps_of(history, run["id"]):
+    for step in steps:
         written[step.node].append(step)
-    graph = graph_of(workflow)
-    over = {name: _past(steps) for name, steps in written.items()}
-    states = _unwritten(graph, written) | over
+    graph, work = graph_of(workflow), PastWork(steps, records)
+    over = {name: _past(ends, work) for name, ends in written.items()}
+    states = _unwritten(graph, written, work) | over
     shown = {name: states[name] for name in [*graph.nodes, *over] if name in states}
-    return _run(run, run["job_version"]) | {"inputs": {}, "node_states": shown}
+    return _run(run, run["job_version"]) | {"inputs": records.start.inputs, "node_states": shown}
 
 
-def _unwritten(graph: Graph, written: Mapping[str, list[PastStep]]) -> dict[str, Document]:
+def _unwritten(
+    graph: Graph, written: Mapping[str, list[PastStep]], work: PastWork
+) -> dict[str, Document]:
     """What became of the steps of which nothing is written, by the rules of their run."""
     states, known = dict[str, Document](), dict[str, Step]()
     before = {name: [one.node for one in graph.before.get(name, ())] for name in graph.nodes}
     for name in TopologicalSorter(before).static_order():
         node, edges = graph.nodes[name], graph.before.get(name)
         if name in written:
-            known[name] = _as_step(written[name])
+            status = StepStatus.SUCCESS if work.is_complete(name) else StepStatus.FAILED
+            known[name] = Step(status=status, output=written[name][-1].output)
+        elif work.is_complete(name):
+            known[name] = Step(status=StepStatus.SUCCESS, output=work.output(name))
+            states[name] = {"status": REUSED, "output": _shown(known[name].output), "error": ""}
         elif not node.compensates:
             step = fate_by(node.condition, edges, known) if edges else _FIRST
             if step.status is StepStatus.READY:
@@ -66,13 +76,6 @@ def _unwritten(graph: Graph, written: Mapping[str, list[PastStep]]) -> dict[str,
             known[name] = step
             states[name] = {"status": str(step.status), "error": step.error}
     return states
-
-
-def _as_step(ends: Sequence[PastStep]) -> Step:
-    """A step that ran, as those that follow it saw it."""
-    is_success = _past(ends)["status"] == StepStatus.SUCCESS
-    status = StepStatus.SUCCESS if is_success else StepStatus.FAILED
-    return Step(status=status, output=ends[-1].output)
 
 
 def _run(run: Mapping[str, Any], version: int) -> Document:
@@ -101,8 +104,9 @@ def summary(run: Mapping[str, Any]) -> Document:
 def _state(step: Step | None, items: Items | None) -> Document:
     if step is None:
         return {"status": PENDING}
+    is_reused = step.status is StepStatus.SUCCESS and not step.started_us
     state = {
-        "status": str(step.status),
+        "status": REUSED if is_reused else str(step.status),
         "started_at": rfc3339(step.started_us or None),
         "ended_at": rfc3339(step.ended_us or None),
         "due_at": rfc3339(step.due_us or None),
@@ -121,13 +125,12 @@ def _state(step: Step | None, items: Items | None) -> Document:
     return state
 
 
-def _past(steps: Sequence[PastStep]) -> Document:
+def _past(steps: Sequence[PastStep], work: PastWork) -> Document:
     latest = steps[-1]
-    # An entry of a list may have been tried again: its latest end counts.
-    ends = {step.item: step for step in steps}
-    failed = [step for step in ends.values() if step.status != "success"]
+    failed = [*work.unfinished[latest.node].values()]
+    status = "success" if work.is_complete(latest.node) else "cancelled"
     state = {
-        "status": failed[0].status if failed else latest.status,
+        "status": failed[0].status if failed else status,
         "started_at": rfc3339(min((step.started_us or 0 for step in steps), default=0) or None),
         "ended_at": rfc3339(latest.completed_us),
         "execution_id": latest.execution_id,
@@ -136,14 +139,13 @@ def _past(steps: Sequence[PastStep]) -> Document:
         "error": failed[0].error if failed else "",
         "answered_by": latest.changed_by,
     }
-    if latest.item is not None:
-        state["output"] = None
-        state["items"] = {
-            "total": len(ends),
-            "running": 0,
-            "failed": len(failed),
-            "succeeded": len(ends) - len(failed),
-        }
+    if ran := {step.item for step in steps} - {None}:
+        keys, outputs = work.keys[latest.node], work.outputs[latest.node]
+        succeeded = sum(key in outputs for key in keys)
+        failures = sum(step.item is not None for step in failed)
+        counts = {"total": len(keys), "running": 0, "failed": failures, "succeeded": succeeded}
+        reused = succeeded + failures - len(ran)
+        state |= {"output": None, "items": counts | ({"reused": reused} if reused > 0 else {})}
     return state
 
 
@@ -155,39 +157,3 @@ def _shown(output: str) -> Any:
         return parse_output(output)
     except NestedTooDeeply:
         return output
-
-
-def kept_outputs(
-    history: Readable, run: str, graph: Graph, again: Collection[str]
-) -> dict[str, str]:
-    """The outputs of the steps of a run that went well, but for some and what follows these.
-
-    Without any named, those are the steps that did not go well.
-    """
-    latest: dict[str, dict[int | None, PastStep]] = defaultdict(dict)
-    for step in steps_of(history, run):
-        latest[step.node][step.item] = step
-    good = {
-        name: steps
-        for name, steps in latest.items()
-        if name in graph.nodes and all(step.status == "success" for step in steps.values())
-    }
-    bad = [name for name in latest if name in graph.nodes and name not in good]
-    left_out = graph.behind([*again] or bad)
-    return {name: _together(steps) for name, steps in good.items() if name not in left_out}
-
-
-def _together(steps: Mapping[int | None, PastStep]) -> str:
-    """The output of a step; of one that ran over a list that of all its entries."""
-    if None in steps:
-        return steps[None].output
-    outputs = [steps[item].output for item in sorted(one for one in steps if one is not None)]
-    return "[" + ",".join(_as_json(output) for output in outputs) + "]"
-
-
-def _as_json(output: str) -> str:
-    try:
-        msgspec.json.decode(output)
-    except (msgspec.DecodeError, RecursionError):
-        return msgspec.json.encode(output or None).decode()
-    return output

@@ -66,6 +66,7 @@ _ROWS: Final = {
     "resource_versions": "({resources})",
     "incidents": "{shared_runs}",
     "workflow_steps": "{runs}",
+    "workflow_records": "{runs}",
     "events": "{runs}",
     "journal": "{shared_runs}",
     "undelivered": "{runs}",

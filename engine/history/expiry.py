@@ -18,6 +18,7 @@ from engine.history.schema import (
     JOURNAL,
     REPLAY_CHANGES,
     UNDELIVERED,
+    WORKFLOW_RECORDS,
     WORKFLOW_STEPS,
     Table,
 )
@@ -114,17 +115,22 @@ def expired_rows(is_old: str, is_held: str) -> dict[Table, str]:
     expired = f"({is_old}) AND NOT {is_held}"
     protected = protected_runs(is_held)
     runs = f"{expired} AND id NOT IN ({protected})"
-    # Earlier releases removed runs and left their steps behind.
-    orphans = f"""
-        SELECT row_id FROM (
-            SELECT rowid AS row_id, raft_index, recorded_at, namespace, {_NO_JOB}
-            FROM workflow_steps WHERE run_id NOT IN (SELECT id FROM executions)
-        ) WHERE {expired}
-    """  # noqa: S608  # our own text
-    steps = f"run_id IN (SELECT id FROM executions WHERE {expired}) OR rowid IN ({orphans})"  # noqa: S608  # our own text
+
+    def with_their_run(table: Table) -> str:
+        # Earlier releases removed runs and left their steps behind.
+        return f"""
+            (run_id IN (SELECT id FROM executions WHERE {expired}) OR rowid IN (
+                SELECT row_id FROM (
+                    SELECT rowid AS row_id, raft_index, recorded_at, namespace, {_NO_JOB}
+                    FROM {table.name} WHERE run_id NOT IN (SELECT id FROM executions)
+                ) WHERE {expired}
+            )) AND run_id NOT IN ({protected})
+        """  # noqa: S608  # our own text
+
     return {
         REPLAY_CHANGES: f"execution_id IN (SELECT id FROM executions WHERE {runs})",  # noqa: S608  # our own text
-        WORKFLOW_STEPS: f"({steps}) AND run_id NOT IN ({protected})",
+        WORKFLOW_RECORDS: with_their_run(WORKFLOW_RECORDS),
+        WORKFLOW_STEPS: with_their_run(WORKFLOW_STEPS),
         JOURNAL: f"rowid IN (SELECT row_id FROM ({_JOURNAL_ROWS}) WHERE {expired})",  # noqa: S608  # our own text
         UNDELIVERED: f"rowid IN (SELECT row_id FROM ({_UNDELIVERED_ROWS}) WHERE {expired})",  # noqa: S608  # our own text
         EVENTS: expired,

@@ -19,6 +19,7 @@ from engine.history.changes import incident_changes, resource_change
 from engine.history.events import event_rows
 from engine.history.journal import journal_rows, undelivered_rows, watched_rows
 from engine.history.schema import STORED
+from engine.history.workflow_records import record_row
 from engine.model.change import change_document, changed
 from engine.model.document import job_document
 from engine.model.execution import AttemptResult, Execution, Status
@@ -42,7 +43,7 @@ from engine.state.messages.incidents import IncidentChanged
 from engine.state.messages.jobs import JobCreated, JobDeleted, JobSwitched, JobUpdated
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
 from engine.state.messages.subscriptions import EventsPublished, EventsUndelivered
-from engine.state.messages.workflows import StepSettled
+from engine.state.messages.workflows import FlowPrepared, StepSettled, StepSpread
 
 Row: TypeAlias = tuple[Any, ...]
 Rows: TypeAlias = dict[str, list[Row]]
@@ -71,6 +72,8 @@ _RARE: Final = frozenset(
         EventsPublished,
         EventsUndelivered,
         StepSettled,
+        FlowPrepared,
+        StepSpread,
     }
 )
 _ONE_ROW: Final = (_RARE | {AttemptEnded, ExecutionEnded, FiresSkipped}) - {
@@ -83,6 +86,8 @@ _ONE_ROW: Final = (_RARE | {AttemptEnded, ExecutionEnded, FiresSkipped}) - {
     EventsPublished,
     EventsUndelivered,
     StepSettled,
+    FlowPrepared,
+    StepSpread,
 }
 _OF_EVENTS: Final[dict[type[Event], tuple[str, Callable[[Any], Iterator[Row]]]]] = {
     EventsTaken: ("events", event_rows),
@@ -142,6 +147,12 @@ def weight(committed: Committed) -> int:
             event.settled.status is not StepStatus.WAITING
             for event in committed.events
             if isinstance(event, StepSettled)
+        )
+    if FlowPrepared in kinds or StepSpread in kinds:
+        count += sum(
+            bool(event.namespace)
+            for event in committed.events
+            if isinstance(event, FlowPrepared | StepSpread)
         )
     if AttemptsNoted in kinds:
         count += sum(
@@ -219,6 +230,10 @@ def _project_rare(
         if event.settled.status is StepStatus.WAITING:
             return 0
         rows["workflow_steps"].append(_settled(head, position, event))
+    elif isinstance(event, FlowPrepared | StepSpread):
+        if not event.namespace:
+            return 0
+        rows["workflow_records"].append(_row(head, position, record_row(event)))
     elif isinstance(event, ResourceSaved | ResourceDeleted):
         values = resource_change(event, actor)
         rows["resource_versions"].append(_row(head, position, values))

@@ -267,6 +267,18 @@ WORKFLOW_STEPS: Final = Table(
     ),
 )
 
+WORKFLOW_RECORDS: Final = Table(
+    "workflow_records",
+    "One row per workflow run that was given inputs or resumed another, and per fan-out list",
+    (
+        *_RAFT,
+        Column("run_id", "VARCHAR", "Id of the workflow's execution"),
+        Column("namespace", "VARCHAR", "Namespace of the workflow"),
+        Column("step", "VARCHAR", "Id of the fan-out step; empty for the start of the run"),
+        Column("data", "JSON", "Hashes of the list's entries, or the inputs and reused outputs"),
+    ),
+)
+
 EVENTS: Final = Table(
     "events",
     "One row per event that a trigger took, or looked at and left",
@@ -320,6 +332,7 @@ UNDELIVERED: Final = Table(
 STORED: Final = (
     *(EXECUTIONS, ATTEMPTS, JOB_VERSIONS, AUDIT, FINDINGS, REPLAY_CHANGES),
     *(RESOURCE_VERSIONS, INCIDENTS, EVENTS, WORKFLOW_STEPS, JOURNAL, UNDELIVERED),
+    WORKFLOW_RECORDS,
 )
 """What is projected from the log; append-only, ordered by (raft_index, raft_pos)."""
 

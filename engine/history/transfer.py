@@ -21,6 +21,7 @@ from engine.history.schema import (
     JOB_VERSIONS,
     REPLAY_CHANGES,
     STORED,
+    WORKFLOW_RECORDS,
     Table,
 )
 
@@ -28,7 +29,7 @@ FORMAT: Final = 1
 ROWS_MAX: Final = 50_000
 """So many rows travel at once; an entry is never cut in two."""
 
-SCHEMA: Final = 9
+SCHEMA: Final = 10
 """What this build asks its peers for: the number of the migration that made its tables."""
 RELEASED_SCHEMA: Final = 4
 """What a peer of the first release knows, which does not say."""
@@ -37,6 +38,8 @@ RELEASED: Final = (
     *(FINDINGS, REPLAY_CHANGES),
 )
 """The tables as they were in that schema."""
+_SCHEMA_9: Final = tuple(table for table in STORED if table is not WORKFLOW_RECORDS)
+"""The tables that a peer of the second release knows."""
 
 _MAGIC: Final = b"CHRH"
 _JSON: Final = pa.json_(pa.string())
@@ -85,7 +88,7 @@ def pack(
         raise CorruptData(f"rows up to {upto} were asked for, this node has them up to {watermark}")
     upto = _end_of(cursor, after, upto, rows_max)
     streams = []
-    tables = STORED if schema > RELEASED_SCHEMA else RELEASED
+    tables = _tables_of(schema)
     for table in tables:
         found: Any = cursor.sql(
             f"SELECT {', '.join(table.names)} FROM {table.name} "  # noqa: S608  # our own names
@@ -109,6 +112,13 @@ def pack(
         }
     )
     return _MAGIC + len(header).to_bytes(4, "big") + header + body
+
+
+def _tables_of(schema: int) -> tuple[Table, ...]:
+    """The tables that a peer with this schema can store."""
+    if schema >= SCHEMA:
+        return STORED
+    return _SCHEMA_9 if schema > RELEASED_SCHEMA else RELEASED
 
 
 def _end_of(cursor: duckdb.DuckDBPyConnection, after: int, upto: int, rows_max: int) -> int:

@@ -68,9 +68,10 @@ class Graph:
         after: who follows each.
         read: the steps whose output others read.
         undoing: by a step, the one that undoes it.
+        cleanup: the steps that still run after a cancel or timeout, given a `cleanup_timeout`.
     """
 
-    __slots__ = ("after", "before", "nodes", "read", "undoing", "workflow")
+    __slots__ = ("after", "before", "cleanup", "nodes", "read", "undoing", "workflow")
 
     def __init__(self, workflow: WorkflowSteps):
         self.workflow = workflow
@@ -85,6 +86,12 @@ class Graph:
         self.undoing = {
             node.compensates: name for name, node in workflow.nodes.items() if node.compensates
         }
+        self.cleanup = {*self.undoing.values()} | self.behind(
+            edge.target_node
+            for edge in workflow.edges
+            if edge.condition == "complete"
+            or self.nodes[edge.target_node].condition.endswith("complete")
+        )
 
     @property
     def first(self) -> list[str]:

@@ -15,6 +15,7 @@ from engine.state.messages import Committed
 from engine.state.messages.executions import AttemptBegun, ExecutionEnded
 from engine.state.messages.workflows import (
     AdvanceWorkflows,
+    FlowAborted,
     FlowUndone,
     StepSettled,
     StepSpread,
@@ -63,6 +64,8 @@ class StepsDue:
                 self._moved[event.spread.run] = None
             elif type(event) is FlowUndone:
                 self._moved[event.run] = None
+            elif type(event) is FlowAborted:
+                self._moved[event.execution.id] = None
 
     def wait_us(self, log_now: Instant) -> int | None:
         """How long until a step that waits for its time goes on; None where none does."""

@@ -298,7 +298,7 @@ class _Plan:
                 "id": run.id,
                 "workflow": workflow.name,
                 "namespace": workflow.namespace,
-                "scheduled_time": rfc3339(run.scheduled_us),
+                "scheduled_time": rfc3339(self._progress.scheduled_us),
                 "attempt": run.attempt,
             }
         }

@@ -64,6 +64,8 @@ def needed_by(spec: JobSpec) -> tuple[int, str]:
         found.append((3, "a range that goes around, such as 20-2"))
     if spec.webhook.accepted is not None:
         found.append((3, "a target that works on after 202"))
+    if spec.is_workflow and spec.target and spec.target.options.get("cleanup_timeout"):
+        found.append((4, "the field cleanup_timeout of a workflow"))
     if any(step.semaphores for step in spec.steps.values()):
         found.append((4, "semaphores of a workflow step"))
     if any(part.timeout_us > CALL_TIMEOUT_US_MAX for part in spec.parts):

@@ -6,7 +6,8 @@ from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant
-from engine.model.execution import Execution
+from engine.model.checkpoint import Checkpoint
+from engine.model.execution import AttemptOutcome, Execution
 from engine.model.job import Job
 from engine.model.workflow import Step, StepStatus
 
@@ -26,6 +27,7 @@ class Items:
         open: which are under way, with their executions.
         failed: which did not succeed.
         outputs: what came of them, by their places, where another step reads it.
+        keys: the `entry_keys` of the values; empty until they are needed.
     """
 
     values: list[Any]
@@ -33,6 +35,14 @@ class Items:
     open: dict[int, ExecutionId] = field(default_factory=dict)
     failed: dict[int, None] = field(default_factory=dict)
     outputs: dict[int, str] = field(default_factory=dict)
+    keys: list[str] = field(default_factory=list)
+
+
+class Abort(NamedTuple):
+    """How the attempt of a cancelled or timed-out run ends once its cleanup is done."""
+
+    outcome: AttemptOutcome
+    reason: str
 
 
 @dataclass(slots=True)
@@ -50,6 +60,11 @@ class Flow:
         open: how many steps are not over.
         kept: what all outputs have in bytes.
         undone: the steps that were undone, or are about to be, since the run failed.
+        scheduled_us: the scheduled time of the run that this run resumes, or 0.
+        known_entries: the reused outputs of fan-out steps that have no list yet, by entry key.
+        sub_runs: where unfinished sub-workflows continue, by step and entry key.
+        in_doubt: an `at_most_once` step that may have had its effect. It rules out a retry.
+        abort: set while the run only cleans up.
     """
 
     inputs: dict[str, Any] = field(default_factory=dict)
@@ -62,6 +77,17 @@ class Flow:
     open: int = 0
     kept: int = 0
     undone: dict[str, None] = field(default_factory=dict)
+    scheduled_us: Instant = 0
+    known_entries: dict[str, dict[str, str]] = field(default_factory=dict)
+    sub_runs: dict[str, dict[str, Checkpoint]] = field(default_factory=dict)
+    in_doubt: str = ""
+    abort: Abort | None = None
+
+    @property
+    def failed(self) -> list[str]:
+        """The steps that failed or were cancelled."""
+        unsuccessful = (StepStatus.FAILED, StepStatus.CANCELLED)
+        return [name for name, step in self.steps.items() if step.status in unsuccessful]
 
     @property
     def executions(self) -> list[ExecutionId]:
@@ -87,3 +113,5 @@ class Progress(NamedTuple):
     waits: dict[str, Instant]
     items: dict[str, Items]
     is_over: bool
+    scheduled_us: Instant
+    abort: Abort | None

@@ -114,7 +114,8 @@ class State:
     erased lately. `audit_head` is what was signed last, by the entry `audit_signed`.
     `flows` has how far the runs of workflows are, by their executions. `register` is what this
     cluster agreed on with other regions. `level` is that of the entry being applied, or of the
-    latest one, and 0 below level 4. Rules that have no `Context` read it.
+    latest one, and 0 below level 4. Rules that have no `Context` read it. `resumed` maps recently
+    resumed workflow runs to the runs that resumed them.
     `run_by` indexes workflows by the `namespace/name` of each job that their steps run. Like
     `by_name`, it is rebuilt when a snapshot is read.
     """
@@ -172,6 +173,7 @@ class State:
     trials: dict[str, Trial] = field(default_factory=dict)
     register: Register = field(default_factory=Register)
     replicas: Replicas = field(default_factory=Replicas)
+    resumed: dict[ExecutionId, ExecutionId] = field(default_factory=dict)
     level: int = 0
 
     def long_ago(self, age_us: int) -> Instant:

@@ -27,7 +27,7 @@ from engine.model.calendar import Calendar
 from engine.model.canary import Canary
 from engine.model.circuit import Circuit
 from engine.model.event_batch import EventBatch
-from engine.model.execution import Execution
+from engine.model.execution import Execution, Status
 from engine.model.finding import Finding
 from engine.model.incident import Incident
 from engine.model.job import AfterLastRun, Job, JobSpec
@@ -46,6 +46,7 @@ from engine.proof.head import AuditHead
 from engine.state.awaited import next_asked
 from engine.state.deadlocks import Deadlock, find_deadlock
 from engine.state.flows import Flow, Progress
+from engine.state.long_waits import long_waits
 from engine.state.messages import Result
 from engine.state.messages.cluster import NodeRegistered
 from engine.state.messages.time import TimeSetBack
@@ -607,15 +608,18 @@ class View:
             if execution is None or workflow is None or not workflow.spec.is_workflow:
                 return None
             flow = self._state.flows.get(run) or Flow()
+            is_running = execution.status is Status.RUNNING
             return Progress(
                 run=execution,
                 workflow=workflow,
                 inputs=flow.inputs,
                 steps=flow.steps.copy(),
-                ready=tuple(flow.ready),
-                waits=flow.waits.copy(),
+                ready=tuple(flow.ready) if is_running else (),
+                waits=flow.waits.copy() if is_running else {},
                 items={name: replace(one) for name, one in flow.items.items()},
-                is_over=bool(execution.started_us) and not flow.open,
+                is_over=is_running and not flow.open,
+                scheduled_us=flow.scheduled_us or execution.scheduled_us,
+                abort=flow.abort if is_running else None,
             )
 
     def is_step_blocked(self, job: Job, run: Execution) -> bool:
@@ -629,6 +633,14 @@ class View:
             return None
         with self._lock:
             return find_deadlock(self._state)
+
+    def long_waits(self, now: Instant, limit_us: int) -> dict[str, int]:
+        """How many runs have waited longer than `limit_us`, by what they wait for."""
+        state = self._state
+        if not (state.shares.lines or state.awaited.waiting or state.flows):
+            return {}
+        with self._lock:
+            return long_waits(state, now, limit_us)
 
     @property
     def has_queued_runs(self) -> bool:

@@ -231,9 +231,9 @@ def test_a_broken_step_is_given_another_input_and_the_run_goes_on(
     run = page.get_by_label("Steps of the run")
     expect(run.get_by_role("group", name=re.compile("^check, http, failed"))).to_be_visible()
     idle(page)
-    page.get_by_role("button", name="Go on from where it broke").click()
+    page.get_by_role("button", name="Resume").click()
     fill(page, "answer", "200")
-    page.get_by_role("button", name="Run now").click()
+    page.get_by_role("button", name="Resume now").click()
     expect(run.get_by_role("group", name=re.compile("^tell, join, success"))).to_be_visible()
     expect(run.get_by_role("group", name=re.compile("^check, http, success"))).to_be_visible()
 

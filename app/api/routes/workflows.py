@@ -19,6 +19,7 @@ from app.api.deps import (
     actor_of,
     confirm_read,
     find_job,
+    node_services,
     services_of,
     shown_job,
 )
@@ -38,8 +39,12 @@ from app.api.schemas.workflows import (
     WorkflowRuns,
     Workflows,
 )
+from app.gate.refused import Refused
 from app.services import Services
-from app.workbench.workflows import ended_run, kept_outputs, open_run, summary
+from app.workbench.resume import ResumePlanner
+from app.workbench.workflows import ended_run, open_run, summary
+from engine.core.errors import Problem
+from engine.core.ids import requested_execution_id
 from engine.model.document import job_document
 from engine.model.job import Document, Job
 from engine.model.reader import one_of
@@ -198,7 +203,11 @@ async def read_workflow_run(request: Request, ref: str, run: str) -> Response:
 )
 @needs("execution:cancel")
 async def cancel_workflow_run(request: Request, ref: str, run: str, key: Key) -> Response:
-    """End a run with all of its steps; nothing is undone."""
+    """Cancel a run and its steps.
+
+    If the workflow has a `cleanup_timeout`, the run stays open until its cleanup steps have ended.
+    Cancelling it again stops those, too.
+    """
     services, job = services_of(request), _find(request, ref)
     await _find_run(services, job, run)
     await services.gate.executions.cancel(run, actor=actor_of(request), request_id=key)
@@ -214,12 +223,13 @@ async def cancel_workflow_run(request: Request, ref: str, run: str, key: Key) ->
 )
 @needs("execution:replay")
 async def restart_workflow_run(request: Request, ref: str, run: str, key: Key) -> Response:
-    """Go on from where a run broke, or from these steps, by the workflow as it is now.
+    """Resume a finished run as a new run of the workflow as it is now.
 
-    What went well is not run again, unless it follows one of them.
+    Steps and fan-out entries that succeeded are reused, also inside sub-workflows, unless they were
+    compensated or follow a step in `from`. A second resume of the same run needs `force`.
     """
     services, job = services_of(request), _find(request, ref)
-    body = await read_fields(request, ("from", "inputs"))
+    body = await read_fields(request, ("from", "inputs", "force"))
     inputs = inputs_of(body)
     graph, again = graph_of(job), body.get("from") or []
     if not isinstance(again, list):
@@ -227,10 +237,24 @@ async def restart_workflow_run(request: Request, ref: str, run: str, key: Key) -
     for place, name in enumerate(again):
         if name not in graph.nodes:
             raise invalid(f"from[{place}]", "is no step of it", one_of(str(name), [*graph.nodes]))
-    await _find_run(services, job, run)
-    await catch_up(services)
-    kept = await run_in_threadpool(kept_outputs, services.history, run, graph, again)
-    fresh = await services.gate.executions.restart(run, kept, inputs, actor_of(request), key)
+    force = body.get("force", False)
+    if not isinstance(force, bool):
+        raise invalid("force", "is not a boolean", "true or false")
+    ended = await _find_run(services, job, run)
+    if ended["completed_at"] is None:
+        raise Refused("NOT_FOUND", f"run {run} has not ended, so it cannot be resumed")
+    resumes = await _resumes_of(services, job, run)
+    # Steps in namespaces that the caller cannot read must not be repeated either.
+    plan = await run_in_threadpool(_planner(node_services(request)).plan, job, ended, again)
+    is_repeated_request = requested_execution_id(job.id, key) in {other["id"] for other in resumes}
+    risks = [f"it was already resumed as {other['id']} ({other['status']})" for other in resumes]
+    if (risks := risks or plan.risks) and not (force or is_repeated_request):
+        message = f"resuming run {run} may repeat work: {risks[-1]}"
+        hint = "set force (--force in chronosctl) to resume it anyway"
+        raise Refused("CONFLICT", message, (Problem("force", risks[-1], hint),))
+    fresh = await services.gate.executions.restart(
+        plan.checkpoint, plan.inputs | inputs, force=force, actor=actor_of(request), request_id=key
+    )
     return answer(await _run(services, job, fresh.id), 202, _place(job, fresh.id))
 
 
@@ -309,7 +333,17 @@ async def _run(services: Services, job: Job, identity: str) -> Document:
     if progress is not None and progress.workflow.id == job.id:
         return open_run(progress)
     run = await _find_run(services, job, identity)
-    return await run_in_threadpool(ended_run, services.history, run, job)
+    resumes = await _resumes_of(services, job, identity)
+    return await run_in_threadpool(ended_run, services.history, run, job) | {"resumed_as": resumes}
+
+
+def _planner(services: Services) -> ResumePlanner:
+    return ResumePlanner(services.view, services.history, services.queries)
+
+
+async def _resumes_of(services: Services, job: Job, run: str) -> list[Document]:
+    await catch_up(services)
+    return await run_in_threadpool(_planner(services).resumes_of, job, run)
 
 
 async def _find_run(services: Services, job: Job, identity: str) -> Document:

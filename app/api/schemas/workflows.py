@@ -9,7 +9,7 @@ from pydantic import Field
 from app.api.schemas.envelope import Shape
 from app.api.schemas.executions import Status
 from app.api.schemas.jobs import Job, JobDocument
-from engine.model.targets.workflow import Edge, Node
+from engine.model.targets.workflow import CLEANUP_TIMEOUT, Edge, Node
 
 
 class WorkflowDocument(JobDocument):
@@ -21,6 +21,7 @@ class WorkflowDocument(JobDocument):
     variables: dict[str, Any] = Field({}, description="What all steps know.")
     nodes: dict[str, Node]
     edges: list[Edge | str] = Field([], description="Also as text: extract -> load: failure")
+    cleanup_timeout: str = Field("", description=CLEANUP_TIMEOUT)
     source: str = Field("", description="Its text with comments, as an editor keeps it.")
 
 
@@ -32,6 +33,7 @@ class Workflow(Job):
     variables: dict[str, Any]
     nodes: dict[str, dict[str, Any]]
     edges: list[Edge]
+    cleanup_timeout: str = Field("", description=CLEANUP_TIMEOUT)
     source: str
 
 
@@ -43,10 +45,15 @@ class Workflows(Shape):
 
 
 class Restart(Shape):
-    """From where a run goes on."""
+    """How a run is resumed."""
 
     from_: list[str] = Field([], alias="from", description="Steps; by default those that failed.")
-    inputs: dict[str, Any] = Field({})
+    inputs: dict[str, Any] = Field({}, description="Inputs that differ from the earlier run's.")
+    force: bool = Field(
+        False,
+        description="Resume although the run was resumed before, or an at_most_once step may "
+        "already have had its effect.",
+    )
 
 
 class StepAnswer(Shape):
@@ -62,6 +69,7 @@ class ItemCounts(Shape):
     running: int
     succeeded: int
     failed: int
+    reused: int = Field(0, description="Successful entries that an earlier run did.")
 
 
 class NodeState(Shape):
@@ -73,6 +81,7 @@ class NodeState(Shape):
         "running",
         "waiting",
         "success",
+        "reused",
         "failed",
         "skipped",
         "cancelled",
@@ -87,6 +96,13 @@ class NodeState(Shape):
     error: str = ""
     answered_by: str = ""
     items: ItemCounts | None = None
+
+
+class Resume(Shape):
+    """A run that resumed or replayed another."""
+
+    id: str
+    status: Status
 
 
 class WorkflowRun(Shape):
@@ -104,6 +120,8 @@ class WorkflowRun(Shape):
     ended_at: str | None
     error: str
     replay_of: str
+    resumed_as: list[Resume] = Field([], description="Oldest first. Omitted in lists of runs.")
+    cleaning_up: str = Field("", description="Why an open run only runs its cleanup steps.")
     inputs: dict[str, Any] = Field({})
     node_states: dict[str, NodeState] = Field({})
 

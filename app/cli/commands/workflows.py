@@ -113,7 +113,7 @@ def status(
 
 @app.command()
 def cancel(context: typer.Context, ref: Ref, run: Run, output: Form = Output.TABLE) -> None:
-    """End a run with all of its steps; nothing is undone."""
+    """Cancel a run. Its cleanup steps still run if the workflow has a cleanup_timeout."""
     with connected(context) as client:
         data = client.cancel_workflow_run(job_ref(ref), run)
     _show(data, output)
@@ -129,11 +129,15 @@ def restart(
         typer.Option("--from", metavar="STEP", help="By default those that failed."),
     ] = None,
     inputs: Inputs = None,
+    force: Annotated[
+        bool, typer.Option("--force", help="Resume even if that may repeat work.")
+    ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Go on from where a run broke; what went well is not run again."""
+    """Resume a run. Only what failed or was compensated runs again."""
     with connected(context) as client:
-        data = client.restart_workflow_run(job_ref(ref), run, steps, patch_of(inputs or ()))
+        given = patch_of(inputs or ())
+        data = client.restart_workflow_run(job_ref(ref), run, steps, given, force=force)
     show(data, output, [f"{data['id']} {data['status']}"])
 
 
@@ -173,7 +177,10 @@ def _show(run: dict[str, Any], output: Output) -> None:
         for name, state in run["node_states"].items()
     ]
     said = f"{run['id']} {run['status']}" + (f": {run['error']}" if run["error"] else "")
-    show(run, output, [said, *rows(steps, STEPS)])
+    notes = [f"resumed as {other['id']}: {other['status']}" for other in run.get("resumed_as", ())]
+    if run.get("cleaning_up"):
+        notes.append(f"cleaning up: {run['cleaning_up']}")
+    show(run, output, [said, *notes, *rows(steps, STEPS)])
 
 
 def _counts(items: dict[str, int] | None) -> str:

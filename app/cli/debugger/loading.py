@@ -78,7 +78,7 @@ class _Loading:
 
     def _steps(self, job: str, run: str, document: JobText, before: str) -> Iterator[Thread]:
         states = self._client.workflow_run(job, run)["node_states"]
-        begun = [(node, state) for node, state in states.items() if state["started_at"]]
+        begun = [(node, state) for node, state in states.items() if state.get("started_at")]
         begun.sort(key=lambda one: one[1]["status"] != "failed")
         for node, state in sorted(begun[:THREADS_MAX], key=lambda one: one[1]["started_at"]):
             if state["execution_id"]:

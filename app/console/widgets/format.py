@@ -12,6 +12,7 @@ from analytics.charts.clock import moment
 
 _BADGES: Final = {
     "success": "green",
+    "reused": "green",
     "failed": "red",
     "failing": "red",
     "late": "orange",

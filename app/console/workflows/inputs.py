@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from typing import Any, Literal
+from typing import Any
 
 import streamlit as st
 
@@ -18,17 +18,22 @@ def begin_with(
     icon: str,
     *,
     key: str,
-    type_: Literal["primary", "secondary"] = "secondary",
     disabled: bool = False,
 ) -> Json | None:
     """What shall be other than the usual values, once it is pressed; None until then."""
     if not usual:
-        return {} if st.button(label, icon=icon, type=type_, disabled=disabled) else None
-    given: Json = {}
-    with st.popover(label, icon=icon, type=type_, disabled=disabled):
-        for name, value in usual.items():
-            shown = value if isinstance(value, str) else json.dumps(value)
-            typed = st.text_input(name, shown, key=f"input_{key}_{name}")
-            if typed != shown:
-                given[name] = typed if isinstance(value, str) else read_yaml(typed)
+        return {} if st.button(label, icon=icon, disabled=disabled) else None
+    with st.popover(label, icon=icon, disabled=disabled):
+        given = changed_inputs(usual, key=key)
         return given if st.button("Run now", type="primary") else None
+
+
+def changed_inputs(usual: Json, *, key: str) -> Json:
+    """Draw a field for each input, and return the values that the user has changed."""
+    given: Json = {}
+    for name, value in usual.items():
+        shown = value if isinstance(value, str) else json.dumps(value)
+        typed = st.text_input(name, shown, key=f"input_{key}_{name}")
+        if typed != shown:
+            given[name] = typed if isinstance(value, str) else read_yaml(typed)
+    return given

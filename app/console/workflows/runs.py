@@ -16,7 +16,7 @@ from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain, status_badge
 from app.console.widgets.layout import card, confirmed, header
 from app.console.workflows.editor import PAGE
-from app.console.workflows.inputs import begin_with
+from app.console.workflows.inputs import changed_inputs
 
 Json = dict[str, Any]
 OPEN: Final = ("pending", "running")
@@ -24,7 +24,10 @@ _COLORS: Final = {
     **STATUS_COLOR,
     "ready": STATUS_COLOR["pending"],
     "waiting": STATUS_COLOR["unknown"],
+    "reused": STATUS_COLOR["success"],
 }
+_RESUME: Final = "A new run repeats what failed or was compensated, and reuses everything else."
+_RESUME_AGAIN: Final = "This run was already resumed. Resuming it again sends the same steps twice."
 
 
 def workflow_run(console: Console, workflow: Json, identity: str) -> None:
@@ -62,6 +65,11 @@ def _said(console: Console, workflow: Json, run: Json) -> None:
     st.markdown(f"{status_badge(run['status'])} {times}")
     if run["error"]:
         st.error(plain(run["error"]), icon=":material/error:")
+    if run.get("cleaning_up"):
+        st.info(f"Cleaning up: {plain(run['cleaning_up'])}", icon=":material/cleaning_services:")
+    for resume in run.get("resumed_as", ()):
+        label = f"Resumed as run {resume['id']}: {resume['status']}"
+        console.link(label, PAGE, id=workflow["id"], run=resume["id"])
     if run["workflow_version"] != workflow["version"]:
         st.caption(f"It ran as version {run['workflow_version']}; the graph is that of today.")
 
@@ -142,28 +150,37 @@ def _actions(console: Console, workflow: Json, run: Json) -> None:
     if run["status"] in OPEN:
         if console.may("execution:cancel", run["namespace"]):
             cancel = partial(console.client.cancel_workflow_run, ref, identity)
+            cleans_up = workflow.get("cleanup_timeout") and not run.get("cleaning_up")
+            effect = (
+                "Cleanup steps and compensations still run" if cleans_up else "Nothing is undone"
+            )
             confirmed(
                 "Cancel",
                 identity,
-                "All steps end as cancelled. Nothing is undone.",
+                f"Open steps are cancelled. {effect}.",
                 partial(_do, console, f"cancel_{identity}", partial(_with_key, cancel)),
                 ":material/stop_circle:",
             )
         return
     if run["status"] == "success" or not console.may("execution:replay", run["namespace"]):
         return
-    usual, label = workflow["inputs"] | run["inputs"], "Go on from where it broke"
-    inputs = begin_with(usual, label, ":material/replay:", key=identity, type_="primary")
-    if inputs is not None:
-        fresh = console.carry_out(
-            f"restart_{identity}_{inputs}",
-            lambda key: console.client.restart_workflow_run(
-                ref, identity, inputs=inputs, idempotency_key=key
-            ),
-            "Running again",
-        )
-        if fresh is not None:
-            console.go(PAGE, id=ref, run=fresh["id"])
+    resumed = bool(run.get("resumed_as"))
+    label = "Resume again" if resumed else "Resume"
+    with st.popover(label, icon=":material/replay:", type="secondary" if resumed else "primary"):
+        st.markdown(_RESUME_AGAIN if resumed else _RESUME)
+        inputs = changed_inputs(workflow["inputs"] | run["inputs"], key=identity)
+        force = st.checkbox("Force, even if this repeats work", key=f"force_{identity}")
+        if not st.button("Resume now", type="primary", disabled=resumed and not force):
+            return
+    fresh = console.carry_out(
+        f"restart_{identity}_{inputs}_{force}_{len(run.get('resumed_as', ()))}",
+        lambda key: console.client.restart_workflow_run(
+            ref, identity, inputs=inputs, force=force, idempotency_key=key
+        ),
+        "Resumed",
+    )
+    if fresh is not None:
+        console.go(PAGE, id=ref, run=fresh["id"])
 
 
 def _do(console: Console, name: str, action: Callable[[str], Json]) -> None:

@@ -2866,7 +2866,11 @@ class AsyncWorkflows(AsyncAsking):
     async def cancel_run(
         self, ref: str, run: str, *, idempotency_key: str | None = None
     ) -> types.WorkflowRun:
-        """End a run with all of its steps; nothing is undone."""
+        """Cancel a run and its steps.
+
+        If the workflow has a `cleanup_timeout`, the run stays open until its cleanup steps have
+        ended. Cancelling it again stops those, too.
+        """
         found: types.WorkflowRun = await self._asks(
             "POST", f"/api/v1/workflows/{ref}/runs/{run}/cancel", key=idempotency_key
         )
@@ -2880,9 +2884,10 @@ class AsyncWorkflows(AsyncAsking):
         *,
         idempotency_key: str | None = None,
     ) -> types.WorkflowRun:
-        """Go on from where a run broke, or from these steps, by the workflow as it is now.
+        """Resume a finished run as a new run of the workflow as it is now.
 
-        What went well is not run again, unless it follows one of them.
+        Steps and fan-out entries that succeeded are reused, also inside sub-workflows, unless they
+        were compensated or follow a step in `from`. A second resume of the same run needs `force`.
         """
         found: types.WorkflowRun = await self._asks(
             "POST",

@@ -3427,6 +3427,8 @@ class ItemCounts(TypedDict):
     running: int
     succeeded: int
     failed: int
+    reused: NotRequired[int]
+    """Successful entries that an earlier run did."""
 
 
 class Job(TypedDict):
@@ -4475,6 +4477,7 @@ class NodeState(TypedDict):
         "running",
         "waiting",
         "success",
+        "reused",
         "failed",
         "skipped",
         "cancelled",
@@ -6207,9 +6210,10 @@ Restart = TypedDict(
     {
         "from": "NotRequired[list[str]]",
         "inputs": "NotRequired[dict[str, Any]]",
+        "force": "NotRequired[bool]",
     },
 )
-"""From where a run goes on."""
+"""How a run is resumed."""
 
 
 class Result(TypedDict):
@@ -6223,6 +6227,13 @@ class Result(TypedDict):
     """Whether the trigger had taken the event before."""
     reason: str
     """Why it starts nothing."""
+
+
+class Resume(TypedDict):
+    """A run that resumed or replayed another."""
+
+    id: str
+    status: Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
 
 
 class RetryPolicy(TypedDict):
@@ -8616,6 +8627,10 @@ class Workflow(TypedDict):
     variables: dict[str, Any]
     nodes: dict[str, dict[str, Any]]
     edges: list[Edge]
+    cleanup_timeout: NotRequired[str]
+    """If set, a run that is cancelled or times out first runs its compensations and the steps
+    behind `complete` edges, for at most this long.
+    """
     source: str
 
 
@@ -8677,6 +8692,10 @@ class WorkflowDocument(TypedDict):
     nodes: dict[str, dict[str, Any]]
     edges: NotRequired[list[Edge | str]]
     """Also as text: extract -> load: failure."""
+    cleanup_timeout: NotRequired[str]
+    """If set, a run that is cancelled or times out first runs its compensations and the steps
+    behind `complete` edges, for at most this long.
+    """
     source: NotRequired[str]
     """Its text with comments, as an editor keeps it."""
 
@@ -8717,6 +8736,7 @@ class WorkflowDocumentPatch(TypedDict):
     variables: NotRequired[dict[str, Any] | None]
     nodes: NotRequired[dict[str, dict[str, Any] | None] | None]
     edges: NotRequired[list[Edge | str] | None]
+    cleanup_timeout: NotRequired[str | None]
     source: NotRequired[str | None]
 
 
@@ -8749,6 +8769,10 @@ class WorkflowRun(TypedDict):
     ended_at: str | None
     error: str
     replay_of: str
+    resumed_as: NotRequired[list[Resume]]
+    """Oldest first. Omitted in lists of runs."""
+    cleaning_up: NotRequired[str]
+    """Why an open run only runs its cleanup steps."""
     inputs: NotRequired[dict[str, Any]]
     node_states: NotRequired[dict[str, NodeState]]
 
@@ -8771,6 +8795,10 @@ class WorkflowSteps(TypedDict):
     nodes: dict[str, dict[str, Any]]
     """The steps by their ids."""
     edges: NotRequired[list[Edge]]
+    cleanup_timeout: NotRequired[str]
+    """If set, a run that is cancelled or times out first runs its compensations and the steps
+    behind `complete` edges, for at most this long.
+    """
     source: NotRequired[str]
     """Its text with comments, as an editor keeps it."""
 
@@ -8782,6 +8810,7 @@ class WorkflowStepsPatch(TypedDict):
     variables: NotRequired[dict[str, Any] | None]
     nodes: NotRequired[dict[str, dict[str, Any] | None] | None]
     edges: NotRequired[list[Edge] | None]
+    cleanup_timeout: NotRequired[str | None]
     source: NotRequired[str | None]
 
 

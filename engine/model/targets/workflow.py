@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from graphlib import CycleError, TopologicalSorter
+from operator import not_
 from typing import Annotated, Any, ClassVar, Final, Literal, Self, TypeAlias
 
 from pydantic import (
@@ -28,6 +29,10 @@ DELAY_US_MAX: Final = 366 * 86_400_000_000
 NODE: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_-]{0,63}")
 _EDGE: Final = re.compile(r"\s*(\S+)\s*->\s*([^\s:]+)\s*(?::\s*(\w+))?\s*")
 _CYCLE_SHOWN: Final = 10
+CLEANUP_TIMEOUT: Final = (
+    "If set, a run that is cancelled or times out first runs its compensations and the steps "
+    "behind `complete` edges, for at most this long."
+)
 
 When: TypeAlias = Literal["success", "failure", "complete", "true", "false"]
 Join: TypeAlias = Literal["all_success", "all_complete", "any_success", "any_complete"]
@@ -208,6 +213,8 @@ class WorkflowSteps(Options):
         Field(min_length=1, max_length=NODES_MAX, description="The steps by their ids."),
     ]
     edges: Annotated[tuple[Edge, ...], Field(max_length=EDGES_MAX)] = ()
+    # It is not stored unless it is set, because nodes below level 4 would reject it.
+    cleanup_timeout: Annotated[Duration, Field(description=CLEANUP_TIMEOUT, exclude_if=not_)] = ""
     source: Annotated[
         str,
         Field(max_length=SOURCE_MAX, description="Its text with comments, as an editor keeps it."),
@@ -217,6 +224,13 @@ class WorkflowSteps(Options):
     def address(self) -> str:
         """How many steps it has."""
         return f"workflow:{len(self.nodes)}"
+
+    @field_validator("cleanup_timeout")
+    @classmethod
+    def _is_in_range(cls, text: str) -> str:
+        if text and not 1_000_000 <= parse_duration(text) <= DELAY_US_MAX:
+            raise ValueError("must be between 1 second and 366 days")
+        return text
 
     @field_validator("edges", mode="before")
     @classmethod

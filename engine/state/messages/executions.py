@@ -10,6 +10,7 @@ from msgspec import field
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.need import Known, Need, of_target, on_job
 from engine.model.change import changed
+from engine.model.checkpoint import Checkpoint
 from engine.model.execution import AttemptResult, Change, Execution, Status, Trigger
 from engine.model.job import Document, Job
 from engine.state.messages import Command, Event
@@ -21,9 +22,9 @@ class TriggerJob(Command, frozen=True, kw_only=True):
 
     `known_upto` is the entry up to which the proposer's history has no such run, 0 where nobody
     looked: refused where the answer to the same request may have been forgotten since. A workflow
-    runs with `inputs`, and goes on from where another run broke with `kept`: the outputs of the
-    steps that are not run again. `version` is the one to run of a job that tries a new one; 0
-    is the one before.
+    runs with `inputs`, and resumes another run with `checkpoint`, or below level 4 with the step
+    outputs in `kept`. `force` allows a second resume. `version` is the one to run of a job that
+    tries a new one; 0 is the one before.
     """
 
     ABOUT = "job_id"
@@ -38,9 +39,13 @@ class TriggerJob(Command, frozen=True, kw_only=True):
     kept: dict[str, str] = field(default_factory=dict)
     version: int = 0
     traceparent: str = ""
+    checkpoint: Checkpoint | None = None
+    force: bool = False
 
     def needed(self) -> tuple[int, str]:
         """As in `Command`."""
+        if self.checkpoint:
+            return 4, "resuming a fan-out or a sub-workflow"
         if self.traceparent:
             return 4, "the trace context of a caller"
         if self.version:

@@ -7,7 +7,8 @@ from typing import Any, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.need import Known, Need, on_job
-from engine.model.execution import Change, Part
+from engine.model.checkpoint import Checkpoint
+from engine.model.execution import AttemptOutcome, Change, Execution, Part
 from engine.model.job import Document, Job
 from engine.model.workflow import StepStatus
 from engine.state.messages import Command, Event
@@ -82,18 +83,22 @@ class AnswerStep(Command, frozen=True, kw_only=True):
 class FlowPrepared(Event, frozen=True, kw_only=True):
     """A run of a workflow was asked for with inputs, or goes on from another one.
 
-    `kept` has the outputs of the steps that are not run again.
+    It reuses the work in `checkpoint`, or below level 4 the step outputs in `kept`. `namespace` is
+    set from level 4 on, when the history records this event.
     """
 
     run: ExecutionId
     inputs: dict[str, Any]
     kept: dict[str, str]
+    checkpoint: Checkpoint | None = None
+    namespace: str = ""
 
 
 class StepSpread(Event, frozen=True, kw_only=True):
-    """A step runs over a list."""
+    """A step runs over a list. `namespace` is as in `FlowPrepared`."""
 
     spread: Spread
+    namespace: str = ""
 
 
 class StepBegun(Event, frozen=True, kw_only=True):
@@ -110,6 +115,14 @@ class EntriesAbandoned(Event, frozen=True, kw_only=True):
     run: ExecutionId
     node: str
     error: str
+
+
+class FlowAborted(Event, frozen=True, kw_only=True):
+    """A run was cancelled or timed out, and executes its cleanup steps before it ends."""
+
+    execution: Execution
+    outcome: AttemptOutcome
+    reason: str
 
 
 class FlowUndone(Event, frozen=True, kw_only=True):

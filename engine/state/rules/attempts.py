@@ -109,6 +109,10 @@ def _what_follows(
     policy, guarantee = job.spec.retry_policy, job.spec.guarantee
     if result.is_doubtful and guarantee is Guarantee.AT_MOST_ONCE:
         return end_execution(sender, execution, Status.UNKNOWN, _doubt(result.error), at, result)
+    if execution.id in state.flows and (step := state.flows[execution.id].in_doubt):
+        reason = f"{result.error}; not retried, because step {step} may have had its effect"
+        if execution.failures + 1 < policy.max_attempts:
+            return end_execution(sender, execution, Status.FAILED, reason, at, result)
     failures = execution.failures + 1
     is_last = _is_last(job, execution, context)
     asked_us = result.retry_after_us if context.level >= 3 else 0

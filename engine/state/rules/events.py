@@ -36,10 +36,10 @@ from engine.state.messages.events import (
     TakenEvent,
 )
 from engine.state.messages.executions import ExecutionAdded
-from engine.state.messages.workflows import FlowPrepared
 from engine.state.rules.cluster import fenced
 from engine.state.rules.endings import end_execution, stop
 from engine.state.rules.registry import Context, Decision, decides, evolves
+from engine.state.rules.resumes import preparation
 from engine.state.rules.sequences import follow, growing
 from engine.state.rules.shares import paced
 from engine.state.state import State
@@ -273,7 +273,7 @@ def _begin(
         yield end_execution(job, run, Status.FAILED, ready.error, at)
         return
     if ready.inputs:
-        yield FlowPrepared(run=run.id, inputs=ready.inputs, kept={})
+        yield preparation(state, job, run.id, ready.inputs)
     yield ExecutionAdded(execution=paced(state, run, at))
 
 

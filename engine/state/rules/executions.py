@@ -23,15 +23,16 @@ from engine.state.messages.executions import (
     StartExecutions,
     TriggerJob,
 )
-from engine.state.messages.workflows import FlowPrepared
 from engine.state.rules.awaited import change_wait, note_manual_run, note_run, note_skip
 from engine.state.rules.canaries import note_shared
+from engine.state.rules.cleanup import cancel_run
 from engine.state.rules.cluster import fenced
 from engine.state.rules.dependencies import next_wait, waiting
 from engine.state.rules.endings import claimable, forget_versions, skipped_fires, stop
 from engine.state.rules.jobs import missing
 from engine.state.rules.offers import offer, offered, withdraw
 from engine.state.rules.registry import Context, Decision, decides, evolves
+from engine.state.rules.resumes import preparation, resumed_before
 from engine.state.rules.shares import admitted, count_run, move, paced, within
 from engine.state.rules.steps import begin_flow
 from engine.state.run_queue import runs_ahead
@@ -319,6 +320,8 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
         return missing(command.job_id)
     if command.execution_id in state.executions:
         return Accepted(value=command.execution_id)
+    if refusal := resumed_before(state, command):
+        return refusal
     searched_upto = command.known_upto if context.level >= 3 else 0
     if searched_upto and context.index - searched_upto > REQUESTS_MAX:
         message = "the history that was searched for this run is too far behind"
@@ -348,8 +351,9 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
         change=command.change,
         traceparent=command.traceparent,
     )
-    if command.inputs or command.kept:
-        yield FlowPrepared(run=execution.id, inputs=command.inputs, kept=command.kept)
+    if command.inputs or command.kept or command.checkpoint:
+        inputs = command.inputs
+        yield preparation(state, job, execution.id, inputs, command.kept, command.checkpoint)
     covers_latest = context.level >= 4 and command.trigger is Trigger.MANUAL and job.enabled
     yield ExecutionAdded(execution=paced(state, execution, context.at), covers_latest=covers_latest)
     return Accepted(value=command.execution_id)
@@ -386,5 +390,5 @@ def cancel(state: State, command: CancelExecution, context: Context) -> Decision
     if execution is None:
         message = f"execution {command.id} is not open"
         return Rejected(code="CONFLICT", message=message, field="id", hint="it ended already")
-    yield from stop(state, execution, command.reason, context)
+    yield from cancel_run(state, execution, command.reason, context)
     return Accepted(value=command.id)

@@ -12,6 +12,7 @@ from typing import Final
 from msgspec import structs
 
 from engine.core.ids import ExecutionId, Instant
+from engine.model.checkpoint import follow_ups
 from engine.model.execution import Execution, Status
 from engine.model.job import Job
 from engine.model.step_output import unavailable
@@ -20,6 +21,7 @@ from engine.state.flows import KEPT_BYTES_MAX, Flow, Items
 from engine.state.messages import Event
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.workflows import EntriesAbandoned, Settled, StepSettled
+from engine.state.rules.resumes import remember_for_retry
 from engine.state.state import State
 
 FINAL: Final = frozenset(
@@ -38,8 +40,15 @@ def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
     """An attempt of a workflow's run begins: with its first steps, or with what broke before."""
     flow = state.flows.setdefault(execution.id, Flow())
     graph, at = graph_of(workflow), execution.attempt_started_us
-    failed = [name for name, step in flow.steps.items() if step.status in _FAILED]
-    again = graph.behind(after.node for name in failed for after in graph.after.get(name, ()))
+    failed = flow.failed
+    if state.level >= 4:
+        ended = flow.steps.items()
+        succeeded = {name for name, step in ended if step.status is StepStatus.SUCCESS}
+        again = follow_ups(graph, failed, succeeded)
+    else:
+        again = graph.behind(after.node for name in failed for after in graph.after.get(name, ()))
+    flow.sub_runs = {name: runs for name, runs in flow.sub_runs.items() if name not in again}
+    flow.abort = None
     for name, step in flow.steps.items():
         if step.status is StepStatus.SUCCESS and name not in again:
             flow.known[name] = step
@@ -59,6 +68,8 @@ def _turn(flow: Flow, graph: Graph, name: str, at: Instant) -> Step:
     """A step whose turn it is: one that is to begin, or is over already."""
     if (known := flow.known.pop(name, None)) is not None:
         return known
+    if flow.abort and name not in graph.cleanup:
+        return structs.replace(_SKIPPED, error=flow.abort.reason)
     if passes(graph.nodes[name]):
         return Step(status=StepStatus.SUCCESS, started_us=at, ended_us=at)
     return _READY
@@ -158,6 +169,8 @@ def step_over(state: State, event: ExecutionEnded) -> None:
         return
     graph = graph_of(state.sent_by(run))
     status = _AS_ENDED.get(event.status, StepStatus.FAILED)
+    if status is not StepStatus.SUCCESS and state.level >= 4:
+        remember_for_retry(state, flow, event)
     result = event.result
     output = result.response if result and status is StepStatus.SUCCESS else ""
     if event.execution.captures_output and result and status is StepStatus.SUCCESS:

@@ -12,7 +12,6 @@ from engine.core.ids import Instant
 from engine.guard.places import Places
 from engine.model.execution import (
     ELSEWHERE,
-    AttemptOutcome,
     AttemptResult,
     Execution,
     Lease,
@@ -35,7 +34,7 @@ from engine.state.messages.workers import (
     WorkersHeard,
 )
 from engine.state.rules.attempts import conclude, lose_attempt
-from engine.state.rules.endings import cut_short
+from engine.state.rules.cleanup import time_out
 from engine.state.rules.pings import SAID_MAX, joined
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.shares import admitted
@@ -263,8 +262,7 @@ def end_leases(state: State, command: EndLeases, context: Context) -> Decision:
         if execution is None or execution.attempt != one.attempt:
             continue
         if error := overdue(execution, at):
-            result = cut_short(execution, AttemptOutcome.TIMEOUT, error, context)
-            yield from conclude(state, execution, result, context)
+            yield from time_out(state, execution, error, context)
             ended += 1
     return Accepted(value=ended)
 

@@ -25,7 +25,6 @@ from engine.state.messages.workflows import (
     AdvanceWorkflows,
     AnswerStep,
     EntriesAbandoned,
-    FlowPrepared,
     FlowUndone,
     Going,
     Settled,
@@ -36,9 +35,10 @@ from engine.state.messages.workflows import (
 from engine.state.rules.attempts import conclude
 from engine.state.rules.cluster import fenced
 from engine.state.rules.deadlocks import resolve_deadlocks
-from engine.state.rules.endings import end_execution, stop
+from engine.state.rules.endings import end_execution, ends_when_disabled, stop
 from engine.state.rules.executions import begin_attempt
 from engine.state.rules.registry import Context, Decision, decides, evolves
+from engine.state.rules.resumes import preparation, reuse_entries, sub_run_checkpoint
 from engine.state.rules.steps import abandon_step, broken, settle, to_undo, undo
 from engine.state.state import State
 from engine.state.step_overlap import blockers
@@ -56,7 +56,8 @@ def advance(state: State, command: AdvanceWorkflows, context: Context) -> Decisi
     for spread in command.spreads:
         flow = state.flows.get(spread.run)
         if flow and spread.node in flow.ready and spread.node not in flow.items:
-            yield StepSpread(spread=spread)
+            namespace = state.sent_by(state.executions[spread.run]).namespace
+            yield StepSpread(spread=spread, namespace=namespace if context.level >= 4 else "")
     for settled in command.settled:
         flow = state.flows.get(settled.run)
         if flow is None or not (settled.node in flow.ready or settled.node in flow.waits):
@@ -92,6 +93,8 @@ def _go(state: State, going: Going, context: Context) -> Generator[Event, None, 
     flow, run = state.flows.get(going.run), state.executions.get(going.run)
     if flow is None or run is None or going.node not in flow.ready:
         return []
+    if run.status is not Status.RUNNING and context.level >= 4:  # it waits for its retry
+        return []
     items = flow.items.get(going.node)
     if (items is None) != (going.item < 0) or (items and going.item not in items.left):
         return []
@@ -109,6 +112,8 @@ def _go(state: State, going: Going, context: Context) -> Generator[Event, None, 
     if open_ids and job.spec.concurrency is Concurrency.REPLACE:
         for old in tuple(open_ids):
             yield from stop(state, state.executions[old], f"replaced by {identity}", context)
+    part = Part(run.id, going.node, going.item)
+    checkpoint = sub_run_checkpoint(flow, part, job)
     execution = Execution(
         id=identity,
         job_id=job.id,
@@ -119,14 +124,15 @@ def _go(state: State, going: Going, context: Context) -> Generator[Event, None, 
         due_us=context.at,
         planned_us=context.at,
         change=going.change,
-        part=Part(run.id, going.node, going.item),
+        replay_of=checkpoint.run if checkpoint else "",
+        part=part,
         root=(run.root or run.id) if context.level >= 4 else "",
         captures_output=context.level >= 4 and going.node in graph_of(state.sent_by(run)).read,
     )
-    yield StepBegun(part=Part(run.id, going.node, going.item), execution=identity, at=context.at)
+    yield StepBegun(part=part, execution=identity, at=context.at)
     yield ExecutionAdded(execution=execution)
-    if going.inputs:
-        yield FlowPrepared(run=identity, inputs=going.inputs, kept={})
+    if going.inputs or checkpoint:
+        yield preparation(state, job, identity, going.inputs or {}, checkpoint=checkpoint)
     event = begin_attempt(state, execution, context)
     if event is not None:
         yield event
@@ -148,23 +154,40 @@ def _end(state: State, run: str, context: Context) -> Generator[Event, None, Non
         return
     graph = graph_of(state.sent_by(execution))
     failed = broken(flow, graph)
-    policy = state.job_of(execution).spec.retry_policy
-    is_last = execution.failures + 1 >= policy.max_attempts
-    if failed and is_last and to_undo(flow, graph):
+    if (failed or flow.abort) and _is_last_attempt(state, execution) and to_undo(flow, graph):
         yield FlowUndone(run=run)
         return
-    first = flow.steps[failed[0]] if failed else None
-    more = f" ({len(failed) - 1} more failed)" if len(failed) > 1 else ""
+    outcome, error = AttemptOutcome.SUCCESS, ""
+    if flow.abort:
+        outcome, error = flow.abort
+        if cleanup := [name for name in flow.failed if name in graph.cleanup]:
+            error += f"; cleanup failed: {_first_error(flow, cleanup)}"
+    elif failed:
+        outcome, error = AttemptOutcome.FAILED, _first_error(flow, failed)
     result = AttemptResult(
         execution_id=run,
         attempt=execution.attempt,
-        outcome=AttemptOutcome.FAILED if first else AttemptOutcome.SUCCESS,
+        outcome=outcome,
         started_us=execution.attempt_started_us,
         finished_us=context.at,
-        error=f"{failed[0]}: {first.error}{more}" if first else "",
+        error=error,
         reached=False,
     )
     yield from conclude(state, execution, result, context)
+
+
+def _first_error(flow: Flow, failed: list[str]) -> str:
+    more = f" ({len(failed) - 1} more failed)" if len(failed) > 1 else ""
+    return f"{failed[0]}: {flow.steps[failed[0]].error}{more}"
+
+
+def _is_last_attempt(state: State, run: Execution) -> bool:
+    """Whether no retry follows if the current attempt of a workflow run does not succeed."""
+    flow, job = state.flows[run.id], state.job_of(run)
+    is_cancelled = flow.abort is not None and flow.abort.outcome is AttemptOutcome.CANCELLED
+    is_disabled = state.level >= 4 and not job.enabled and ends_when_disabled(run)
+    is_exhausted = run.failures + 1 >= job.spec.retry_policy.max_attempts
+    return is_exhausted or is_cancelled or is_disabled or bool(flow.in_doubt)
 
 
 @decides(AnswerStep)
@@ -195,21 +218,16 @@ def answer(state: State, command: AnswerStep, context: Context) -> Decision:
 # ---- what follows from facts --------------------------------------------------------------------
 
 
-@evolves(FlowPrepared)
-def prepared(state: State, event: FlowPrepared) -> None:
-    """It is kept for when the run begins."""
-    known = {
-        name: Step(status=StepStatus.SUCCESS, output=output) for name, output in event.kept.items()
-    }
-    state.flows[event.run] = Flow(inputs=event.inputs, known=known)
-
-
 @evolves(StepSpread)
 def spread(state: State, event: StepSpread) -> None:
-    """Its entries are to be begun."""
+    """Its entries are ready to start, except those that an earlier run has done."""
     run, node, values = event.spread
     flow = state.flows[run]
     flow.items[node] = Items(values=values, left=dict.fromkeys(range(len(values))))
+    graph = graph_of(state.sent_by(state.executions[run]))
+    reuse_entries(flow, node, is_read=node in graph.read)
+    if values and not flow.items[node].left:
+        settle(flow, graph, node, Step(status=StepStatus.SUCCESS, ended_us=state.now))
 
 
 @evolves(StepBegun)

@@ -112,8 +112,20 @@ def test_a_run_shows_its_steps(pages: Pages, client: RecordingClient) -> None:
     at = pages.open(PAGE, id="job_1", run="exe_1")
     assert "HTTP 503" in _said(at)
     assert "Choose a step" in _said(at)
-    next(one for one in at.button if one.label.startswith("Go on")).click().run()
+    next(button for button in at.button if button.label == "Resume now").click().run()
     assert pages.went == [("workflow", {"id": "job_1", "run": "exe_9"})]
+
+
+def test_a_second_resume_must_be_forced(pages: Pages, client: RecordingClient) -> None:
+    resumed = [{"id": "exe_9", "status": "success"}]
+    client.answers["workflow_run"] = RUN | {"status": "failed", "resumed_as": resumed}
+    client.answers["restart_workflow_run"] = RUN | {"id": "exe_10"}
+    at = pages.open(PAGE, id="job_1", run="exe_1")
+    assert "already resumed" in _said(at)
+    assert next(button for button in at.button if button.label == "Resume now").disabled
+    at.checkbox(key="force_exe_1").check().run()
+    next(button for button in at.button if button.label == "Resume now").click().run()
+    assert client.called("restart_workflow_run")[0][1]["force"] is True
 
 
 def test_a_run_is_given_what_it_takes(pages: Pages, client: RecordingClient) -> None:

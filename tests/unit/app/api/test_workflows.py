@@ -45,26 +45,34 @@ class Leader:
         self.responses = {"extract": "[1, 2]"}
 
     def finish(self) -> None:
-        while self._step():
+        while self.step():
             pass
 
-    def _step(self) -> bool:
+    def advance(self) -> bool:
+        """Start the runs and steps that are due; False if there are none."""
         store, view = self.door.store, self.door.store.view
         if waiting := [one for one in view.open_executions() if one.is_timed]:
             begins = tuple(Begin(one.id, one.attempt) for one in waiting)
             store.apply(StartExecutions(epoch=view.epoch, begins=begins))
         if command := self.due.plan(store.now_us(), epoch=view.epoch, policies=None):
             store.apply(command)
-        runs = view.open_executions()
+        return bool(waiting or command)
+
+    def step(self) -> bool:
+        has_advanced, store = self.advance(), self.door.store
+        runs = store.view.open_executions()
         running = [one for one in runs if one.status is Status.RUNNING and one.lease is None]
         if running:
             store.apply(RecordExecutions(results=tuple(map(self._answer, running))))
-        return bool(waiting or command or running)
+        return has_advanced or bool(running)
+
+    def name_of(self, execution: Any) -> str:
+        job = self.door.store.view.sent_by(execution)
+        assert job is not None
+        return job.name.removeprefix("nightly.").removeprefix("a.")
 
     def _answer(self, one: Any) -> AttemptResult:
-        job = self.door.store.view.sent_by(one)
-        assert job is not None
-        name = job.name.removeprefix("nightly.").removeprefix("a.")
+        name = self.name_of(one)
         self.called.append(name)
         is_broken = name in self.broken
         return AttemptResult(

@@ -47,6 +47,9 @@ def test_a_workflow_is_applied_run_repaired_and_approved(
     assert door.history.wait_for(door.store.view.applied_index, 60)
     runs = json.loads(run("workflow", "runs", "nightly", "--output", "json").output)
     assert [(one["id"], one["status"]) for one in runs] == [(again, "success"), (broke, "failed")]
+    assert f"resumed as {again}: success" in run("workflow", "status", "nightly", broke).output
+    assert "--force" in run("workflow", "restart", "nightly", broke).output
+    assert "pending" in run("workflow", "restart", "nightly", broke, "--force").output
     assert run("delete", "workflow", "nightly").exit_code == 0
 
 

@@ -30,7 +30,7 @@ from engine.state.messages.subscriptions import (
     PublishedEvent,
     Undelivered,
 )
-from engine.state.messages.workflows import Settled, StepSettled
+from engine.state.messages.workflows import FlowPrepared, Settled, StepSettled
 from tests.kit.incidents import incident
 
 NOON = 1_795_608_000_000_000  # 2026-11-25T12:00:00Z
@@ -203,10 +203,11 @@ def kept() -> ResourceSaved:
     return ResourceSaved(resource=resource, fields=("value",))
 
 
-def settled(job: Job) -> StepSettled:
-    """A step of a workflow that the cluster did by itself."""
+def flow(job: Job) -> tuple[FlowPrepared, StepSettled]:
+    """The start of a workflow run, and a step without an execution."""
+    start = FlowPrepared(run="exe_12", inputs={"day": 1}, kept={}, namespace=job.namespace)
     step = Settled("exe_12", "enough", StepStatus.SUCCESS, output="true")
-    return StepSettled(job=job, settled=step, started_us=NOON, at=NOON + SECOND)
+    return start, StepSettled(job=job, settled=step, started_us=NOON, at=NOON + SECOND)
 
 
 def left(job: Job) -> EventsLeft:
@@ -266,5 +267,5 @@ def story() -> list[Committed]:
             FindingChanged(finding=make_finding(), job=changed),
         ),
         committed(11, "DeleteJob", JobDeleted(job=off), changed_replay(11), target="job_2"),
-        committed(12, "RecordExecutions", *ended(12, job=changed, **failed), settled(changed)),  # type: ignore[arg-type]  # two keyword kinds
+        committed(12, "RecordExecutions", *ended(12, job=changed, **failed), *flow(changed)),  # type: ignore[arg-type]  # two keyword kinds
     ]

@@ -4,10 +4,11 @@ import random
 
 import pytest
 
+from app.health import wait_alarms
 from engine.model.execution import Status
 from engine.state.entry import Entry
 from engine.state.machine import apply
-from engine.state.messages.executions import Fire, StartExecutions, TriggerJob
+from engine.state.messages.executions import CancelExecution, Fire, StartExecutions, TriggerJob
 from engine.state.messages.resources import ApplyResources
 from engine.state.snapshot import decode_state, encode_state
 from tests.kit.flows import Flows
@@ -40,7 +41,7 @@ def start(flows, *jobs):
 
 def drain(flows):
     """Continue until no run is open, with enough time for the deadlock checks."""
-    for _ in range(100):
+    for _ in range(1_000):
         flows.finish()
         if not flows.state.executions:
             assert flows.state.shares.holders == flows.state.shares.lines == flows.state.flows == {}
@@ -216,6 +217,30 @@ def test_a_wait_for_a_slow_run_is_not_a_deadlock():
     assert statuses(flows, "slow", "nightly") == ["success"] * 2
 
 
+def test_a_long_wait_raises_an_alarm_that_names_its_cause():
+    flows = flows_with(semaphore("db"))
+    delay = {"type": "delay", "config": {"duration": "20h"}}
+    flows.workflow({"a": delay}, name="slow", semaphores=["db"])
+    flows.workflow({"a": needing("db"), "b": runs_job("slow")})
+    flows.job(name="load", webhook=WEBHOOK, dependencies=["slow"])
+    jobs = ("job_slow", "job_nightly", "job_load")
+    flows.state.next_us |= dict.fromkeys(jobs, flows.now)
+    fires = tuple(Fire(job, 1, flows.now, None) for job in jobs)
+    flows.ok(StartExecutions(epoch=flows.state.epoch, fires=fires))
+
+    def causes(minutes):
+        flows.finish()
+        flows.now += minutes * 60 * SECOND
+        flows.finish()
+        alarms = wait_alarms(flows.view, flows.now, 15 * 60 * SECOND)
+        return [alarm.partition(": ")[0].partition(" for ")[2] for alarm in alarms]
+
+    assert causes(14) == []
+    assert causes(2) == ["another run of default/slow to end", "the semaphore default/db"]
+    assert "the dependency default/slow" in causes(12 * 60)
+    assert causes(8 * 60) == []
+
+
 def test_a_step_that_does_not_wait_for_its_semaphore_fails():
     flows = flows_with(semaphore("db"))
     flows.workflow({"a": needing("db"), "b": needing("db", on_full="skip")})
@@ -240,14 +265,14 @@ def test_the_entries_of_a_fan_out_do_not_replace_each_other():
     assert names(flows) == ["load"] * 4
 
 
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", range(20))
 def test_every_run_of_a_random_mix_ends(seed):
     draw = random.Random(seed)
     quota = namespace(max_concurrent_jobs=draw.randint(1, 3))
     flows = flows_with(quota, *(semaphore(name, draw.randint(1, 2)) for name in "abc"))
 
     def limits():
-        policy = draw.choice(["allow", "forbid", "replace"])
+        policy = draw.choice(["allow", "forbid", "replace", "queue"])
         return {"semaphores": draw.sample("abc", draw.randint(0, 2)), "concurrency": policy}
 
     jobs = ["j0", "j1"]
@@ -258,11 +283,18 @@ def test_every_run_of_a_random_mix_ends(seed):
         nodes = {
             node: draw.choice(choices) | draw.choice([{}, {"each": "[1, 2]"}]) for node in "xy"
         }
-        flows.workflow(nodes, *draw.choice([(), ("x -> y",)]), name=name, **limits())
+        nodes["undo"] = draw.choice(choices) | {"compensates": "x"}
+        edges = draw.choice([(), ("x -> y",), ("x -> y: complete",)])
+        retries = {"max_attempts": draw.randint(1, 2), "initial_interval": "1s"}
+        options = {"retry_policy": retries, "cleanup_timeout": draw.choice(["", "1h"])}
+        flows.workflow(nodes, *edges, name=name, **options, **limits())
         jobs.append(name)
+    flows.answer = lambda _name, _run: None if draw.random() < 0.1 else "ok"
     for number in range(8):
         flows.do(TriggerJob(job_id=f"job_{draw.choice(jobs)}", execution_id=f"exe_{number}"))
-        if draw.random() < 0.3:
+        while draw.random() < 0.5:
             flows.step()
+        if flows.state.executions and draw.random() < 0.2:
+            flows.ok(CancelExecution(id=draw.choice([*flows.state.executions])))
     drain(flows)
     assert "STORE_ERROR" not in {getattr(entry.result, "code", "") for entry in flows.committed}

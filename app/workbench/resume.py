@@ -1,0 +1,183 @@
+"""Works out from the history what a resumed workflow run reuses, and whether that is safe."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Mapping
+from datetime import datetime
+from typing import Any, Final, NamedTuple
+
+import msgspec
+
+from engine.core.clock import from_datetime
+from engine.core.ids import ExecutionId
+from engine.history.queries import Queries
+from engine.history.readable import Readable
+from engine.history.workflow_records import RunRecords, records_of
+from engine.history.workflow_steps import PastStep, steps_of
+from engine.model.checkpoint import NO_ENTRY, Checkpoint, index_key, reusable
+from engine.model.job import Document, Guarantee, Job
+from engine.model.workflow import graph_of, job_run_by, step_job
+from engine.state.view import View
+
+RESUMES_MAX: Final = 100
+"""The most resumes of one run that are listed."""
+_OPEN: Final = ("pending", "running")
+
+
+class ResumePlan(NamedTuple):
+    """The checkpoint of a resumed run, and the inputs of the earlier run.
+
+    `risks` describes the work that resuming could do twice. The user must then force it.
+    """
+
+    checkpoint: Checkpoint
+    inputs: dict[str, Any]
+    risks: list[str]
+
+
+class PastWork:
+    """The work that one run did or reused, by step and entry key.
+
+    Attributes:
+        outputs: of everything that succeeded or was reused.
+        unfinished: the last end of everything that did not succeed.
+        keys: the entries of each step. A step that does not fan out has `NO_ENTRY` alone.
+    """
+
+    def __init__(self, steps: list[PastStep], records: RunRecords):
+        start = records.start
+        self.outputs = defaultdict[str, dict[str, str]](dict)
+        self.outputs |= {node: {NO_ENTRY: output} for node, output in start.steps.items()}
+        self.outputs |= {node: dict(outputs) for node, outputs in start.entries.items()}
+        self.unfinished = defaultdict[str, dict[str, PastStep]](dict)
+        self.keys = {node: [NO_ENTRY] for node in start.steps}
+        latest = defaultdict[str, dict[int | None, PastStep]](dict)
+        for step in steps:
+            if step.item is not None:  # a retry has got past the failure of the step as a whole
+                latest[step.node].pop(None, None)
+            latest[step.node][step.item] = step
+        for node in dict.fromkeys([*latest, *records.lists]):
+            self._add(node, latest[node], records.lists.get(node))
+
+    def _add(self, node: str, ends: Mapping[int | None, PastStep], keys: list[str] | None) -> None:
+        outputs, indexes = self.outputs[node], sorted(item for item in ends if item is not None)
+        if keys is None:
+            by_index = {index: index_key(index) for index in indexes}
+        else:
+            by_index = dict(enumerate(keys))
+            for index, key in by_index.items():
+                if index_key(index) in outputs:
+                    outputs[key] = outputs.pop(index_key(index))
+        self.keys[node] = [*by_index.values()] or [NO_ENTRY]
+        for item, step in ends.items():
+            key = NO_ENTRY if item is None else by_index.get(item, index_key(item))
+            if step.status == "success":
+                outputs[key] = step.output
+            else:
+                outputs.pop(key, None)
+                self.unfinished[node][key] = step
+
+    def is_complete(self, node: str) -> bool:
+        """Whether a step succeeded, with all of its entries."""
+        if node not in self.keys or self.unfinished[node]:
+            return False
+        return all(key in self.outputs[node] for key in self.keys[node])
+
+    def output(self, node: str) -> str:
+        """The output of a complete step. That of a fan-out is the list of its entries' outputs."""
+        outputs = self.outputs[node]
+        if self.keys[node] == [NO_ENTRY]:
+            return outputs[NO_ENTRY]
+        return "[" + ",".join(_as_json(outputs[key]) for key in self.keys[node]) + "]"
+
+    def had_effect(self, node: str) -> bool:
+        """Whether any part of a step succeeded or may have."""
+        ends = self.unfinished[node].values()
+        return bool(self.outputs[node]) or any(step.status == "unknown" for step in ends)
+
+
+class ResumePlanner:
+    """Reads finished runs. Its methods block, so call them in a thread."""
+
+    def __init__(self, view: View, history: Readable, queries: Queries):
+        self._view = view
+        self._history = history
+        self._queries = queries
+
+    def resumes_of(self, job: Job, run: ExecutionId) -> list[Document]:
+        """The `id` and `status` of the runs that resumed or replayed a run, oldest first."""
+        replays = [other for other in self._view.open_executions(job.id) if other.replay_of == run]
+        statuses = {other.id: other.status.value for other in replays}
+        ended = self._queries.replays_of(run, RESUMES_MAX)
+        statuses = {other["id"]: other["status"] for other in ended} | statuses
+        return [{"id": identity, "status": status} for identity, status in statuses.items()]
+
+    def plan(self, job: Job, run: Document, restart_from: Collection[str] = ()) -> ResumePlan:
+        """Plan the resume of a finished run by the workflow as it is now."""
+        graph, records = graph_of(job), records_of(self._history, run["id"])
+        work = PastWork(steps_of(self._history, run["id"]), records)
+        complete = [node for node in graph.nodes if work.is_complete(node)]
+        incomplete = [node for node in graph.nodes if not work.is_complete(node)]
+        sub_runs, risks = dict[str, dict[str, Checkpoint]](), list[str]()
+        for node in incomplete:
+            risks += self._ambiguous_ends(job, node, work.unfinished[node].values())
+            runs = records.start.sub_runs.get(node, {})
+            runs = runs | {key: end.execution_id for key, end in work.unfinished[node].items()}
+            for key, sub_run in runs.items():
+                if key not in work.outputs[node] and (inner := self._sub_plan(job, node, sub_run)):
+                    sub_runs.setdefault(node, {})[key] = inner.checkpoint
+                    risks += inner.risks
+        scheduled_us = from_datetime(datetime.fromisoformat(run["scheduled_time"]))
+        done = Checkpoint(
+            run=run["id"],
+            job_id=job.id,
+            scheduled_us=records.start.scheduled_us or scheduled_us,
+            steps={node: work.output(node) for node in complete},
+            entries={node: work.outputs[node] for node in incomplete if work.outputs[node]},
+            sub_runs=sub_runs,
+        )
+        failed = [node for node in incomplete if node in work.keys]
+        compensated = [node for node, by in graph.undoing.items() if work.had_effect(by)]
+        checkpoint = reusable(done, graph, failed, compensated, restart_from)
+        inputs = records.start.inputs
+        declared = {name: value for name, value in inputs.items() if name in graph.workflow.inputs}
+        return ResumePlan(checkpoint, declared, risks)
+
+    def _job_of(self, workflow: Job, node: str) -> Job | None:
+        name = job_run_by(workflow.spec, node)
+        return self._view.job(name) if name else step_job(workflow, node)
+
+    def _ambiguous_ends(self, workflow: Job, node: str, ends: Collection[PastStep]) -> list[str]:
+        """A risk if an `at_most_once` step ended without a result."""
+        job = self._job_of(workflow, node) if ends else None
+        if job is None or job.spec.guarantee is not Guarantee.AT_MOST_ONCE:
+            return []
+        if any(end.status in ("unknown", "cancelled") and end.attempts for end in ends):
+            return [f"step {node} is at_most_once and may already have had its effect"]
+        return []
+
+    def _sub_plan(self, workflow: Job, node: str, run: ExecutionId) -> ResumePlan | None:
+        """The plan for a sub-workflow run, which may have been resumed separately since."""
+        job = self._job_of(workflow, node)
+        if job is None or not job.spec.is_workflow or not run:
+            return None
+        risks: list[str] = []
+        while resumes := self.resumes_of(job, run):
+            if resumes[-1]["status"] in _OPEN:
+                risks.append(f"the run of step {node} is being resumed as {resumes[-1]['id']}")
+                break
+            run = resumes[-1]["id"]
+        ended = self._queries.execution(run)
+        if ended is None or ended["job_id"] != job.id:
+            return None
+        plan = self.plan(self._view.asked(job), ended)
+        return plan._replace(risks=risks + plan.risks)
+
+
+def _as_json(output: str) -> str:
+    try:
+        msgspec.json.decode(output)
+    except (msgspec.DecodeError, RecursionError):
+        return msgspec.json.encode(output or None).decode()
+    return output

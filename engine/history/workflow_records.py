@@ -1,0 +1,63 @@
+"""Records of a workflow run: its inputs, the work that it reused, and its fan-out lists."""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+import msgspec
+from msgspec import field
+
+from engine.core.ids import ExecutionId, Instant
+from engine.core.value import Value
+from engine.history.readable import Readable
+from engine.model.checkpoint import entry_keys
+from engine.state.messages.workflows import FlowPrepared, StepSpread
+
+
+class RunStart(Value, frozen=True, kw_only=True):
+    """The inputs and the checkpoint of a run.
+
+    `sub_runs` has only ids, because a sub-workflow may belong to another namespace.
+    """
+
+    inputs: dict[str, Any] = field(default_factory=dict)
+    scheduled_us: Instant = 0
+    steps: dict[str, str] = field(default_factory=dict)
+    entries: dict[str, dict[str, str]] = field(default_factory=dict)
+    sub_runs: dict[str, dict[str, ExecutionId]] = field(default_factory=dict)
+
+
+class RunRecords(NamedTuple):
+    """How a run started, and the entry keys of each of its fan-out steps."""
+
+    start: RunStart
+    lists: dict[str, list[str]]
+
+
+def record_row(event: FlowPrepared | StepSpread) -> tuple[str, str, str, str]:
+    """The values of the row of `workflow_records` for an event."""
+    if isinstance(event, StepSpread):
+        run, node, values = event.spread
+        return run, event.namespace, node, msgspec.json.encode(entry_keys(values)).decode()
+    start = RunStart(inputs=event.inputs, steps=event.kept)
+    if checkpoint := event.checkpoint:
+        start = RunStart(
+            inputs=event.inputs,
+            scheduled_us=checkpoint.scheduled_us,
+            steps=checkpoint.steps,
+            entries=checkpoint.entries,
+            sub_runs={
+                node: {key: inner.run for key, inner in runs.items()}
+                for node, runs in checkpoint.sub_runs.items()
+            },
+        )
+    return event.run, event.namespace, "", msgspec.json.encode(start).decode()
+
+
+def records_of(history: Readable, run: ExecutionId) -> RunRecords:
+    """The records of a run. They are empty for a run from before level 4."""
+    query = "SELECT step, data FROM workflow_records WHERE run_id = $run ORDER BY raft_index"
+    with history.cursor() as db:
+        rows = dict(db.execute(query, {"run": run}).fetchall())
+    start = msgspec.json.decode(rows.pop("", "{}"), type=RunStart)
+    return RunRecords(start, {node: msgspec.json.decode(keys) for node, keys in rows.items()})

@@ -1,0 +1,62 @@
+"""Warns about workflows that are valid but probably do not do what their author expects."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from graphlib import TopologicalSorter
+
+from engine.core.durations import format_duration, parse_duration
+from engine.core.errors import Problem
+from engine.model.job import JobSpec
+from engine.model.targets import options_of
+from engine.model.targets.workflow import Node, WorkflowSteps
+from engine.model.workflow import Graph
+
+
+def workflow_warnings(spec: JobSpec) -> list[Problem]:
+    """The warnings for a job. A job that is not a workflow has none."""
+    steps = options_of(spec.target) if spec.is_workflow and spec.target else None
+    if not isinstance(steps, WorkflowSteps):
+        return []
+    graph = Graph(steps)
+    return [*_waits_beyond_timeout(graph, spec.timeout_us), *_bypassed_conditions(graph)]
+
+
+def _waits_beyond_timeout(graph: Graph, timeout_us: int) -> Iterator[Problem]:
+    """The first step whose wait, added to the delays before it, outlasts the run."""
+    before = {name: [edge.node for edge in graph.before.get(name, ())] for name in graph.nodes}
+    delayed_us: dict[str, int] = {}
+    for name in TopologicalSorter(before).static_order():
+        node, earlier = graph.nodes[name], [delayed_us[source] for source in before[name]]
+        start_us = (min if node.condition.startswith("any") else max)(earlier or [0])
+        end_us = start_us + _wait_us(node)
+        delayed_us[name] = end_us if node.type == "delay" else start_us
+        if end_us > timeout_us or delayed_us[name] == timeout_us:
+            reason = (
+                f"step {name} waits until {format_duration(end_us)} after the start, but the run "
+                f"times out after {format_duration(timeout_us)}"
+            )
+            yield Problem("timeout", reason, "set a longer timeout on the workflow")
+            return
+
+
+def _wait_us(node: Node) -> int:
+    field = {"delay": "duration", "approval": "timeout"}.get(node.type, "")
+    return parse_duration(node.config[field]) if field and node.config.get(field) else 0
+
+
+def _bypassed_conditions(graph: Graph) -> Iterator[Problem]:
+    """The steps behind a `true` or `false` edge that another edge starts whatever the result."""
+    for condition, edges in graph.after.items():
+        guarded = [edge for edge in edges if edge.when in ("true", "false")]
+        joins = [edge for edge in guarded if len(graph.before[edge.node]) > 1]
+        branches = graph.behind([condition]) if joins else set()
+        for step, result in joins:
+            others = (edge for edge in graph.before[step] if edge.node not in branches)
+            if bypass := next((edge.node for edge in others if edge.when != "failure"), None):
+                reason = (
+                    f"step {step} runs after {bypass} even if the condition {condition} "
+                    f"is not {result}"
+                )
+                hint = f"to guard it, replace {bypass} -> {step} with {bypass} -> {condition}"
+                yield Problem("edges", reason, hint)

@@ -1,0 +1,65 @@
+"""Finds the runs and workflow steps that have waited unusually long, and what they wait for."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from engine.core.ids import Instant
+from engine.model.execution import Execution, Status
+from engine.model.job import Job
+from engine.model.workflow import graph_of
+from engine.state.awaited import fate_at
+from engine.state.deadlocks import blocked_steps
+from engine.state.shares import lacking, place_words
+
+if TYPE_CHECKING:
+    from engine.state.state import State
+
+
+def long_waits(state: State, now: Instant, limit_us: int) -> Counter[str]:
+    """How many runs have waited longer than `limit_us`, by a description of what they wait for.
+
+    Dependencies are meant for long waits, so those also get half of their own timeout.
+    """
+    waits = Counter[str]()
+    for execution in state.executions.values():
+        if execution.after:
+            waits.update(_late_dependencies(state, execution, now, limit_us))
+        elif execution.in_line and now - execution.due_us > limit_us:
+            key = lacking(state, execution.permits, in_line=True)
+            waits[place_words(state, key) if key else execution.waited] += 1
+        elif execution.is_queued and now - execution.due_us > limit_us:
+            waits[_other_run(state.job_of(execution))] += 1
+        elif execution.status is Status.RUNNING and execution.id in state.flows:
+            waits.update(_blocking_jobs(state, execution, now - limit_us))
+    return waits
+
+
+def _late_dependencies(state: State, run: Execution, now: Instant, limit_us: int) -> Iterator[str]:
+    dependencies = state.jobs[run.job_id].spec.dependencies
+    timeout_us = dependencies.timeout_us if dependencies else 0
+    if now - (run.due_us - timeout_us) <= max(limit_us, timeout_us // 2):
+        return
+    for job_id in run.after:
+        fate, job = fate_at(state, job_id, run.scheduled_us), state.jobs.get(job_id)
+        if job is not None and (fate is None or fate.status is Status.PENDING):
+            yield f"the dependency {job.namespace}/{job.name}"
+
+
+def _blocking_jobs(state: State, run: Execution, before: Instant) -> Iterator[str]:
+    """The jobs whose open runs have kept a step from starting since `before`."""
+    steps = state.flows[run.id].steps
+    for step in blocked_steps(state, run):
+        edges = graph_of(state.sent_by(run)).before.get(step.node, ())
+        ends = [steps[edge.node].ended_us for edge in edges if edge.node in steps]
+        others = (state.executions[key] for key in step.blockers)
+        # The entries of a fan-out that take turns are making progress.
+        is_foreign = any(other.part is None or other.part.run != run.id for other in others)
+        if is_foreign and max([run.attempt_started_us, *ends]) < before:
+            yield _other_run(step.job)
+
+
+def _other_run(job: Job) -> str:
+    return f"another run of {job.namespace}/{job.name} to end"

@@ -1,0 +1,195 @@
+"""Resuming a workflow run repeats only what failed or was compensated."""
+
+import pytest
+
+from engine.history.transfer import SCHEMA, unpack
+from engine.model.checkpoint import Checkpoint
+from engine.state.messages.executions import TriggerJob
+from tests.kit.flows import Flows
+from tests.unit.app.api.test_workflows import Leader, said
+
+PATH = "/api/v1/workflows/default/nightly"
+
+
+def call(path, **fields):
+    config = {"url": f"http://h/{path}"}
+    return {"type": "http", "config": config, "retry_policy": {"max_attempts": 1}, **fields}
+
+
+class Workflows(Leader):
+    """Runs the workflow `nightly`. A request is known by its path, and fails if that is broken."""
+
+    def __init__(self, door, client):
+        super().__init__(door)
+        self.client = client
+
+    def name_of(self, execution):
+        job = self.door.store.view.sent_by(execution)
+        return (execution.change.url if execution.change else job.spec.url).rpartition("/")[2]
+
+    async def create(self, nodes, *edges, name="nightly", **fields):
+        document = {"name": name, "nodes": nodes, "edges": edges, **fields}
+        response = await self.client.post("/api/v1/workflows", json=document)
+        assert response.status_code == 201, response.text
+        return response
+
+    async def start(self, path="trigger", *, broken=(), at=PATH, **body):
+        self.broken, self.called = set(broken), []
+        run = await said(self.client.post(f"{at}/{path}", json=body), 202)
+        self.finish()
+        return await said(self.client.get(f"{at}/runs/{run['id']}"))
+
+    async def resume(self, run, **options):
+        return await self.start(f"runs/{run['id']}/restart", **options)
+
+    async def rejection(self, run):
+        response = await self.client.post(f"{PATH}/runs/{run['id']}/restart")
+        assert response.status_code == 409, response.text
+        return response.text
+
+
+@pytest.fixture
+def workflows(door, client):
+    return Workflows(door, client)
+
+
+def states(run):
+    return {name: state["status"] for name, state in run["node_states"].items()}
+
+
+async def test_only_failed_entries_run_again_however_often_a_run_is_resumed(workflows):
+    nodes = {
+        "first": call("first"),
+        "fan": call("${{ item }}", each="inputs.items"),
+        "last": call("${{ steps.fan.output[0] }}${{ steps.fan.output[3] }}-${{ inputs.day }}"),
+    }
+    await workflows.create(nodes, "first -> fan", "fan -> last", inputs={"items": [], "day": ""})
+    workflows.responses |= {"a": "1", "d": "4", "e": "5"}
+    run = await workflows.start(inputs={"items": [*"abcd"], "day": "Mon"}, broken="bc")
+    run = await workflows.resume(run, broken="c")
+    assert workflows.called == ["b", "c"]
+    counts = {"total": 4, "running": 0, "failed": 1, "succeeded": 3, "reused": 2}
+    assert run["node_states"]["fan"]["items"] == counts
+
+    run = await workflows.resume(run, inputs={"items": [*"deba"]})
+    assert workflows.called == ["e", "41-Mon"]
+    assert states(run) == {"first": "reused", "fan": "success", "last": "success"}
+
+
+async def test_a_fan_out_is_done_when_its_failed_entry_is_removed(workflows):
+    await workflows.create({"fan": call("${{ item }}", each="inputs.items")}, inputs={"items": []})
+    run = await workflows.start(inputs={"items": [*"ab"]}, broken="b")
+    run = await workflows.resume(run, inputs={"items": ["a"]})
+    assert (run["status"], states(run), workflows.called) == ("success", {"fan": "reused"}, [])
+
+
+async def test_entries_that_a_cancel_kept_from_starting_are_not_omitted(workflows, client):
+    await workflows.create({"fan": call("${{ item }}", each="['a', 'b']", parallel=1)})
+    run = await said(client.post(f"{PATH}/trigger"), 202)
+    while not workflows.called:
+        workflows.step()
+    cancelled = await said(client.post(f"{PATH}/runs/{run['id']}/cancel"))
+    assert states(cancelled) == {"fan": "cancelled"}
+    await workflows.resume(run)
+    assert workflows.called == ["b"]
+
+
+async def test_a_sub_workflow_continues_where_it_failed(workflows):
+    inner = {name: call(name + "${{ inputs.n }}") for name in ("get", "put", "end")}
+    await workflows.create(inner, "get -> put", "put -> end", name="inner", inputs={"n": 0})
+    config = {"workflow": "inner", "inputs": {"n": "${{ item }}"}}
+    await workflows.create({"sub": {"type": "sub_workflow", "config": config, "each": "[1, 2]"}})
+    run = await workflows.start(broken=["put2"])
+    run = await workflows.resume(run, broken=["end2"])
+    assert workflows.called == ["put2", "end2"]
+
+    sub_run = {"id": run["node_states"]["sub"]["execution_id"]}
+    await workflows.resume(sub_run, at="/api/v1/workflows/default/inner")
+    assert workflows.called == ["end2"]
+    assert (await workflows.resume(run))["status"] == "success"
+    assert workflows.called == []
+
+
+@pytest.mark.parametrize(
+    ("broken", "repeated"),
+    [(["pay"], ["reserve", "pay", "ship"]), (["pay", "release"], ["pay", "ship"])],
+)
+async def test_a_step_runs_again_if_it_was_compensated(workflows, broken, repeated):
+    nodes = {name: call(name) for name in ("reserve", "mail", "pay", "ship")}
+    nodes["release"] = call("release", compensates="reserve")
+    await workflows.create(nodes, "reserve -> mail", "mail -> pay", "pay -> ship")
+    await workflows.resume(await workflows.start(broken=broken))
+    assert workflows.called == repeated
+
+
+async def test_a_resumed_run_cleans_up_again_and_keeps_the_scheduled_time(workflows):
+    nodes = {"load": call("load"), "tidy": call("${{ run.scheduled_time }}")}
+    await workflows.create(nodes, "load -> tidy: complete")
+    run = await workflows.start(broken=["load"])
+    first = workflows.called
+    await workflows.resume(run)
+    assert workflows.called == first
+
+
+async def test_a_second_resume_must_be_forced(workflows, client):
+    await workflows.create({"a": call("a"), "b": call("b")}, "a -> b")
+    run = await workflows.start(broken="b")
+    workflows.broken.clear()
+    restart, key = f"{PATH}/runs/{run['id']}/restart", {"Idempotency-Key": "first"}
+    resumed = await said(client.post(restart, headers=key), 202)
+    assert f"already resumed as {resumed['id']} (pending)" in await workflows.rejection(run)
+    workflows.finish()
+    assert (await said(client.post(restart, headers=key), 202))["id"] == resumed["id"]
+    assert f"already resumed as {resumed['id']} (success)" in await workflows.rejection(run)
+    shown = await said(client.get(f"{PATH}/runs/{run['id']}"))
+    assert shown["resumed_as"] == [{"id": resumed["id"], "status": "success"}]
+    assert (await client.post(restart, json={"force": "yes"})).status_code == 400
+    await workflows.resume(run, force=True)
+    assert workflows.called == ["b"]
+
+
+def test_the_log_accepts_only_one_of_two_simultaneous_resumes():
+    flows = Flows()
+    job = flows.workflow({"a": call("a")}, concurrency="allow")
+    resume = {"replay_of": "exe_0", "checkpoint": Checkpoint(run="exe_0", job_id=job)}
+    flows.run(**resume)
+    rejected = flows.refused(TriggerJob(job_id=job, execution_id="exe_2", **resume))
+    assert rejected.message == "run exe_0 was already resumed as exe_1"
+
+
+async def test_an_ambiguous_at_most_once_step_is_repeated_only_by_force(workflows, client):
+    await workflows.create({"pay": call("pay", guarantee="at_most_once")})
+    run = await said(client.post(f"{PATH}/trigger"), 202)
+    workflows.advance()
+    await said(client.post(f"{PATH}/runs/{run['id']}/cancel"))
+    assert "step pay is at_most_once" in await workflows.rejection(run)
+    await workflows.resume(run, force=True)
+    assert workflows.called == ["pay"]
+
+
+async def test_a_peer_of_the_previous_release_gets_only_the_tables_it_knows(workflows, door):
+    await workflows.create({"fan": call("${{ item }}", each="['a']")})
+    await workflows.start()
+    for schema, has_records in ((9, False), (SCHEMA, True)):
+        _, tables = unpack(door.history.export_range(0, door.history.watermark, schema=schema), 0)
+        assert ("workflow_records" in tables) is has_records
+
+
+CHECK = {"type": "condition", "config": {"expression": "false"}}
+GUARDED = {"prep": call("prep"), "ok": CHECK, "drop": call("drop")}
+DELAYS = {name: {"type": "delay", "config": {"duration": "20h"}} for name in "ab"}
+
+
+@pytest.mark.parametrize(
+    ("nodes", "edges", "warning"),
+    [
+        (GUARDED, ["prep -> drop", "ok -> drop: true"], "runs after prep even if the condition ok"),
+        (GUARDED, ["ok -> prep: false", "prep -> drop", "ok -> drop: true"], ""),
+        (DELAYS, ["a -> b"], "but the run times out after 24h"),
+        (DELAYS, [], ""),
+    ],
+)
+async def test_a_surprising_definition_produces_a_warning(workflows, nodes, edges, warning):
+    header = (await workflows.create(nodes, *edges)).headers.get("X-Chronos-Warnings", "")
+    assert warning in header
+    assert bool(header) is bool(warning)
