@@ -13,6 +13,7 @@ from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
 from engine.dispatch.dispatcher import Answered, Request
 from engine.dispatch.recording import succeeded
+from engine.dispatch.step_outputs import replaced_output
 from engine.model.asked import APART, PLACE
 from engine.model.change import changed
 from engine.model.change_document import parse_change
@@ -149,7 +150,9 @@ def with_answer(job: Job, result: AttemptResult, said: Judged, plugin: str) -> A
         error = "" if succeeded(status, job.spec.webhook.success_codes) else f"HTTP {status}"
     known = structs.asdict(result) | {"status_code": status}
     if said.body is not None:
-        known |= {"response": said.body, "output": UNSET}  # later steps get the new body
+        known["response"] = said.body
+        if result.output is not UNSET:
+            known["output"] = replaced_output(result, said.body)
     if error is None:
         return structs.replace(result, **known)
     if not error:

@@ -73,7 +73,7 @@ class PastWork:
         for item, step in ends.items():
             key = NO_ENTRY if item is None else by_index.get(item, index_key(item))
             if step.status == "success":
-                outputs[key] = step.output
+                outputs[key] = step.reusable_output
             else:
                 outputs.pop(key, None)
                 self.unfinished[node][key] = step

@@ -19,7 +19,7 @@ from engine.dispatch.secrets import (
     with_server,
 )
 from engine.dispatch.waiting import Taken
-from engine.model.execution import AttemptResult
+from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.job import Job
 from engine.model.reach import Reach
 
@@ -84,6 +84,9 @@ class Resolver:
 
     def shown(self, taken: Taken, result: AttemptResult) -> AttemptResult:
         """A result without secrets, which says whether another try may have other ones."""
+        # Only a success needs its output. It is dropped here, after plugins have set the outcome.
+        if result.output and (result.outcome is not AttemptOutcome.SUCCESS or result.lease):
+            result = structs.replace(result, output=UNSET)
         result = without_secrets(result, taken.secrets)
         if result.lease is not UNSET:
             return sealed(result, self._callbacks)

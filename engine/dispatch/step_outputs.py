@@ -2,22 +2,26 @@
 
 from __future__ import annotations
 
-from msgspec import UNSET, structs
+from msgspec import structs
 
 from engine.dispatch.dispatcher import STEP_RESPONSE_MAX
 from engine.dispatch.notes import Notes, decoded, unpacked
-from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.execution import AttemptResult
 from engine.model.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, text_output, unavailable
 
 
 def with_output(result: AttemptResult, output: str) -> AttemptResult:
-    """The result with its response shortened, and with `output` if the attempt has succeeded."""
-    has_succeeded = result.outcome is AttemptOutcome.SUCCESS and result.lease is UNSET
-    return structs.replace(
-        result,
-        response=result.response[:STEP_RESPONSE_MAX],
-        output=output if has_succeeded else UNSET,
-    )
+    """The result with `output`, and with its response shortened for display."""
+    return structs.replace(result, response=result.response[:STEP_RESPONSE_MAX], output=output)
+
+
+def replaced_output(result: AttemptResult, body: str) -> str:
+    """The output of a step after a plugin, which sees only the response, has replaced its body."""
+    if len(result.response) >= STEP_RESPONSE_MAX:
+        return unavailable(
+            f"was rewritten by a plugin from its first {STEP_RESPONSE_MAX >> 10} KiB"
+        )
+    return reply_output(body)
 
 
 def http_output(body: bytes, notes: Notes, total_bytes: int) -> str:

@@ -327,7 +327,8 @@ def _step(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> Ro
     item = None if part.item < 0 else part.item
     started = execution.started_us or None
     values = (part.run, event.job.namespace, part.node, item, execution.id, event.status.value)
-    output = _clean(event.result.output or "") if event.result else ""
+    result = event.result if event.status is Status.SUCCESS else None
+    output = _clean(result.output or "") if result else ""
     return _row(head, position, (*values, started, event.completed_us, output, error, ""))
 
 

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.readable import Readable
 from engine.history.sqlfiles import sql
+from engine.model.step_output import unavailable
+
+_NOT_CAPTURED: Final = unavailable("was truncated in the earlier run; restart from that step")
 
 
 class PastStep(NamedTuple):
@@ -22,6 +25,12 @@ class PastStep(NamedTuple):
     error: str
     changed_by: str
     attempts: int
+    is_truncated: bool = False
+
+    @property
+    def reusable_output(self) -> str:
+        """The output for a resumed run. If none was captured, a complete response stands in."""
+        return _NOT_CAPTURED if self.is_truncated else self.output
 
 
 def steps_of(history: Readable, run: ExecutionId) -> list[PastStep]:

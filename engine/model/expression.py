@@ -17,10 +17,13 @@ from urllib.parse import quote
 
 from engine.core.clock import from_datetime, rfc3339
 from engine.core.durations import format_duration
-from engine.model.value_selection import Key, Selection, Variable, selected, selection_of
 
 if TYPE_CHECKING:
     from cel_expr_python.cel import Env, Expression
+
+    from engine.model.value_selection import Key
+
+    Select = Callable[[Mapping[str, Any]], Any]
 
 NAMES: Final = ("inputs", "variables", "steps", "item", "index", "run", "event", "events")
 """What an expression may know; where it stands says which of them there are."""
@@ -71,14 +74,14 @@ def evaluate(text: str, known: Mapping[str, Any]) -> Any:
     Raises:
         Faulty: it is none, names what is not there, or takes too long.
     """
-    path, selection, loops, splits = _read(text)
+    path, select, loops, splits = _read(text)
     if path:
         return _found(path, known)
     program = _compiled(text)
     most = LOOPED_MAX if loops else VALUES_MAX
     room = [most]
     try:
-        named = _plain(selected(known, selection, known), room, splits)
+        named = _plain(select(known), room, splits)
     except _TooMany:
         message = f"{text[:60]!r} would go through more than {most:,} values; name one of them"
         raise Faulty(message) from None
@@ -163,15 +166,25 @@ def _env() -> Env:
 
 
 @lru_cache(4_096)
-def _read(text: str) -> tuple[re.Match[str] | None, Selection, bool, bool]:
-    """The path that an expression is; else what it names, and whether it loops or splits texts."""
+def _read(text: str) -> tuple[re.Match[str] | None, Select, bool, bool]:
+    """The path that an expression is, a selector of its inputs, and whether it loops or splits."""
+    # Imported here because chronosctl only checks expressions.
+    from engine.model.value_selection import selected, selection_of
+
     path, loops = _PATH.fullmatch(text), _LOOPS.search(text)
     selection = selection_of(_paths(text, has_loops=loops is not None))
-    return path, selection, loops is not None, ".split(" in text
+    return (
+        path,
+        lambda known: selected(known, selection, known),
+        loops is not None,
+        ".split(" in text,
+    )
 
 
 def _paths(text: str, *, has_loops: bool) -> Iterator[list[Key]]:
     """The paths that an expression refers to, each as far as it is known before evaluation."""
+    from engine.model.value_selection import Variable
+
     for name, rest, call in _REFERENCE.findall(text):
         parts = _REFERENCE_PARTS.findall(rest)
         path: list[Key] = [name]

@@ -9,7 +9,12 @@ SELECT
     coalesce(nullif(s.output, ''), e.response, ''),
     s.error,
     s.changed_by,
-    coalesce(e.attempts, 0)
+    coalesce(e.attempts, 0),
+    -- Whether the output is a response that was truncated, at its end or, for a command, within.
+    s.output = '' AND coalesce(
+        strlen(e.response) >= 65536 OR regexp_matches(e.response, '\n\[ *\d+ characters left out\]\n'),
+        false
+    )
 FROM workflow_steps s
 LEFT JOIN executions e ON e.id = s.execution_id AND s.execution_id <> ''
 WHERE s.run_id = $run

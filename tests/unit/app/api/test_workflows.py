@@ -14,6 +14,8 @@ from engine.scheduler.steps_due import StepsDue
 from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions
 from tests.kit.access import ADMIN, bearer, give_key, guarded
 from tests.kit.door import Door, open_door
+from tests.unit.app.api.test_callbacks import token
+from tests.unit.app.api.test_workers import W1, claim, ended, join
 
 NIGHTLY: dict[str, Any] = {
     "name": "nightly",
@@ -402,3 +404,71 @@ async def test_a_deeply_nested_response_fails_only_the_step_that_uses_it(
     assert steps["b"]["error"] == "the output of step a is nested more than 200 levels deep"
     assert (await client.post(f"{path}/cancel")).is_success
     assert (await said(client.get(path)))["status"] == "cancelled"
+
+
+async def test_a_restart_does_not_pass_on_a_truncated_response(client, leader) -> None:
+    def nodes(url):
+        urls = {"a": "http://h/a", "b": url}
+        return {name: {"type": "http", "config": {"url": url}} for name, url in urls.items()}
+
+    path = "/api/v1/workflows/default/nightly"
+    workflow = {"name": "nightly", "nodes": nodes("http://h/b"), "edges": ["a -> b"]}
+    await said(client.post("/api/v1/workflows", json=workflow), 201)
+    leader.responses["a"], leader.broken = "1\n[12538 characters left out]\n6000", {"b"}
+    run = await said(client.post(f"{path}/trigger"), 202)
+    leader.finish()
+    await said(client.patch(path, json={"nodes": nodes("http://h/${{ steps.a.output }}")}))
+    restarted = await said(client.post(f"{path}/runs/{run['id']}/restart"), 202)
+    leader.finish()
+    steps = (await said(client.get(f"{path}/runs/{restarted['id']}")))["node_states"]
+    assert steps["b"]["error"].startswith("the output of step a was truncated in the earlier run")
+
+
+@pytest.mark.parametrize(
+    ("ran", "output", "error"),
+    [
+        ({"output": "warning\nready\n", "step_output": "ready"}, "ready", ""),
+        ({"output": "ready", "written": 5}, "ready", ""),
+        ({"output": "rea", "written": 10**6}, None, "truncated by an outdated worker"),
+    ],
+)
+async def test_a_worker_reports_the_output_of_a_step(client, leader, ran, output, error) -> None:
+    nodes = {
+        "a": {"type": "script", "config": {"run": "check", "labels": {"host": "db1"}}},
+        "b": {"type": "transform", "config": {"output": "${{ steps.a.output }}"}},
+    }
+    path = "/api/v1/workflows/default/nightly"
+    workflow = {"name": "nightly", "nodes": nodes, "edges": ["a -> b"]}
+    await said(client.post("/api/v1/workflows", json=workflow), 201)
+    run = await said(client.post(f"{path}/trigger"), 202)
+    leader.finish()
+    await join(client)
+    (order,) = (await claim(client))["orders"]
+    assert order["captures_output"]
+    await said(client.post(f"{W1}/report", json={"ended": [ended(order["execution_id"], **ran)]}))
+    leader.finish()
+    step = (await said(client.get(f"{path}/runs/{run['id']}")))["node_states"]["b"]
+    assert step["output"] == output
+    assert error in step["error"]
+
+
+async def test_a_completion_callback_passes_on_its_whole_output(door, client, leader) -> None:
+    await door.keyring.ready()
+    nodes = {
+        "a": {"type": "http", "config": {"url": "http://h/a", "accepted": {"timeout": "1h"}}},
+        "b": {"type": "transform", "config": {"output": "${{ size(steps.a.output) }}"}},
+    }
+    path = "/api/v1/workflows/default/nightly"
+    workflow = {"name": "nightly", "nodes": nodes, "edges": ["a -> b"]}
+    await said(client.post("/api/v1/workflows", json=workflow), 201)
+    run = await said(client.post(f"{path}/trigger"), 202)
+    door.begin(run["id"])
+    store = door.store
+    store.apply(leader.due.plan(store.now_us(), epoch=store.view.epoch, policies=None))
+    step = store.view.flow(run["id"]).steps["a"].execution
+    callback, headers = f"/api/v1/executions/{step}", token(door, step)
+    await said(client.post(f"{callback}/log", content="half done", headers=headers))
+    await said(client.post(f"{callback}/complete", content=str([1] * 9_000), headers=headers))
+    leader.finish()
+    steps = (await said(client.get(f"{path}/runs/{run['id']}")))["node_states"]
+    assert steps["b"]["output"] == 9_000

@@ -9,11 +9,12 @@ from itertools import count
 import pytest
 from msgspec import structs
 
+from app.plugins.said import Judged, with_answer
 from engine.dispatch.notes import notes_of
-from engine.dispatch.step_outputs import http_output
+from engine.dispatch.step_outputs import http_output, with_output
 from engine.model.document import parse_job
-from engine.model.execution import Status
-from engine.model.step_output import OUTPUT_BYTES_MAX, TOO_LARGE
+from engine.model.execution import AttemptOutcome, AttemptResult, Status
+from engine.model.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, parse_output, unavailable_reason
 from engine.model.workflow_document import as_job
 from engine.scheduler import workflows
 from engine.state.features import needed_by
@@ -84,6 +85,19 @@ def test_a_compressed_response_is_measured_after_decompression():
     small, large = gzip.compress(b"[1]"), gzip.compress(b"1" * (OUTPUT_BYTES_MAX + 1))
     assert http_output(small, notes, len(small)) == "[1]"
     assert http_output(large, notes, len(large)) == TOO_LARGE
+
+
+def test_a_plugin_replaces_the_output_unless_it_saw_a_truncated_response():
+    def replaced(response):
+        times = {"started_us": 0, "finished_us": 1}
+        result = AttemptResult(
+            execution_id="exe_1", attempt=1, outcome=AttemptOutcome.SUCCESS, **times
+        )
+        result = with_output(structs.replace(result, response=response), response)
+        return parse_output(with_answer(None, result, Judged(body="[2]"), "filter").output)
+
+    assert replaced("[1, 2]") == [2]
+    assert "rewritten by a plugin" in unavailable_reason(replaced("x" * 100_000))
 
 
 def test_null_and_booleans_reach_sql_parameters():
