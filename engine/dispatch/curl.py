@@ -73,7 +73,9 @@ class CurlHttp:
         """
         started_us = self._clock.now_us()
         handle = self._idle_handles.pop() if self._idle_handles else pycurl.Curl()
-        answer = transfer.Answer(self._limits.kept_of(request.execution))
+        answer = transfer.Answer(
+            self._limits.kept_of(request.execution), is_poll=request.execution.lease is not None
+        )
         try:
             transfer.prepare(
                 handle,

@@ -1,29 +1,28 @@
 """Targets that work on after they answered: how they report, and how they are asked meanwhile.
 
 A job says by `webhook.accepted` that `202 Accepted` means "not done yet". Then its target is given
-a token by which it reports, and where the answer has a `Location`, that is asked until it tells the
-end, as the services of Azure and others have it.
+a token by which it reports, and if the response names a status URL, that URL is polled until it
+reports the end.
 """
 
 from __future__ import annotations
 
-from typing import Any, Final, NamedTuple, Protocol
+from typing import Final, NamedTuple, Protocol
 from urllib.parse import urljoin, urlsplit
 
-import msgspec
 from msgspec import UNSET, UnsetType, structs
 
 from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant
+from engine.dispatch.answer import READ_BYTES_MAX
 from engine.dispatch.dispatcher import Request, Unsendable
 from engine.dispatch.notes import Notes, asked_wait_us
-from engine.dispatch.redirects import next_webhook
+from engine.dispatch.operation_status import OperationState, operation_state
+from engine.dispatch.redirects import SEE_OTHER, next_webhook
 from engine.model.execution import AttemptOutcome, AttemptResult, Lease
 
 ACCEPTED: Final = 202
-SEE_OTHER: Final = (302, 303)
-"""What a status answers whose work is done, and whose result lies elsewhere."""
 URL_HEADER: Final = "X-Chronos-Callback"
 TOKEN_HEADER: Final = "X-Chronos-Token"  # noqa: S105  # a name
 ASK_US: Final = 10 * SECOND_US
@@ -31,17 +30,25 @@ ASK_US: Final = 10 * SECOND_US
 ASK_US_MIN, ASK_US_MAX = SECOND_US, 3600 * SECOND_US
 QUESTION_US_MAX: Final = 30 * SECOND_US
 URL_MAX: Final = 8_000
-STATE_FIELDS: Final = ("status", "runtimeStatus", "state")
-WORKING: Final = frozenset(
-    {
-        *("accepted", "creating", "inprogress", "notstarted", "pending", "processing", "queued"),
-        *("running", "started", "submitted", "updating", "working"),
-    }
+UNREADABLE: Final = (
+    f"the status response cannot be read: it is not valid JSON, or is over {READ_BYTES_MAX:,} bytes"
 )
-FAILED: Final = frozenset({"aborted", "canceled", "cancelled", "error", "failed", "terminated"})
 
-Judged = tuple[AttemptOutcome, str, Lease | UnsetType]
-"""How an attempt ended and what was wrong; with a lease it did not end."""
+
+class Verdict(NamedTuple):
+    """What a response means for an attempt.
+
+    Attributes:
+        outcome: how the attempt ended.
+        error: why it failed.
+        lease: set if the attempt has not ended, because its target is still working.
+        is_ambiguous: the attempt failed, but the work may have succeeded or may still be running.
+    """
+
+    outcome: AttemptOutcome
+    error: str = ""
+    lease: Lease | UnsetType = UNSET
+    is_ambiguous: bool = False
 
 
 class Callback(NamedTuple):
@@ -108,7 +115,8 @@ def with_callback(request: Request, callbacks: Callbacks) -> tuple[Request, str]
             webhook = next_webhook(webhook, 303, secret)
         except (ChronosError, ValueError) as error:
             raise Unsendable(f"its status cannot be asked: {error}") from error
-        webhook = structs.replace(webhook, method="GET", body="")
+        codes = (*webhook.success_codes, "200-299")
+        webhook = structs.replace(webhook, method="GET", body="", success_codes=codes)
         spec = structs.replace(spec, timeout_us=min(spec.timeout_us, QUESTION_US_MAX))
         execution = structs.replace(execution, asks_first=False)
     # What attempts of a version share is kept by its number: these have one of their own.
@@ -125,7 +133,7 @@ def judged(
     *,
     is_lasting: bool,
     now_us: Instant,
-) -> Judged:
+) -> Verdict:
     """What an answer means where the target may work on.
 
     Args:
@@ -137,51 +145,46 @@ def judged(
         is_lasting: whether the same question would get the same answer.
         now_us: when it came.
     """
-    if status == ACCEPTED:
-        return (AttemptOutcome.SUCCESS, "", _lease(request, notes, now_us))
-    if request.execution.lease is None:
-        return (*ended, UNSET)
-    if ended[0] is not AttemptOutcome.SUCCESS and status not in SEE_OTHER:
+    is_success, is_first = ended[0] is AttemptOutcome.SUCCESS, request.execution.lease is None
+    if status == ACCEPTED or (is_first and is_success and notes.operation):
+        return _running(request, notes, now_us, notes.operation or notes.location)
+    if is_first:
+        return Verdict(*ended)
+    if not is_success and status not in SEE_OTHER:
         if is_lasting:
-            return (AttemptOutcome.FAILED, f"its status says {ended[1]}", UNSET)
-        # Who cannot be asked may work on all the same.
-        return (AttemptOutcome.SUCCESS, "", _lease(request, notes, now_us, is_heard=False))
-    state = _state(body)
-    if state.lower() in WORKING:
-        return (AttemptOutcome.SUCCESS, "", _lease(request, notes, now_us))
-    if state.lower() in FAILED:
-        return (AttemptOutcome.FAILED, f"its target says: {state}", UNSET)
-    return (AttemptOutcome.SUCCESS, "", UNSET)
+            return Verdict(AttemptOutcome.FAILED, f"its status says {ended[1]}", is_ambiguous=True)
+        # The work may go on although its status is not available.
+        return _running(request, notes, now_us, notes.location, is_heard=False)
+    state, word = operation_state(body, notes)
+    if state is OperationState.RUNNING:  # a `Location` here is that of the future result
+        return _running(request, notes, now_us, notes.operation)
+    if state is OperationState.FAILED:
+        return Verdict(AttemptOutcome.FAILED, f"its target says: {word}")
+    if state is OperationState.UNREADABLE:
+        return Verdict(AttemptOutcome.FAILED, UNREADABLE, is_ambiguous=True)
+    return Verdict(AttemptOutcome.SUCCESS)
 
 
-def _lease(request: Request, notes: Notes, now_us: Instant, *, is_heard: bool = True) -> Lease:
+def _running(
+    request: Request, notes: Notes, now_us: Instant, status_url: str, *, is_heard: bool = True
+) -> Verdict:
+    """The verdict that the target is still working; `status_url` is what to poll next, if new."""
     execution, webhook = request.execution, request.job.spec.webhook
     assert webhook.accepted is not None
-    location = urljoin(webhook.url, notes.location) if notes.location else ""
+    location = urljoin(webhook.url, status_url) if status_url else ""
     if execution.lease is not None and not location:
         location = webhook.url  # where it was asked
     if urlsplit(location).scheme not in ("http", "https") or len(location) > URL_MAX:
         location = ""
     wait_us = asked_wait_us(notes, now_us) or ASK_US
-    return Lease(
+    lease = Lease(
         until_us=execution.attempt_started_us + webhook.accepted.timeout_us,
         silence_us=webhook.accepted.silence_us,
         heard_us=now_us if is_heard else 0,
         status_url=location,
         ask_us=now_us + min(max(wait_us, ASK_US_MIN), ASK_US_MAX) if location else 0,
     )
-
-
-def _state(body: bytes) -> str:
-    """What a status says of the work, in one word; empty where it says none."""
-    try:
-        said: Any = msgspec.json.decode(body)
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
-        return ""
-    if not isinstance(said, dict):
-        return ""
-    found = (said.get(name) for name in STATE_FIELDS)
-    return next((one for one in found if isinstance(one, str)), "")
+    return Verdict(AttemptOutcome.SUCCESS, lease=lease)
 
 
 def sealed(result: AttemptResult, callbacks: Callbacks) -> AttemptResult:

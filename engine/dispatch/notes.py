@@ -41,6 +41,7 @@ class Notes(msgspec.Struct, frozen=True, gc=False):
         location: where a redirect points.
         retry_after: seconds, or an HTTP date.
         date: when the target sent it, by its own clock; kept beside `retry_after` only.
+        operation: the status URL of a long-running operation that the request has started.
     """
 
     charset: str = ""
@@ -48,6 +49,7 @@ class Notes(msgspec.Struct, frozen=True, gc=False):
     location: str = ""
     retry_after: str = ""
     date: str = ""
+    operation: str = ""
 
 
 NOTHING_NOTED: Final = Notes()
@@ -57,10 +59,11 @@ def notes_of(headers: Mapping[str, str]) -> Notes:
     """What the headers of an answer say.
 
     >>> notes_of({"Content-Type": 'text/plain; charset="ISO-8859-1"', "Location": "/b"})
-    Notes(charset='iso-8859-1', coding='', location='/b', retry_after='', date='')
+    Notes(charset='iso-8859-1', coding='', location='/b', retry_after='', date='', operation='')
     """
     found = {name.strip().lower(): value for name, value in headers.items()}
     retry_after = found.get("retry-after", "")
+    operation = found.get("azure-asyncoperation") or found.get("operation-location", "")
     notes = Notes(
         charset=_charset(found.get("content-type", "")),
         coding=found.get("content-encoding", "").strip().lower().replace("identity", ""),
@@ -68,6 +71,7 @@ def notes_of(headers: Mapping[str, str]) -> Notes:
         location=quote(found.get("location", "").encode("latin-1", "replace"), safe=_ASCII),
         retry_after=retry_after,
         date=found.get("date", "") if retry_after else "",
+        operation=operation and quote(operation.encode("latin-1", "replace"), safe=_ASCII),
     )
     return NOTHING_NOTED if notes == NOTHING_NOTED else notes
 

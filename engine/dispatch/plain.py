@@ -20,7 +20,7 @@ import structlog
 
 from engine.core.clock import SECOND_US, Clock
 from engine.core.ids import ExecutionId, Instant
-from engine.dispatch.answer import Answer, BadAnswer
+from engine.dispatch.answer import READ_BYTES_MAX, Answer, BadAnswer
 from engine.dispatch.deadlines import Deadlines
 from engine.dispatch.dispatcher import Ended, Request, WorkerLimits
 from engine.dispatch.headers import identity
@@ -224,7 +224,9 @@ class PlainHttp:
         assert prepared.place is not None
         now_us = self._clock.monotonic_us()
         bodiless = prepared.webhook.method == "HEAD"
-        answer = Answer(self._limits.kept_of(request.execution), bodiless=bodiless)
+        is_poll = request.execution.lease is not None  # a status is parsed, so all of it is needed
+        kept_max = READ_BYTES_MAX if is_poll else self._limits.kept_of(request.execution)
+        answer = Answer(kept_max, bodiless=bodiless)
         key, started_us = _key(request), self.reactor.wall_us(now_us)
         exchange = Exchange(request, prepared, key, answer, started_us, now_us)
         self._running[key] = exchange

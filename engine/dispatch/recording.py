@@ -51,7 +51,7 @@ class Received(msgspec.Struct, frozen=True, gc=False):
     """What came back: `status` 0 where nothing did; `headers` is a JSON object without secrets.
 
     `version` is that of HTTP, such as 1.1 or 2.
-    `kept_max` bounds the text that is made of a compressed body.
+    `kept_max` bounds the text that is stored; the `body` of a status response may be longer.
     """
 
     version: str = ""
@@ -111,8 +111,9 @@ def attempt_result(
             # A job with a policy of its own is tried again as that says, whatever the answer.
             again_us = None if request.job.spec.retry_policy == settings.retry_policy else 0
     lease: Lease | UnsetType = UNSET
+    is_ambiguous = fault is not None and code != 0  # the response broke off
     if prepared.webhook.accepted is not None:
-        outcome, error, lease = later.judged(
+        outcome, error, lease, is_unknown = later.judged(
             request,
             code,
             received.notes,
@@ -121,6 +122,9 @@ def attempt_result(
             is_lasting=code in LASTING,
             now_us=finished_us,
         )
+        is_ambiguous = is_ambiguous or is_unknown
+        if error == later.UNREADABLE:  # a retry would start the work again, with the same result
+            again_us = None
     execution = request.execution
     result = AttemptResult(
         execution_id=execution.id,
@@ -130,11 +134,12 @@ def attempt_result(
         finished_us=finished_us,
         status_code=code,
         error=error,
-        response=text_of(received.body, received.notes, received.kept_max),
+        response=text_of(received.body[: received.kept_max], received.notes, received.kept_max),
         trace=_trace(request, prepared, times, received, error, resent),
         reached=reached,
         retry_after_us=again_us,
         lease=lease,
+        is_ambiguous=is_ambiguous,
     )
     if execution.captures_output:
         return with_output(result, http_output(received.body, received.notes, received.total))

@@ -16,6 +16,8 @@ from engine.model.job import Webhook
 from engine.model.redaction import is_sensitive
 
 REDIRECTS: Final = frozenset({301, 302, 303, 307, 308})
+SEE_OTHER: Final = (302, 303)
+"""The redirects by which a target says that the work is done and that its result is elsewhere."""
 FOLLOWED_MAX: Final = 10
 
 _PORTS: Final = {"http": 80, "https": 443}
@@ -116,4 +118,7 @@ def joined(first: AttemptResult, last: AttemptResult) -> AttemptResult:
         if kind not in ("schedule", "prepare", "auth")
     ]
     trace = _encode(steps).decode()
-    return structs.replace(last, started_us=first.started_us, reached=True, trace=trace)
+    is_ambiguous = first.is_ambiguous or last.is_ambiguous or first.status_code in SEE_OTHER
+    return structs.replace(
+        last, started_us=first.started_us, reached=True, trace=trace, is_ambiguous=is_ambiguous
+    )

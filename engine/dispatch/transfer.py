@@ -45,13 +45,15 @@ _PLAIN = {
 class Answer:
     """Takes what a target sends; keeps the head and the first `kept_max` bytes of the body.
 
-    At `READ_BYTES_MAX` it ends the transfer. `refusals` are as in `Ways`.
+    The response to a status poll is parsed, so all of it is kept. At `READ_BYTES_MAX` it ends the
+    transfer. `refusals` are as in `Ways`.
     """
 
-    __slots__ = ("body", "cut", "head", "kept_max", "refusals", "total")
+    __slots__ = ("_body_max", "body", "cut", "head", "kept_max", "refusals", "total")
 
-    def __init__(self, kept_max: int) -> None:
+    def __init__(self, kept_max: int, *, is_poll: bool = False) -> None:
         self.kept_max = kept_max
+        self._body_max = READ_BYTES_MAX if is_poll else kept_max
         self.head: list[bytes] = []
         self.body = BytesIO()
         self.total = 0
@@ -64,7 +66,7 @@ class Answer:
         if self.total > READ_BYTES_MAX:
             self.cut = True
             return 0
-        room = self.kept_max - self.body.tell()
+        room = self._body_max - self.body.tell()
         if room > 0:
             self.body.write(data[:room])
         return len(data)

@@ -19,6 +19,9 @@ ELSEWHERE: Final = 1 << 62
 """The epoch of what runs elsewhere: no change of leadership loses it."""
 EARLIER_RUN: Final = "an earlier run of the job"
 """What a run waits for while it is in the queue of its job."""
+GATEWAY_ERRORS: Final = frozenset({502, 504, 520, 524})
+"""Status codes of a gateway that got no response from the server behind it, which may still be
+working. The last two are Cloudflare's."""
 
 
 class Status(StrEnum):
@@ -182,7 +185,8 @@ class AttemptResult(Record, frozen=True, kw_only=True):
     prepare, auth, request, response, retry, complete, error; `offset_us` counts from
     `started_us`; `detail` is an object with secrets redacted. `response` is cut to a bound.
     `reached` is False only where it is certain that the attempt had no effect: nothing of it left,
-    or its target says so.
+    or its target says so. `is_ambiguous` marks a failure whose status code does not show whether
+    the attempt had its effect, such as that of a response that broke off.
     `retry_after_us` is how long the target asks to be left alone after a failure, microseconds;
     None where its answer will not change, so that it is not tried again. With a `lease` the
     attempt is not over: its target works on. `output` is the value for later steps, encoded as in
@@ -199,6 +203,7 @@ class AttemptResult(Record, frozen=True, kw_only=True):
     response: str = ""
     trace: str = "[]"
     reached: bool = True
+    is_ambiguous: bool = False
     retry_after_us: int | None = 0
     lease: Lease | UnsetType = UNSET
     output: str | UnsetType = UNSET
@@ -208,4 +213,5 @@ class AttemptResult(Record, frozen=True, kw_only=True):
         """Whether nobody knows if the attempt had its effect."""
         if self.outcome in (AttemptOutcome.SUCCESS, AttemptOutcome.CANCELLED):
             return False
-        return self.reached and not self.status_code
+        is_unanswered = not self.status_code or self.status_code in GATEWAY_ERRORS
+        return self.is_ambiguous or (self.reached and is_unanswered)

@@ -106,6 +106,22 @@ def test_an_error_of_aws_says_whether_the_function_may_have_run(
     assert (result.is_doubtful, result.retry_after_us is None) == (is_doubtful, is_final)
 
 
+def test_a_state_machine_that_an_earlier_attempt_started_counts_as_started() -> None:
+    exists = answer("400 Bad Request", body=b'{"__type": "a#ExecutionAlreadyExists"}')
+    missing = answer("400 Bad Request", body=b'{"__type": "a#StateMachineDoesNotExist"}')
+    bench = Bench(SimpleNamespace())
+    try:
+        for response, error in ((exists, ""), (missing, "StateMachineDoesNotExist")):
+            with speaking(response) as (url, _):
+                arn = "arn:aws:states:eu-west-1:123456789012:stateMachine:load"
+                options = {"url": url.replace("//", KEYED), "arn": arn, "body": "{}"}
+                result = bench.one({"webhook": None, "dispatch": {"type": "aws", "aws": options}})
+            assert result.error == error
+            bench.results.clear()
+    finally:
+        bench.worker.stop(SECOND)
+
+
 @only_run
 def test_an_execution_knows_its_run_and_tells_where_its_log_is(bench: Bench, cloud) -> None:
     result = bench.one(cloud.job("good", env={"MONTH": "1"}))

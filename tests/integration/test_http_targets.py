@@ -172,6 +172,21 @@ def test_a_job_says_which_answers_are_worth_another_try(
     assert (result.outcome, result.retry_after_us) == (FAILED, wait_us)
 
 
+def test_a_response_that_breaks_off_leaves_the_attempt_in_doubt(bench: Bench) -> None:
+    with speaking(OK + b"Content-Length: 9\r\n\r\npaid") as (url, _):
+        result = bench.one(webhook={"url": url})
+    assert (result.outcome, result.status_code, result.is_doubtful) == (FAILED, 200, True)
+
+
+@pytest.mark.parametrize(("redirect", "is_doubtful"), [("303 Done", True), ("307 Moved", False)])
+def test_a_failure_to_fetch_the_result_leaves_the_attempt_in_doubt(
+    bench: Bench, redirect: str, is_doubtful: bool
+) -> None:
+    with speaking(answer(redirect, "Location: /b"), answer("503 Later")) as (url, _):
+        result = bench.one(webhook={"url": url, "follow_redirects": True})
+    assert (result.status_code, result.is_doubtful) == (503, is_doubtful)
+
+
 # ---- redirects ----------------------------------------------------------------------------------
 
 

@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+import gzip
 import json
+from collections.abc import Callable, Iterator
 from typing import Any
 
+import pytest
 from msgspec import UNSET, structs
 
 from engine.core.clock import SystemClock
-from engine.dispatch.dispatcher import WorkerLimits
+from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.later import Callback, NoCallbacks
 from engine.dispatch.resolver import Resolver
 from engine.dispatch.worker import Worker
-from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.execution import AttemptOutcome, AttemptResult, Lease
 from tests.integration.test_http_dispatch import request, speaking, way
+from tests.integration.test_http_targets import answer
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND
 
@@ -70,3 +74,71 @@ def test_an_attempt_goes_on_until_its_status_tells_the_end() -> None:
         assert json.loads(ended.trace)
     finally:
         worker.stop(SECOND)
+
+
+@pytest.fixture
+def send() -> Iterator[Callable[[Request], AttemptResult]]:
+    """Sends a request through a worker and returns its result."""
+    results: list[AttemptResult] = []
+    worker = Worker(
+        limits=WorkerLimits(),
+        clock=SystemClock(),
+        may_send=lambda: True,
+        on_results=results.extend,
+        resolver=Resolver(callbacks=Sealing()),
+    )
+
+    def send(attempt: Request) -> AttemptResult:
+        worker.submit([attempt])
+        wait_for(lambda: results)
+        return results.pop()
+
+    worker.start()
+    yield send
+    worker.stop(SECOND)
+
+
+def poll(send, response: bytes, **webhook: Any) -> AttemptResult:
+    """The result of one request for the status of an accepted attempt."""
+    with speaking(response) as (url, _):
+        first = request("exe_1", webhook={"url": url, "accepted": {"timeout": "1h"}, **webhook})
+        execution = structs.replace(first.execution, lease=Lease(status_url=f"{url}/7"[::-1]))
+        return send(structs.replace(first, execution=execution))
+
+
+def status_document(status: str, size: int) -> bytes:
+    return json.dumps({"input": "x" * size, "runtimeStatus": status}).encode()
+
+
+@pytest.mark.parametrize("compressed", [False, True])
+def test_a_long_status_document_is_read_completely(send, compressed: bool) -> None:
+    def result_of(status: str) -> AttemptResult:
+        body = status_document(status, 100_000)
+        if compressed:
+            return poll(send, answer("200 OK", "Content-Encoding: gzip", body=gzip.compress(body)))
+        return poll(send, answer("200 OK", body=body))
+
+    failed, running, completed = map(result_of, ("Failed", "Running", "Completed"))
+    assert (failed.outcome, failed.error) == (AttemptOutcome.FAILED, "its target says: Failed")
+    assert not failed.is_doubtful
+    assert running.lease is not UNSET
+    assert (completed.outcome, completed.lease) == (AttemptOutcome.SUCCESS, UNSET)
+    assert len(running.response) == len(completed.response) == 4096
+
+
+def test_a_status_document_over_the_limit_fails_and_is_not_retried(send) -> None:
+    result = poll(send, answer("200 OK", body=status_document("Running", 1 << 20)))
+    assert (result.outcome, result.retry_after_us) == (AttemptOutcome.FAILED, None)
+    assert result.error.startswith("the status response cannot be read")
+    assert result.is_doubtful
+
+
+def test_work_whose_status_has_disappeared_is_in_doubt(send) -> None:
+    result = poll(send, answer("404 Not Found"))
+    assert (result.outcome, result.is_doubtful) == (AttemptOutcome.FAILED, True)
+
+
+def test_the_success_codes_of_the_job_do_not_hide_a_status(send) -> None:
+    response = answer("200 OK", body=status_document("Succeeded", 0))
+    result = poll(send, response, success_codes=[201])
+    assert (result.outcome, result.lease) == (AttemptOutcome.SUCCESS, UNSET)

@@ -23,6 +23,8 @@ from engine.model.targets.aws import Aws as Options
 IDENTITY: Final = "Idempotency-Key"
 """The only header that names the run: a message has ten attributes at most."""
 FIFO: Final = ".fifo"
+ALREADY_STARTED: Final = "ExecutionAlreadyExists"
+"""The error of Step Functions for a name that is taken. The name is the id of the run."""
 _FORM: Final = "application/x-www-form-urlencoded"
 _encode = msgspec.json.Encoder().encode
 
@@ -106,7 +108,7 @@ def _function(sent: _Sent) -> _Call:
 
 
 def _machine(sent: _Sent) -> _Call:
-    # A repeat of the same name and input starts nothing.
+    # A Standard state machine starts each name only once; an Express one starts every request.
     body = {"stateMachineArn": sent.whole, "input": sent.message, "name": sent.run}
     return _json("1.0", "AWSStepFunctions.StartExecution", body)
 
@@ -138,7 +140,12 @@ class MessageClient(AwsClient):
         sent = _Sent(arn, options.arn, message, options.parameters, named, execution.id)
         call = CALLS[arn.service](sent)
         scope = f"{arn.region}/{arn.service}"
-        return _reply(await self.ask(call.path, call.headers, call.body, scope))
+        try:
+            return _reply(await self.ask(call.path, call.headers, call.body, scope))
+        except Refusal as refusal:
+            if arn.service == "states" and str(refusal).partition(":")[0] == ALREADY_STARTED:
+                return Reply("an earlier attempt has already started this execution")
+            raise
 
 
 @dispatchers.register("aws")

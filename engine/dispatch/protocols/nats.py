@@ -124,7 +124,7 @@ class NatsClient:
             stored = _stored(answer.data)
         except msgspec.DecodeError:
             reason = "who answered is no stream; deliver by request"
-            raise Refusal(reason, Reply(answer.data)) from None
+            raise Refusal(reason, Reply(answer.data), is_doubtful=True) from None
         if stored.error is not None:
             raise Refusal(f"the stream refused it: {stored.error.get('description')}")
         detail = {"stream": stored.stream, "sequence": stored.seq, "duplicate": stored.duplicate}
@@ -195,7 +195,7 @@ class NatsClient:
             self._fail(Refusal(_words(fault)), denied[2])
         else:
             self._deaf = _words(fault)
-            self._fail(Refusal(self._deaf))
+            self._fail(Refusal(self._deaf, is_doubtful=True))  # these were published
 
     async def _watch(self) -> None:
         """End who waits once the server is gone.

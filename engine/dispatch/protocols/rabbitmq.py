@@ -74,7 +74,9 @@ class RabbitClient:
         except aiormq.PublishError:
             raise Refusal(_unroutable(options)) from None
         except aiormq.DeliveryError:
-            raise Refusal("a queue did not take the message; it may be full") from None
+            # Other queues of the exchange may have taken it.
+            reason = "a queue did not take the message; it may be full"
+            raise Refusal(reason, is_doubtful=bool(options.exchange)) from None
         except (aiormq.ChannelAccessRefused, aiormq.ChannelPreconditionFailed) as no:
             raise Refusal(f"the server refused it: {no}", is_final=True) from None
         except aiormq.ChannelNotFoundEntity as no:

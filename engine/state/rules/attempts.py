@@ -107,7 +107,8 @@ def _what_follows(
         return end_execution(sender, execution, Status.CANCELLED, result.error, at, result)
     job = state.job_of(execution)
     policy, guarantee = job.spec.retry_policy, job.spec.guarantee
-    if result.is_doubtful and guarantee is Guarantee.AT_MOST_ONCE:
+    is_doubtful = _is_doubtful(execution, result, context)
+    if is_doubtful and guarantee is Guarantee.AT_MOST_ONCE:
         return end_execution(sender, execution, Status.UNKNOWN, _doubt(result.error), at, result)
     if execution.id in state.flows and (step := state.flows[execution.id].in_doubt):
         reason = f"{result.error}; not retried, because step {step} may have had its effect"
@@ -131,10 +132,18 @@ def _what_follows(
             attempt=execution.attempt + 1,
             failures=failures,
             due_us=result.finished_us + retry_wait_us(job.spec, failures, execution.id, asked_us),
-            asks_first=guarantee is Guarantee.EFFECT_ONCE
-            and (result.is_doubtful or execution.asks_first),
+            asks_first=guarantee is Guarantee.EFFECT_ONCE and (is_doubtful or execution.asks_first),
         )
     )
+
+
+def _is_doubtful(execution: Execution, result: AttemptResult, context: Context) -> bool:
+    """Whether a failed attempt may have had its effect."""
+    if context.level < 4:
+        return result.reached and not result.status_code
+    # If a status poll could not be sent, the target has still accepted the work.
+    is_polled = execution.lease is not None and bool(execution.lease.status_url)
+    return result.is_doubtful or (is_polled and not result.reached and not result.status_code)
 
 
 def _free(execution: Execution) -> Execution:

@@ -109,7 +109,8 @@ class Run(Work[Known]):
         try:
             end, why = await self._end(handle.name)
         except Refusal as no:  # such as a token that has expired; another attempt finds the Job
-            raise Refusal(f"its Job goes on unseen: {no}", no.reply, is_doubtful=True) from None
+            reply = no.reply._replace(status_code=0)  # the API's status says nothing of the Job
+            raise Refusal(f"its Job goes on unseen: {no}", reply, is_doubtful=True) from None
         finally:
             reading.cancel()
         if not end and handle.is_left:  # the attempt that began it has ended it only now

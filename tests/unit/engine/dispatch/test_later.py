@@ -53,7 +53,7 @@ def judge(request: Request, status: int, body: bytes = b"", **headers: str) -> A
     ended = (GOOD, "") if good else (FAILED, f"HTTP {status}")
     notes = notes_of({name.replace("_", "-"): value for name, value in headers.items()})
     lasting = status in (400, 404)
-    return judged(request, status, notes, body, ended, is_lasting=lasting, now_us=5 * SECOND)
+    return judged(request, status, notes, body, ended, is_lasting=lasting, now_us=5 * SECOND)[:3]
 
 
 def test_a_target_gets_a_token_and_a_place_to_show_it() -> None:
@@ -100,6 +100,22 @@ def test_202_begins_a_lease() -> None:
         (200, b'{"status": "InProgress"}', GOOD, True),
         (200, b'{"runtimeStatus": "Running", "output": null}', GOOD, True),
         (200, b'{"status": "Succeeded"}', GOOD, False),
+        (200, b'{"status": "FAILURE"}', FAILED, False),
+        (200, b'{"status": "TimedOut"}', FAILED, False),
+        (200, b'{"State": "TIMED_OUT"}', FAILED, False),
+        (200, b'{"status": "IN_PROGRESS"}', GOOD, True),
+        (200, b'{"status": "Provisioning"}', GOOD, True),
+        (200, b'{"status": "Starting"}', GOOD, True),
+        (200, b'{"status": 2}', GOOD, True),
+        (200, b'{"status": {"phase": "Running"}}', GOOD, True),
+        (200, b'{"status": "ok", "state": "running"}', GOOD, True),
+        (200, b'{"status": {"state": "SUCCEEDED"}}', GOOD, False),
+        (200, b'{"properties": {"provisioningState": "Failed"}}', FAILED, False),
+        (200, b'{"done": false}', GOOD, True),
+        (200, b'{"done": true}', GOOD, False),
+        (200, b'{"done": true, "error": {"code": 3}}', FAILED, False),
+        (200, b'{"status": "Runn', FAILED, False),
+        (200, b'{"rows": 7}', GOOD, False),
         (200, b"done", GOOD, False),
         (200, b"[1]", GOOD, False),
         (303, b"", GOOD, False),
@@ -119,6 +135,19 @@ def test_what_a_status_says(
     if goes_on:
         assert (lease.status_url, lease.ask_us) == ("http://a.example/s", 5 * SECOND + ASK_US)
         assert bool(lease.heard_us) is (status in (200, 202)), "no answer is no sign"
+
+
+@pytest.mark.parametrize("header", ["Operation_Location", "Azure_AsyncOperation"])
+@pytest.mark.parametrize("status", [200, 201, 202])
+def test_an_operation_url_is_polled_in_preference_to_the_location(header: str, status: int) -> None:
+    _, _, lease = judge(asked(), status, Location="/result", **{header: "/operations/7"})
+    assert lease.status_url == "http://a.example/operations/7"
+
+
+def test_the_location_of_a_result_is_not_taken_for_a_status() -> None:
+    assert judge(asked(), 201, Location="/result") == (GOOD, "", UNSET)
+    request = asked(Lease(status_url="sealed"))
+    assert judge(request, 200, b'{"status": "Running"}', Location="/result")[2].status_url == URL
 
 
 def _status() -> dict[str, Any]:

@@ -7,6 +7,8 @@ from msgspec import structs
 
 from engine.core.errors import InvalidDocument
 from engine.model.execution import AttemptOutcome, AttemptResult, Execution
+from engine.state.entry import Entry
+from engine.state.machine import apply
 from engine.state.messages.executions import (
     Begin,
     ExecutionEnded,
@@ -129,3 +131,32 @@ def test_a_target_that_cannot_be_asked_is_refused(webhook: dict[str, str], field
     with pytest.raises(InvalidDocument) as caught:
         spec(guarantee="effect_once", webhook={"url": "http://127.0.0.1:9/run", **webhook})
     assert [fault.field for fault in caught.value.problems] == [field]
+
+
+@pytest.mark.parametrize(
+    "response",
+    [
+        {"status_code": 502},
+        {"status_code": 504},
+        {"status_code": 200, "is_ambiguous": True},
+    ],
+)
+def test_an_ambiguous_response_is_not_simply_sent_again(response) -> None:
+    def after(guarantee: str) -> Log:
+        log, execution = begun(guarantee)
+        failed = structs.replace(result(execution, AttemptOutcome.FAILED), **response)
+        log.ok(RecordExecutions(results=(failed,)))
+        return log
+
+    assert the_end(after("at_most_once")).status == "unknown"
+    assert the_open_one(after("effect_once")).asks_first
+    assert the_open_one(after("at_least_once")).attempt == 2
+
+
+def test_a_gateway_error_in_an_old_log_entry_is_still_retried() -> None:
+    log, execution = begun("at_most_once")
+    failed = structs.replace(result(execution, AttemptOutcome.FAILED), status_code=502)
+    command = RecordExecutions(results=(failed,))
+    entry = Entry(at=log.now, actor="n1", request_id="", command=command, level=3)
+    apply(log.state, log.index + 1, entry)
+    assert the_open_one(log).attempt == 2

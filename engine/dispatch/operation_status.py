@@ -1,0 +1,81 @@
+"""Reads the state of a long-running operation from the response of its status URL.
+
+Services use many words for "not finished yet", and few for the end. So only the final states are
+listed here, and every other state counts as still running.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from enum import Enum, auto
+from typing import Any, Final
+
+import msgspec
+
+from engine.dispatch.answer import READ_BYTES_MAX
+from engine.dispatch.notes import Notes, decoded, unpacked
+
+FIELDS: Final = frozenset({"status", "runtimestatus", "state", "provisioningstate"})
+SUCCESS_WORDS: Final = frozenset(
+    {"complete", "completed", "done", "finished", "ok", "succeeded", "success", "successful"}
+)
+FAILURE_WORDS: Final = frozenset(
+    {
+        *("aborted", "canceled", "cancelled", "error", "errored", "expired", "failed", "failure"),
+        *("faulted", "killed", "rejected", "terminated", "timedout", "timeout"),
+    }
+)
+WORD_MAX: Final = 100
+_SEPARATORS: Final = re.compile(r"[\s_-]")
+
+
+class OperationState(Enum):
+    """What a status response says about the operation."""
+
+    RUNNING = auto()
+    SUCCEEDED = auto()
+    FAILED = auto()
+    UNREADABLE = auto()
+
+
+def operation_state(body: bytes, notes: Notes) -> tuple[OperationState, str]:
+    """The state in a successful response, and for a failed operation the service's word for it.
+
+    A response that names no state is the operation's result, so the operation has succeeded.
+    """
+    plain = unpacked(body, notes.coding, READ_BYTES_MAX) if notes.coding and body else body
+    if plain is None:
+        return OperationState.UNREADABLE, ""
+    text = decoded(plain, notes.charset)
+    if not text.lstrip().startswith("{"):
+        return OperationState.SUCCEEDED, ""
+    try:
+        states = list(_states(msgspec.json.decode(text)))
+    except (msgspec.DecodeError, RecursionError):
+        return OperationState.UNREADABLE, ""
+    for state in states:
+        if _normalized(state) in FAILURE_WORDS:
+            return OperationState.FAILED, state
+    if all(_normalized(state) in SUCCESS_WORDS for state in states):
+        return OperationState.SUCCEEDED, ""
+    return OperationState.RUNNING, ""
+
+
+def _states(document: dict[str, Any]) -> Iterator[str]:
+    """Every state that a document names; an empty string for a state that is not a word."""
+    for name, value in document.items():
+        if _normalized(name) in FIELDS:
+            if isinstance(value, str):
+                yield value[:WORD_MAX]
+            else:
+                yield from (list(_states(value)) if isinstance(value, dict) else []) or [""]
+        elif name == "properties" and isinstance(value, dict):  # Azure Resource Manager
+            if isinstance(state := value.get("provisioningState"), str):
+                yield state[:WORD_MAX]
+        elif name == "done" and isinstance(value, bool):  # Google's long-running operations
+            yield ("error" if document.get("error") else "done") if value else "running"
+
+
+def _normalized(word: str) -> str:
+    return _SEPARATORS.sub("", word).lower()
