@@ -74,7 +74,6 @@ def http_settings(config: Config) -> HttpSettings:
         google_identity=http.google_identity,
         azure_identity=http.azure_identity,
         follows_redirects=http.follow_redirects,
-        retry_policy=job_defaults(config).retry_policy,
     )
 
 

@@ -23,7 +23,7 @@ from engine.model.document import Defaults, parse_job
 from engine.model.job import Job, JobSpec
 from engine.model.targets.heartbeat import heartbeat_of, key_of
 from engine.model.workflow import jobs_run_by
-from engine.model.written import noted
+from engine.model.written import noted, toggles_retry_policy
 from engine.state.messages import Command
 from engine.state.messages.jobs import (
     CreateJobs,
@@ -297,6 +297,8 @@ class Jobs:
         written = noted(document, spec, job.spec if job else None, said)
         changed = structs.replace(spec, written=written)
         if job is None or written == job.spec.written:
+            return changed
+        if toggles_retry_policy(job.spec.written, written):
             return changed
         # The same values in other words are an edit only where somebody asks for the words.
         same = structs.replace(spec, written=job.spec.written)

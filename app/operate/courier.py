@@ -20,7 +20,7 @@ from engine.model.cloudevent import BINDINGS, HTTP, KAFKA
 from engine.model.connection import connection_of
 from engine.model.event import STRUCTURED, Event
 from engine.model.execution import AttemptResult, Execution, Status, Trigger
-from engine.model.job import Job, JobSpec, Target, Webhook
+from engine.model.job import NO_RETRY_POLICY, Job, JobSpec, Target, Webhook
 from engine.model.kinds.subscription import SubscriptionSpec
 from engine.model.resource import CONNECTION, Resource
 from engine.model.targets import PROTOCOLS
@@ -56,6 +56,7 @@ class Letters:
             namespace=subscription.namespace,
             schedule="@manual",
             timeout_us=TIMEOUT_US,
+            written=(NO_RETRY_POLICY,),
         )
         name = spec.connection_in(subscription.namespace) if spec.connection else ""
         server = find(f"{CONNECTION}/{name}") if name else None

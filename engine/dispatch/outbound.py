@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from ipaddress import ip_address, ip_network
 from pathlib import Path
 from typing import Final
 from urllib.request import getproxies_environment
-
-from engine.model.job import RetryPolicy
 
 LOOPBACK: Final = "localhost,127.0.0.0/8,::1"
 """What is on this machine is never asked for through a proxy."""
@@ -32,8 +30,6 @@ class HttpSettings:
             where jobs may not call as the machine.
         azure_identity: the same of Azure.
         follows_redirects: whether an attempt goes on where a redirect points.
-        retry_policy: what jobs get that state none; they are not tried again after an answer that
-            will not change.
     """
 
     proxy: str = ""
@@ -44,7 +40,6 @@ class HttpSettings:
     google_identity: str = ""
     azure_identity: str = ""
     follows_redirects: bool = False
-    retry_policy: RetryPolicy = field(default_factory=RetryPolicy)
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,6 +17,7 @@ from engine.dispatch.prepared import Prepared
 from engine.dispatch.redirects import REDIRECTS, follows
 from engine.dispatch.step_outputs import http_output, with_output
 from engine.model.execution import AttemptOutcome, AttemptResult, Lease
+from engine.model.job import NO_RETRY_POLICY
 from engine.model.redaction import redacted_url
 from engine.model.steps import Step, opening_steps
 
@@ -109,7 +110,7 @@ def attempt_result(
             again_us = again_us if succeeded(code, codes) else None
         elif not again_us and code in LASTING:
             # A job with a policy of its own is tried again as that says, whatever the answer.
-            again_us = None if request.job.spec.retry_policy == settings.retry_policy else 0
+            again_us = None if NO_RETRY_POLICY in request.job.spec.written else 0
     lease: Lease | UnsetType = UNSET
     is_ambiguous = fault is not None and code != 0  # the response broke off
     if prepared.webhook.accepted is not None:

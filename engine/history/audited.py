@@ -70,7 +70,10 @@ def _changes(event: Event) -> Iterator[Change]:
     elif isinstance(event, JobUpdated):
         before = _document(event.before) if event.before else {}
         found = [*_apart(_name(event.job), before, _document(event.job))]
-        is_hidden = event.before is not None and event.before.spec != event.job.spec
+        spec = event.job.spec
+        is_hidden = (
+            event.before and structs.replace(event.before.spec, written=spec.written) != spec
+        )
         yield from found or ([_secret(_name(event.job), "a secret")] if is_hidden else [])
     elif isinstance(event, JobSwitched):
         now = event.job.enabled

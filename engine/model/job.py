@@ -182,6 +182,11 @@ class Target(Value, frozen=True, kw_only=True):
     method: str = ""
 
 
+NO_RETRY_POLICY = "-retry_policy"
+"""In `JobSpec.written`: the user stated no retry policy, so an HTTP response that will not change
+ends the run. Jobs that earlier releases stored lack this mark, because they may have stated one."""
+
+
 class JobSpec(Value, frozen=True, kw_only=True):
     """What a person writes, checked: the same value behind REST, YAML, CLI and console.
 

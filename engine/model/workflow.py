@@ -17,7 +17,7 @@ from msgspec import structs
 
 from engine.core.ids import Instant, JobId
 from engine.core.value import Record
-from engine.model.job import Job, JobSpec, Target
+from engine.model.job import NO_RETRY_POLICY, Job, JobSpec, Target
 from engine.model.targets import options_of
 from engine.model.targets.workflow import CONFIGS, PASSED, Node, WorkflowSteps, expressions_of
 
@@ -215,6 +215,9 @@ def step_job(workflow: Job, node: str) -> Job | None:
     spec = step_spec(workflow.spec, node)
     if spec is None:
         return None
+    target = workflow.spec.target
+    if target and spec.calls_a_url and not target.options["nodes"][node].get("retry_policy"):
+        spec = structs.replace(spec, written=(NO_RETRY_POLICY,))
     return Job(
         id=step_job_id(workflow.id, node),
         spec=spec,

@@ -3,7 +3,8 @@
 A job keeps values, not texts. What is not the default was written, as far as values tell; where
 they do not, `JobSpec.written` has the field's path: plain where it was written although it is the
 default, and after a `-` where a node's own settings gave the value. Jobs of releases that did not
-note it, and edits that change nothing else, are as their values tell.
+note it, and edits that change nothing else, are as their values tell. An HTTP job whose user stated
+no retry policy also has `NO_RETRY_POLICY` there.
 """
 
 from __future__ import annotations
@@ -15,7 +16,15 @@ from typing import Any, Final, NamedTuple
 
 from engine.model.dependencies import ALSO, FIELD
 from engine.model.document import job_document
-from engine.model.job import Document, JobSpec, ReportOrder, Webhook, WindowStart, unsaved
+from engine.model.job import (
+    NO_RETRY_POLICY,
+    Document,
+    JobSpec,
+    ReportOrder,
+    Webhook,
+    WindowStart,
+    unsaved,
+)
 from engine.model.target_document import report_document
 
 _BLANK: Final = JobSpec(
@@ -81,6 +90,7 @@ _values: Final[Callable[[JobSpec], tuple[Any, ...]]] = attrgetter(
 )
 ALWAYS: Final = ("name", "namespace", "schedule", "enabled")
 """What every job says, whoever wrote it."""
+_POLICY: Final = "retry_policy"
 _READ_BACK: Final = "updated_at"
 """A document with this was read from here, and says all of its defaults."""
 _ORIGIN: Final = re.compile(r"[^/]*//[^/?#]*")
@@ -105,6 +115,7 @@ def noted(
     told = _in_our_words(said) if said is not None else document
     reads_text = not is_read_back or said is not None
     found = []
+    lacks_policy = not is_read_back or (stored is not None and NO_RETRY_POLICY in stored.written)
     for one, value, before in zip(FIELDS, _values(spec), _values(stored or _BLANK), strict=True):
         differs = value is not one.default and value != one.default
         wrote = reads_text and _says(told, one.parts)
@@ -112,7 +123,23 @@ def noted(
             wrote = _wrote(stored, one, value) if value == before else differs or said is None
         if wrote is not differs:
             found.append(one.path if wrote else f"-{one.path}")
+        if wrote and one.parts[0] == _POLICY:
+            lacks_policy = False
+    if lacks_policy and spec.calls_a_url:
+        found.append(NO_RETRY_POLICY)
     return tuple(found)
+
+
+def toggles_retry_policy(before: tuple[str, ...], after: tuple[str, ...]) -> bool:
+    """Whether the only difference in what was written is that a retry policy is stated or removed.
+
+    >>> stated = ("retry_policy.max_attempts",)
+    >>> toggles_retry_policy((NO_RETRY_POLICY,), stated), toggles_retry_policy((), stated)
+    (True, False)
+    """
+    changes = {path.removeprefix("-") for path in {*before} ^ {*after}}
+    is_about_policy = all(path.startswith(_POLICY) for path in changes)
+    return is_about_policy and _POLICY in changes and len(changes) > 1
 
 
 def _in_our_words(document: Mapping[str, Any]) -> Mapping[str, Any]:

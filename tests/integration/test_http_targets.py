@@ -26,6 +26,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
+from msgspec import structs
 
 from engine.core.authorities import DIRECTORIES, FILES
 from engine.core.clock import SystemClock, to_datetime
@@ -33,6 +34,7 @@ from engine.dispatch import transfer
 from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.protocols.http import HttpDispatcher
 from engine.model.execution import AttemptOutcome
+from engine.model.written import noted
 from tests.integration.test_http_dispatch import OK, Bench, request, speaking, way
 from tests.kit.cluster import free_ports, wait_for
 from tests.kit.jobs import SECOND
@@ -147,7 +149,11 @@ def test_what_an_answer_says_of_another_try(
     bench: Bench, status: str, headers: list[str], policy: dict[str, int], wait_us: int | None
 ) -> None:
     with speaking(answer(status, *headers)) as (url, _):
-        result = bench.one(webhook={"url": url}, retry_policy=policy)
+        document = {"webhook": {"url": url}, "retry_policy": policy}
+        attempt = request("exe_1", **document)
+        spec = structs.replace(attempt.job.spec, written=noted(document, attempt.job.spec))
+        bench.worker.submit([structs.replace(attempt, job=structs.replace(attempt.job, spec=spec))])
+        (result,) = wait_for(lambda: bench.results)
     assert (result.outcome, result.retry_after_us) == (FAILED, wait_us)
 
 

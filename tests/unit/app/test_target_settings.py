@@ -44,12 +44,6 @@ def test_a_proxy_with_a_password_is_used_and_not_shown() -> None:
     assert "s3cret" not in repr(config)
 
 
-def test_jobs_that_state_no_policy_are_known_by_the_node_s_own() -> None:
-    policy = {"max_attempts": 5, "initial_interval": "2s"}
-    config = load_config(None, {"scheduler": {"default_retry_policy": policy}})
-    assert http_settings(config).retry_policy.max_attempts == 5
-
-
 def test_no_sandbox_is_given_a_key_of_the_node(tmp_path: Path) -> None:
     targets, backend, client = (tmp_path / name for name in ("targets", "backend", "client"))
     for file in (targets, backend, client):

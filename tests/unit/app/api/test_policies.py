@@ -76,7 +76,7 @@ async def test_exists_means_that_somebody_wrote_it(client: httpx.AsyncClient, do
     assert described.status_code == 403
     assert (await client.patch(path, json={"timeout": "5m"})).json()["data"]["version"] == 2
     assert (await client.patch(path, json={"description": "x"})).status_code == 200
-    assert door.store.view.job("default/silent").spec.written == ("timeout",)
+    assert door.store.view.job("default/silent").spec.written == ("timeout", "-retry_policy")
 
 
 async def test_the_same_values_in_other_words_are_no_edit(client: httpx.AsyncClient) -> None:
