@@ -40,6 +40,7 @@ class Peer(NamedTuple):
     topic: str
     put: Callable[[str], None]
     stop: Callable[[], None]
+    broker: Any = None
 
 
 def of_broker(broker: Broker) -> Peer:
@@ -51,7 +52,7 @@ def of_broker(broker: Broker) -> Peer:
     def put(run: str) -> None:
         broker.publish([{RUN: run}], 1)
 
-    return Peer(broker.protocol, server, topic, put, broker.close)
+    return Peer(broker.protocol, server, topic, put, broker.close, broker)
 
 
 def bucket(folder: Path) -> Peer:
@@ -139,6 +140,32 @@ def test_the_next_reader_goes_on_behind_what_was_acknowledged(
     loop.run(second.settle())
     assert loop.run(_lag(second)) in (0, None)
     loop.run(second.close())
+
+
+@pytest.mark.parametrize("peer", ["rabbitmq"], indirect=True, scope="module")
+def test_a_stream_is_read_from_where_the_last_reader_stopped(peer: Peer, loop: Loop) -> None:
+    peer.broker.declare_stream("log")
+
+    def opened() -> Source:
+        limits = WorkerLimits(connect_us_max=20_000_000)
+        wanted = Wanted(peer.server, "log", "chronos-log", CLOCK.now_us(), limits, CLOCK)
+        return loop.run(_open(peer.protocol, wanted))
+
+    def read_after_outage(message: str, *, settle: bool) -> list[str]:
+        """Publish while no reader is connected; return what the next one reads up to there."""
+        peer.broker.publish_to("log", {RUN: message})
+        source, names = opened(), []
+        wait_for(lambda: names.extend(_names(loop.run(_read(source)))) or message in names)
+        if settle:
+            loop.run(source.settle())
+        loop.run(source.close())
+        return names
+
+    loop.run(opened().close())
+    assert read_after_outage("1", settle=True) == ["1"]
+    assert read_after_outage("2", settle=False) == ["2"]
+    assert read_after_outage("3", settle=True) == ["2", "3"]
+    assert read_after_outage("4", settle=True) == ["4"]
 
 
 @pytest.mark.parametrize("peer", sorted(set(PEERS) - {"s3"}), indirect=True, scope="module")

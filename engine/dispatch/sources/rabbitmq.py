@@ -1,10 +1,11 @@
-"""RabbitMQ: the messages of a queue, acknowledged once they are kept."""
+"""RabbitMQ: the messages of a queue or a stream, acknowledged once they are kept."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
 from datetime import datetime
+from typing import Any
 
 import aiormq
 from aiormq.abc import DeliveredMessage
@@ -12,13 +13,19 @@ from aiormq.channel import Channel
 
 from engine.core.clock import rfc3339
 from engine.dispatch.protocols.rabbitmq import RabbitClient, client_of
+from engine.dispatch.rabbitmq_offsets import OFFSET, OffsetStore, is_stream
 from engine.dispatch.source import PUSHED, Came, Wanted, arrived, kept, sources
 
 
 class RabbitSource:
-    """A consumer; the server numbers no messages, so these are known by their `message_id`."""
+    """A consumer; messages are known by their `message_id`. A stream needs `offsets`."""
 
-    def __init__(self, client: RabbitClient, channel: Channel, queue: str):
+    def __init__(
+        self, client: RabbitClient, channel: Channel, queue: str, offsets: OffsetStore | None
+    ):
+        self._offsets = offsets
+        self._next_offset: int | None = None
+        """The stream offset after the last message that was read."""
         self._client = client
         self._channel = channel
         self._queue = queue
@@ -30,7 +37,8 @@ class RabbitSource:
     async def begin(self) -> None:
         """Have messages sent."""
         await self._channel.basic_qos(prefetch_count=PUSHED)
-        begun = await self._channel.basic_consume(self._queue, self._take)
+        arguments: dict[str, Any] = {OFFSET: await self._offsets.load()} if self._offsets else {}
+        begun = await self._channel.basic_consume(self._queue, self._take, arguments=arguments)
         self._tag = begun.consumer_tag or ""
 
     async def _take(self, message: DeliveredMessage) -> None:
@@ -40,7 +48,9 @@ class RabbitSource:
         """As in `Source`."""
         found = await arrived(self._came)
         if found:
-            self._last, _ = found[-1]
+            self._last, last = found[-1]
+            if self._offsets and OFFSET in last.headers:
+                self._next_offset = int(last.headers[OFFSET]) + 1
         elif self._channel.is_closed or not self._client.is_open:
             raise ConnectionError("the server is gone")
         elif self._tag not in self._channel.consumers:
@@ -49,10 +59,14 @@ class RabbitSource:
 
     async def settle(self) -> None:
         """Acknowledge all up to the last."""
+        if self._offsets and self._next_offset is not None:
+            await self._offsets.save(self._next_offset)
         await self._channel.basic_ack(self._last, multiple=True)
 
-    async def lag(self) -> int:
-        """As in `Source`."""
+    async def lag(self) -> int | None:
+        """As in `Source`; the message count of a stream includes what has been read."""
+        if self._offsets:
+            return None
         about = await self._channel.queue_declare(self._queue, passive=True)
         return (about.message_count or 0) + self._came.qsize()
 
@@ -76,7 +90,9 @@ async def open_rabbitmq(wanted: Wanted) -> RabbitSource:
     """As `Open` says; the queue is there."""
     client = await client_of(wanted.server, wanted.limits)
     try:
-        source = RabbitSource(client, await client.opened(), wanted.topic)
+        channel = await client.opened()
+        offsets = OffsetStore(channel, wanted) if await is_stream(client, wanted.topic) else None
+        source = RabbitSource(client, channel, wanted.topic, offsets)
         await source.begin()
     except aiormq.ChannelNotFoundEntity:
         await client.close()

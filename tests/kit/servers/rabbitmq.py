@@ -108,7 +108,14 @@ class RabbitBroker:
     def publish(self, messages: Sequence[Headers], at_once: int) -> None:
         self._loop.run(each(messages, self._put, at_once))
 
-    async def _put(self, headers: Headers) -> None:
+    def declare_stream(self, name: str) -> None:
+        arguments = {"x-queue-type": "stream"}
+        self._loop.run(self._channel.queue_declare(name, durable=True, arguments=arguments))
+
+    def publish_to(self, queue: str, headers: Headers) -> None:
+        self._loop.run(self._put(headers, queue))
+
+    async def _put(self, headers: Headers, queue: str = QUEUE) -> None:
         properties = aiormq.spec.Basic.Properties(
             content_type="application/json",
             headers=dict(headers),
@@ -117,7 +124,7 @@ class RabbitBroker:
             delivery_mode=2,
         )
         await self._channel.basic_publish(
-            BODY.encode(), routing_key=QUEUE, properties=properties, mandatory=True, wait=False
+            BODY.encode(), routing_key=queue, properties=properties, mandatory=True, wait=False
         )
 
 
