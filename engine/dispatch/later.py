@@ -36,7 +36,7 @@ UNREADABLE: Final = (
 
 
 class Verdict(NamedTuple):
-    """What a response means for an attempt.
+    """The meaning of a response for an attempt.
 
     Attributes:
         outcome: how the attempt ended.

@@ -31,7 +31,7 @@ _SEPARATORS: Final = re.compile(r"[\s_-]")
 
 
 class OperationState(Enum):
-    """What a status response says about the operation."""
+    """The state of an operation according to its status response."""
 
     RUNNING = auto()
     SUCCEEDED = auto()

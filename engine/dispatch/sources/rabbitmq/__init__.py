@@ -13,8 +13,8 @@ from aiormq.channel import Channel
 
 from engine.core.clock import rfc3339
 from engine.dispatch.protocols.rabbitmq import RabbitClient, client_of
-from engine.dispatch.rabbitmq_offsets import OFFSET, OffsetStore, is_stream
 from engine.dispatch.source import PUSHED, Came, Wanted, arrived, kept, sources
+from engine.dispatch.sources.rabbitmq.offsets import OFFSET, OffsetStore, is_stream
 
 
 class RabbitSource:
