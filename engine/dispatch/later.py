@@ -18,7 +18,6 @@ from engine.core.ids import ExecutionId, Instant
 from engine.dispatch.answer import READ_BYTES_MAX
 from engine.dispatch.dispatcher import Request, Unsendable
 from engine.dispatch.notes import Notes, asked_wait_us
-from engine.dispatch.operation_status import OperationState, operation_state
 from engine.dispatch.redirects import SEE_OTHER, next_webhook
 from engine.model.execution import AttemptOutcome, AttemptResult, Lease
 
@@ -155,6 +154,8 @@ def judged(
             return Verdict(AttemptOutcome.FAILED, f"its status says {ended[1]}", is_ambiguous=True)
         # The work may go on although its status is not available.
         return _running(request, notes, now_us, notes.location, is_heard=False)
+    from engine.dispatch.operation_status import OperationState, operation_state
+
     state, word = operation_state(body, notes)
     if state is OperationState.RUNNING:  # a `Location` here is that of the future result
         return _running(request, notes, now_us, notes.operation)
