@@ -123,7 +123,9 @@ async def test_a_step_runs_again_if_it_was_compensated(workflows, broken, repeat
 
 
 async def test_a_resumed_run_cleans_up_again_and_keeps_the_scheduled_time(workflows):
-    nodes = {"load": call("load"), "tidy": call("${{ run.scheduled_time }}")}
+    await workflows.create({"a": call("${{ run.scheduled_time }}")}, name="inner")
+    tidy = {"type": "sub_workflow", "config": {"workflow": "inner"}}
+    nodes = {"load": call("load"), "tidy": tidy}
     await workflows.create(nodes, "load -> tidy: complete")
     run = await workflows.start(broken=["load"])
     first = workflows.called
