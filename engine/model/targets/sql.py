@@ -4,10 +4,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import Annotated, ClassVar, Final, Self
+from typing import Annotated, Any, ClassVar, Final, Self, TypeAlias
 from urllib.parse import parse_qsl, urlsplit
 
-from pydantic import Field, StrictBool, field_validator, model_validator
+from pydantic import (
+    Field,
+    StrictBool,
+    ValidationError,
+    ValidatorFunctionWrapHandler,
+    WrapValidator,
+    field_validator,
+    model_validator,
+)
 
 from engine.model.connection import Connection, connection_of
 from engine.model.placeholders import NAME, for_mysql, for_postgresql
@@ -52,6 +60,20 @@ def tls_mode(server: Connection) -> str:
     return mode
 
 
+def _one_error(value: Any, validate: ValidatorFunctionWrapHandler) -> Any:
+    """Report a single error for a parameter, instead of one for each type that it may have."""
+    try:
+        return validate(value)
+    except ValidationError as error:
+        raise ValueError(error.errors()[0]["msg"]) from None
+
+
+Parameter: TypeAlias = Annotated[
+    Annotated[str, Field(coerce_numbers_to_str=True, max_length=BODY_MAX)] | StrictBool | None,
+    WrapValidator(_one_error),
+]
+
+
 @protocol("sql")
 class Sql(Server):
     """A statement, and the values that go with it."""
@@ -78,9 +100,7 @@ class Sql(Server):
     parameters: Annotated[
         dict[
             Annotated[str, Field(pattern=f"^{NAME}$", max_length=60)],
-            Annotated[str, Field(coerce_numbers_to_str=True, max_length=BODY_MAX)]
-            | StrictBool
-            | None,
+            Parameter,
         ],
         Field(
             max_length=PARAMETERS_MAX,

@@ -39,6 +39,7 @@ def test_the_history_shows_the_server_and_its_database() -> None:
         ({"parameters": {"days": "3"}}, "its statement no :days"),
         ({"statement": "SELECT ':days'", "parameters": {"days": "3"}}, "its statement no :days"),
         ({"statement": "SELECT :attempt", "parameters": {"attempt": "3"}}, "the run's own"),
+        ({"parameters": {"days": [3]}}, "parameters.days: input should be a valid string"),
         ({"url": f"{URL}?password=x"}, "only sslmode"),
         ({"url": f"{URL}?sslmode=maybe"}, "an unknown sslmode"),
         ({"url": "postgresql://ann:secret@db/shop"}, "holds a password"),
