@@ -46,7 +46,7 @@ _SUCCESS: Final = Status.SUCCESS
 _FAILURES: Final = frozenset({Status.FAILED, Status.UNKNOWN})
 _NO_ANSWER: Final = frozenset({0, 502, 503, 504})
 """Status codes that suggest that the target is down; 0 stands for no response."""
-_UNINTENDED: Final = ("dependencies:", "no room:", "replaced by ")
+_UNINTENDED: Final = ("dependencies:", "no room:", "concurrency: the queue", "replaced by ")
 """Reasons for skipping or cancelling a run that count as lost work.
 
 Pauses, policies and cancellations are deliberate. A fire time that overlaps an open run is skipped

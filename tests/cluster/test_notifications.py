@@ -34,7 +34,17 @@ def test_an_outage_is_announced_once_and_so_is_its_end(tmp_path: Path) -> None:
         nodes.leader().kill()
         later.enter_context(box.open())
         wait_for(lambda: box.mails, what="the next leader sends it")
-        down = f"127.0.0.1:{port} does not answer"
+
+        def shared_title() -> str:
+            found = node.request("GET", "/api/v1/incidents")["incidents"]
+            large = (incident for incident in found if incident["jobs_total"] > JOBS // 2)
+            return next(
+                (incident["title"] for incident in large if incident["kind"] == "failed"), ""
+            )
+
+        wait_for(shared_title, what="the jobs share an incident")
+        down = shared_title()
+        assert f"127.0.0.1:{port}" in down
 
         def subjects() -> list[str]:
             return [mail["Subject"] for _, mail in box.mails]

@@ -236,6 +236,14 @@ def test_a_job_whose_runs_replace_each_other_raises_an_alert():
     assert open_titles(story) == ["a never finishes"]
 
 
+def test_a_job_whose_queue_stays_full_raises_an_alert(monkeypatch):
+    monkeypatch.setattr("engine.state.rules.executions.QUEUED_RUNS_MAX", 1)
+    story = Story("a", concurrency="queue")
+    for expected in ([], [], [], [], OPENED):
+        tick(story, "a")
+        assert settle(story) == expected
+
+
 def test_deliberate_and_occasional_skips_raise_no_alert():
     story = Story("a")
     for _ in range(4):
