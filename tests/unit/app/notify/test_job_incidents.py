@@ -372,3 +372,13 @@ def test_during_an_upgrade_incidents_use_only_what_older_nodes_can_read():
     for name in (*SIX, "late"):
         story.run(name)
     assert settle(story) == RESOLVED
+
+
+def test_a_rule_for_a_workflow_also_takes_its_steps_from_the_default_rule():
+    story = WorkflowStory("pay -> b")
+    story.define("channel", "team")
+    story.define("rule", "default", channels=["ops"])
+    story.define("rule", "own", jobs=["nightly"], channels=["team"], after=2)
+    for expected in ([], [("team", "opened")] * 2):
+        story.start()
+        assert settle(story) == expected
