@@ -37,6 +37,7 @@ log = structlog.get_logger(__name__)
 
 GRACE_US: Final = 10_000_000
 DRAIN_S: Final = 3.0
+DRAIN_POLL_S: Final = 0.1
 
 
 class Node:
@@ -44,6 +45,7 @@ class Node:
 
     Attributes:
         failed: set once the node cannot go on.
+        skips_drain: whether a stop terminates running commands instead of waiting for them.
         supervisor: runs its background tasks and threads.
     """
 
@@ -53,6 +55,7 @@ class Node:
         self._loop = asyncio.get_running_loop()
         self._tasks: list[asyncio.Task[None]] = []
         self.failed = asyncio.Event()
+        self.skips_drain = False
         self.supervisor = Supervisor(self._on_fatal)
         self.supervisor.activate()
         wanted = config.dispatcher.concurrency.max_concurrent_jobs
@@ -131,6 +134,7 @@ class Node:
             if self._tasks:
                 self._tasks[0].cancel()  # leadership: nobody plans until the other has claimed it
                 await base.hand_over.before_stop(self._is_idle)
+                await self._drain_commands()
             base.live.stop()  # streams have no end of their own, and a stop waits for answers
             self._writing.desk.stop()
             serving.stop()
@@ -149,6 +153,19 @@ class Node:
             await asyncio.to_thread(self.raft.stop)
             serving.sandbox.stop()
             self.history.stop()
+
+    async def _drain_commands(self) -> None:
+        """Let running commands finish, and terminate those that outlast the drain timeout."""
+        base, commands = self._base, self._sending.commands
+        timeout_s = base.config.dispatcher.commands.drain_timeout_us / 1e6
+        if commands.running:
+            log.info("waiting for running commands", count=commands.running, timeout_s=timeout_s)
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(timeout_s):
+                while commands.running and not (self.failed.is_set() or self.skips_drain):
+                    await asyncio.sleep(DRAIN_POLL_S)
+                    await base.hand_over.before_stop(lambda: True)  # it may be elected again
+        await commands.terminate_all()
 
     def _start_tasks(self) -> list[asyncio.Task[None]]:
         """Start the tasks that every node runs, whether it leads or not; leadership first."""
@@ -171,6 +188,9 @@ class Node:
         ]
         if base.config.cluster.raft.peers:
             tasks.append(spawn("peer-monitor", self._monitor.run))
+        if base.config.dispatcher.commands.modes:
+            tasks.append(spawn("command-monitor", sending.commands.run, is_urgent=True))
+            tasks.append(spawn("command-leases", sending.commands.renew_in_log, is_urgent=True))
         if base.config.scheduler.watched_folders:
             tasks.append(spawn("file-triggers", self._writing.new_files.run))
         if base.config.search.model:

@@ -11,6 +11,7 @@ from app.notify.sending import Sender
 from app.operate.report_dispatch import report_protocol
 from app.operate.reporter import Reporter
 from app.room_settings import command_settings, http_settings
+from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.commands.live import LiveOutput
 from engine.dispatch.dispatcher import MakeDispatcher, with_more
 from engine.dispatch.protocols.aws import AwsDispatcher
@@ -23,7 +24,13 @@ from engine.dispatch.protocols.kubernetes import KubernetesDispatcher
 
 
 def own_protocols(
-    config: Config, outputs: LiveOutput, sender: Sender, reporter: Reporter, *, alone: bool
+    config: Config,
+    outputs: LiveOutput,
+    sender: Sender,
+    reporter: Reporter,
+    *,
+    alone: bool,
+    leases: CommandLeases,
 ) -> Mapping[str, MakeDispatcher]:
     """What makes their dispatchers, by name.
 
@@ -33,10 +40,13 @@ def own_protocols(
         sender: sends notifications.
         reporter: writes reports.
         alone: whether the node has no peers.
+        leases: of the commands that run here.
     """
     http, on_live = http_settings(config), outputs.put
     return {
-        "command": partial(CommandDispatcher, settings=command_settings(config), on_live=on_live),
+        "command": partial(
+            CommandDispatcher, settings=command_settings(config), on_live=on_live, leases=leases
+        ),
         "container": partial(
             ContainerDispatcher,
             socket=config.dispatcher.containers.socket,

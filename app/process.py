@@ -80,8 +80,13 @@ async def _run(config: Config) -> int:
     await wait_for_orphans(config.cluster.data_dir)
     node = Node(config, SystemClock())
     loop, stop = asyncio.get_running_loop(), asyncio.Event()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        loop.add_signal_handler(number, stop.set)
+
+    def interrupt() -> None:
+        node.skips_drain = stop.is_set()  # a second Ctrl-C
+        stop.set()
+
+    loop.add_signal_handler(signal.SIGTERM, stop.set)
+    loop.add_signal_handler(signal.SIGINT, interrupt)
     # Of a terminal it says that it was closed; else it is logrotate's.
     at_terminal = sys.stdin is not None and sys.stdin.isatty()
     loop.add_signal_handler(signal.SIGHUP, stop.set if at_terminal else reopen_logs)

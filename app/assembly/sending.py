@@ -15,6 +15,7 @@ from app.notify.excerpts import recorded_output
 from app.notify.sending import Sender
 from app.observe.traces.exporter import exporter_of
 from app.observe.traces.sampling import TraceLinks, chosen_by
+from app.operate.command_monitor import CommandMonitor
 from app.operate.opener import Opener
 from app.operate.reporter import Reporter
 from app.own_protocols import own_protocols
@@ -22,6 +23,7 @@ from app.plugins.book import modules_of
 from app.plugins.calling import Plugins
 from app.plugins.spreading import Spreading
 from app.room_settings import http_settings, worker_limits
+from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.commands.live import LiveOutput
 from engine.dispatch.outbox import Outbox
 from engine.dispatch.protocols.http import HttpDispatcher
@@ -90,6 +92,7 @@ class Sending:
             lacking=self.plugins.lacking,
             warm=self.plugins.warm,
         )
+        leases = CommandLeases(expire=not alone)
         self.worker = Worker(
             limits=worker_limits(config, targets_max),
             clock=base.store.log_time,
@@ -101,11 +104,22 @@ class Sending:
                 self.sender,
                 self.reporter,
                 alone=alone,
+                leases=leases,
             ),
             resolver=self._resolver,
             weight_of=view.weight,
             between=self.plugins,
         )
+        self.commands = CommandMonitor(
+            base.id,
+            base.store,
+            leases,
+            self.worker,
+            self.outbox,
+            leading_epoch=lambda: base.epoch() if base.raft.lease_valid() else 0,
+        )
+        if config.dispatcher.commands.modes:
+            base.replica.subscribe(self.commands.take, contain_errors=True)
         self.traces = exporter_of(
             config.traces,
             view,

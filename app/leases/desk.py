@@ -28,6 +28,7 @@ from engine.state.messages import Committed
 from engine.state.messages.executions import ExecutionAdded, ExecutionEnded, ExecutionQueued
 from engine.state.messages.pings import RunReported
 from engine.state.messages.workers import (
+    AttemptLeased,
     ClaimAttempts,
     DismissWorker,
     NoteWorkers,
@@ -159,6 +160,8 @@ class WorkerDesk:
         job = self._view.sent_by(execution)
         if job is None:
             raise ChronosError("its job is gone")
+        if execution.stop_reason:
+            raise ChronosError("its run was cancelled")
         access = access_of(actor)
         for need in of_target(job.spec):
             if need.permission == USE and not access.permits(need):
@@ -187,7 +190,8 @@ class WorkerDesk:
         """What a worker runs and nobody wants any more, as far as this node has heard of it all."""
         if self._view.applied_index < asked.index:
             return ()
-        return tuple(one for one in asked.holds if self._held(name, one) is None)
+        runs = ((held, self._held(name, held)) for held in asked.holds)
+        return tuple(held for held, run in runs if run is None or run.stop_reason)
 
     def _held(self, name: str, held: Held) -> Execution | None:
         execution = self._view.execution(held.execution_id)
@@ -286,6 +290,8 @@ def _concerns_workers(event: object) -> bool:
     kind = type(event)
     if kind is ExecutionAdded or kind is ExecutionQueued:
         return bool(event.execution.wants)  # type: ignore[attr-defined]  # by its exact type
+    if isinstance(event, AttemptLeased):
+        return bool(event.execution.stop_reason)
     if kind is ExecutionEnded:
         lease = event.execution.lease  # type: ignore[attr-defined]  # as above
         return lease is not None and event.status is Status.CANCELLED  # type: ignore[attr-defined]  # as above

@@ -195,11 +195,13 @@ class LocalSecretSettings(Section):
 class CommandSettings(Section):
     """Which commands of jobs this machine runs: none unless `modes` says so.
 
-    They run as whoever runs the node, and as `users`; `*` is anybody.
+    They run as whoever runs the node, and as `users`; `*` is anybody. A node that stops waits
+    up to `drain_timeout` for them.
     """
 
     modes: Modes = ()
     users: Names = ()
+    drain_timeout_us: Duration = Field(default=5 * MINUTE_US, alias="drain_timeout", ge=0)
 
 
 class ContainerSettings(Section):

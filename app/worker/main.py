@@ -19,8 +19,9 @@ from app.worker.journal import Journal
 from app.worker.link import Denied, Link
 from app.worker.program import NameTaken, Settings, WorkerProgram
 from engine.core.clock import SystemClock
-from engine.dispatch.commands import CommandSettings, OnOutput, Order, Ran, run
+from engine.dispatch.commands import CommandSettings
 from engine.dispatch.commands.orphans import lock_file_in, wait_for_orphans
+from engine.dispatch.commands.runner import CommandRunner
 
 log = structlog.get_logger(__name__)
 
@@ -61,11 +62,7 @@ def serve(wanted: Wanted) -> int:
 
 async def _serve(wanted: Wanted, journal: Journal) -> int:
     await wait_for_orphans(wanted.data_dir)
-    allowed = _allowed(wanted)
-
-    async def run_here(order: Order, on_output: OnOutput) -> Ran:
-        return await run(order, allowed, on_output)
-
+    runner = CommandRunner(_allowed(wanted))
     settings = Settings(
         name=wanted.name,
         labels=wanted.labels,
@@ -73,7 +70,7 @@ async def _serve(wanted: Wanted, journal: Journal) -> int:
         grace_s=wanted.grace_s,
     )
     link = Link(wanted.urls, wanted.api_key)
-    program = WorkerProgram(settings, link, journal, SystemClock(), run_here)
+    program = WorkerProgram(settings, link, journal, SystemClock(), runner.run)
     loop, stop = asyncio.get_running_loop(), asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, stop.set)

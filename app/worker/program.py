@@ -61,6 +61,8 @@ class _Running:
 
     task: asyncio.Task[None] | None = None
     said: str = ""
+    end: str = ""
+    """The end of all its output."""
     is_ending: bool = False
     """Whether nobody wants it any more; it may take some seconds to end."""
 
@@ -123,7 +125,10 @@ class WorkerProgram:
             log.info("the worker stops", worker=self._settings.name, running=len(self._running))
             self._is_leaving = True
             claiming.cancel()
+            if self._running:  # to stay known as their worker, and to learn of cancellations
+                claiming = asyncio.create_task(self._claim_forever(is_known=True))
             await self._let_end()
+            claiming.cancel()
             await self._dismiss()
         finally:
             for one in (claiming, stopping, reporting):
@@ -144,7 +149,7 @@ class WorkerProgram:
     def _end_all(self) -> list[asyncio.Task[None]]:
         tasks = [one.task for one in self._running.values() if one.task]
         for task in tasks:
-            task.cancel()
+            _cancel_once(task)
         return tasks
 
     async def _dismiss(self) -> None:
@@ -160,8 +165,8 @@ class WorkerProgram:
 
     # ---- taking runs -------------------------------------------------------------------------
 
-    async def _claim_forever(self) -> None:
-        is_known, failures = False, 0
+    async def _claim_forever(self, *, is_known: bool = False) -> None:
+        failures = 0
         while True:
             try:
                 if not is_known:
@@ -194,7 +199,7 @@ class WorkerProgram:
         log.info("the worker is there", worker=settings.name, labels=dict(settings.labels))
 
     async def _claim(self) -> None:
-        free = self._settings.places - len(self._running)
+        free = 0 if self._is_leaving else self._settings.places - len(self._running)
         asked = Claim(
             session=self._session,
             turn=self._turn,
@@ -211,13 +216,13 @@ class WorkerProgram:
             if running is not None and running.task is not None and not running.is_ending:
                 log.info("a command is ended, as nobody wants it any more", run=held.execution_id)
                 running.is_ending = True
-                running.task.cancel()
+                _cancel_once(running.task)
         for order in handed.orders:
             self._begin(order)
         self._turn = handed.turn
         if handed.orders:
             await asyncio.sleep(GATHER_S)
-        if len(self._running) >= self._settings.places:
+        if self._is_leaving or len(self._running) >= self._settings.places:
             self._freed.clear()
             try:
                 async with asyncio.timeout(FULL_S):
@@ -240,6 +245,8 @@ class WorkerProgram:
             ran = await self._run(order, partial(_add, running))
         except asyncio.CancelledError:
             log.info("a command was ended", run=held.execution_id)
+            if running.is_ending:  # a cancelled run stays open until this is reported
+                self._note(held, began_us, Ran(began=True, error="terminated", output=running.end))
         except Exception as error:
             log.exception("a command could not be run", run=held.execution_id)
             self._note(held, began_us, Ran(began=False, error=f"{type(error).__name__}: {error}"))
@@ -301,5 +308,12 @@ class WorkerProgram:
             await self._link.call("POST", f"{self._path}/report", Report(wrote=tuple(wrote)), Taken)
 
 
+def _cancel_once(task: asyncio.Task[None]) -> None:
+    """Cancel a command's task. A second cancellation would kill it without its grace period."""
+    if not task.cancelling():
+        task.cancel()
+
+
 def _add(running: _Running, text: str) -> None:
     running.said = (running.said + text)[-SAID_MAX:]
+    running.end = (running.end + text)[-SAID_MAX:]

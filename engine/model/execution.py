@@ -78,7 +78,8 @@ class Lease(Record, frozen=True, kw_only=True):
     Its time is over at `until_us`, and it is given up after `silence_us` without a word; 0 sets no
     bound. Where there is a `worker`, that runs it, and is heard of for all that it runs. Else its
     target works on: `status_url` says where that tells how far it is, sealed, and `ask_us` when it
-    is asked next. `steps` are those of the attempt so far.
+    is asked next. `steps` are those of the attempt so far. A command on a node can have a lease,
+    too. `stop_reason` is set while a command is being terminated; its run then ends as cancelled.
     """
 
     until_us: Instant = 0
@@ -88,6 +89,7 @@ class Lease(Record, frozen=True, kw_only=True):
     status_url: str = ""
     ask_us: Instant = 0
     steps: str = ""
+    stop_reason: str = ""
 
 
 class Part(NamedTuple):
@@ -171,6 +173,11 @@ class Execution(Record, frozen=True, kw_only=True):
         """What keeps it from its attempt, in words; empty where that is its time alone."""
         is_kept = self.wants or self.awaits or not self.started_us
         return self.waited if self.status is Status.PENDING and is_kept else ""
+
+    @property
+    def stop_reason(self) -> str:
+        """Why the run was cancelled, while its command is being terminated; otherwise empty."""
+        return self.lease.stop_reason if self.lease else ""
 
     @property
     def is_reported(self) -> bool:

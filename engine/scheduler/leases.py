@@ -16,6 +16,7 @@ from engine.model.execution import Execution, Status
 from engine.model.targets.heartbeat import heartbeat_of
 from engine.raft.batches import propose_batch
 from engine.raft.store import Store
+from engine.state.command_leases import is_node_command
 from engine.state.messages.executions import Lost
 from engine.state.messages.pings import Ping, RecordPings, Signal
 from engine.state.messages.workers import EndLeases
@@ -88,10 +89,12 @@ class Leases:
             await self._propose(RecordPings(pings=unheard[:BATCH_MAX]))
         leased = [one for one in runs if one.lease is not None]
         self._ask_some(leased, now)
-        if is_new or now - at > AHEAD_US:
+        if now - at > AHEAD_US:
             return
         late = [one for one in leased if overdue(one, now)]
-        silent = view.silent_workers(now)
+        if is_new:  # unlike workers and targets, a node that is not heard terminates its commands
+            late = [run for run in late if (job := view.sent_by(run)) and is_node_command(run, job)]
+        silent = [] if is_new else view.silent_workers(now)
         if late or silent:
             attempts = tuple(Lost(one.id, one.attempt) for one in late[:BATCH_MAX])
             command = EndLeases(attempts=attempts, workers=tuple(silent[:BATCH_MAX]))

@@ -61,6 +61,7 @@ router = ApiRouter(
     dependencies=[Depends(confirm_read)],
 )
 
+STOP_WAIT_US: Final = 6 * SECOND_US
 POLL_S: Final = 0.02
 OUTPUT_POLL_S: Final = 0.1
 HISTORY_WAIT_S: Final = 5.0
@@ -503,7 +504,11 @@ async def wait_for_end(
 )
 @needs("execution:cancel")
 async def cancel_execution(request: Request, execution_id: str, key: Key) -> Response:
-    """End an open execution as cancelled."""
+    """End an open execution as cancelled.
+
+    A running command is terminated first. If its node or worker does not confirm that within a few
+    seconds, the execution is returned as still running, and is cancelled shortly afterwards.
+    """
     services = services_of(request)
     open_one = services.view.execution(execution_id)
     before = execution_document(open_one, services.view.sent_by(open_one)) if open_one else None
@@ -517,6 +522,10 @@ async def cancel_execution(request: Request, execution_id: str, key: Key) -> Res
         raise Refusal(
             "CONFLICT", f"execution {execution_id} is over already", [problem]
         ) from refused
+    if (stopping := services.view.execution(execution_id)) and stopping.stop_reason:
+        await wait_for_end(services, stopping, STOP_WAIT_US)
+        if before is not None and services.view.execution(execution_id):
+            return answer(before)
     await catch_up(services)
     ended = await run_in_threadpool(services.queries.execution, execution_id)
     if ended is None and before is not None:

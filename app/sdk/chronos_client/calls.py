@@ -1093,7 +1093,12 @@ class Executions(Asking):
     def cancel(
         self, execution_id: str, *, idempotency_key: str | None = None
     ) -> types.CancelledExecution:
-        """End an open execution as cancelled."""
+        """End an open execution as cancelled.
+
+        A running command is terminated first. If its node or worker does not confirm that within a
+        few seconds, the execution is returned as still running, and is cancelled shortly
+        afterwards.
+        """
         found: types.CancelledExecution = self._asks(
             "POST", f"/api/v1/executions/{execution_id}/cancel", key=idempotency_key
         )

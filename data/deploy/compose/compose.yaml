@@ -26,7 +26,7 @@ x-node: &node
   env_file: [{path: chronos.env, required: false}]
   depends_on: {secret: {condition: service_completed_successfully}}
   # A node that stops finishes what is at targets and hands leadership over.
-  stop_grace_period: 60s
+  stop_grace_period: 6m
 
 services:
   # What the nodes trust each other by, made at the first start.

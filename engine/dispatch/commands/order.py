@@ -39,6 +39,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     secrets: dict[str, str] = {}
     is_sampled: bool = True
     root: ExecutionId = ""
+    semaphores: tuple[str, ...] = ()
     captures_output: bool = False
 
     @property
@@ -125,5 +126,6 @@ def order_of(request: Request) -> Order:
         secrets=dict(request.secrets),
         is_sampled=request.is_sampled,
         root=execution.root,
+        semaphores=spec.semaphores,
         captures_output=execution.captures_output,
     )

@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple, TypeAlias
 from engine.dispatch.commands import shim
 from engine.dispatch.commands.launch import Launch, in_memory
 
-RENEW_S: Final = 0.5
+RENEW_S: Final = 0.25
 """How often the shim is sent the end of the command's lease."""
 
 LeaseEnd: TypeAlias = Callable[[], float]
@@ -114,8 +114,10 @@ class Process:
             self._control, remote = socket.socketpair()
             on_error.enter_context(self._control)
             always.enter_context(remote)
+            # The shim holds these open, so SIGPIPE cannot cut a cleanup short if this program dies.
+            readers = [end for end in (self.reading, self.stdout) if end is not None]
             limits = {"timeout_s": timeout_s, "lock_file": lock_file, "lease_until": lease()}
-            spec = in_memory(marshal.dumps(_spec(launch) | limits))
+            spec = in_memory(marshal.dumps(_spec(launch) | limits | {"readers": readers}))
             always.callback(os.close, spec)
             self._shim = subprocess.Popen(
                 [sys.executable, "-I", "-S", shim.__file__, str(remote.fileno()), str(spec)],
@@ -124,7 +126,7 @@ class Process:
                 stderr=stderr,
                 cwd="/",
                 start_new_session=True,
-                pass_fds=(remote.fileno(), spec, *launch.files),
+                pass_fds=(remote.fileno(), spec, *readers, *launch.files),
             )
             on_error.pop_all()
         self.id = self._shim.pid

@@ -33,7 +33,7 @@ GIVE_UP_S = 0.5
 POLL_S = 0.05
 PARENT_POLL_S = 1.0
 TERMINATE = b"-1\n"
-"""Sent by the parent. Any other line extends the lease to that value of `time.monotonic()`."""
+"""Sent by the parent. Any other line is the end of the lease, as a value of `time.monotonic()`."""
 TIMEOUT, EXPIRED, STOPPED = "timeout", "expired", "stopped"
 _PR_SET_CHILD_SUBREAPER = 36
 
@@ -78,8 +78,10 @@ class Shim:
             self._reap()
             if not reason and time.monotonic() >= timeout_at:
                 reason = TIMEOUT
-        if self._status is not None:  # as under cron, what it left in the background continues
-            return {"status": self._status, "cpu_s": self._cpu_s}
+        if self._status is not None:
+            if self._status >= 0:  # as under cron, what it left in the background continues
+                return {"status": self._status, "cpu_s": self._cpu_s}
+            reason = ""  # it was killed, so its children are left over by accident
         has_survivors = not self._terminate()
         result = {"status": self._status, "cpu_s": self._cpu_s, "reason": reason}
         return result | {"has_survivors": has_survivors}
@@ -117,7 +119,8 @@ class Shim:
                 *lines, self._received = (self._received + (data or TERMINATE)).split(b"\n")
                 if TERMINATE.strip() in lines:
                     return STOPPED
-                self._lease_until = max([self._lease_until, *map(float, lines)])
+                if lines:
+                    self._lease_until = float(lines[-1])
         if os.getppid() != self._spec["parent"]:  # a fork of it may still hold the socket open
             return STOPPED
         return EXPIRED if time.monotonic() >= self._lease_until else ""
@@ -140,6 +143,8 @@ class Shim:
         kill_at = time.monotonic() + GRACE_S
         if sys.platform == "linux":
             return self._terminate_tree(kill_at)
+        if self._status is not None:
+            return True
         # The leader is not reaped in between, so the id of its group cannot be reused.
         self._signal_group(signal.SIGTERM)
         time.sleep(GRACE_S)
@@ -151,7 +156,7 @@ class Shim:
         tree = descendants(os.getpid())
         if self._spec["is_sandbox"]:  # SIGTERM to bubblewrap would kill all inside it at once
             tree.pop(self._pid, None)
-        else:  # a signal to the group also reaches a process that is being forked
+        elif self._status is None:  # unlike `send`, this reaches a process that is being forked
             tree = {pid: stat for pid, stat in tree.items() if stat.group != self._pid}
             self._signal_group(signal.SIGTERM)
             self._signal_group(signal.SIGCONT)
@@ -254,9 +259,10 @@ def send(targets: dict[int, Stat], number: int) -> bool:
 
 def main(control: int, spec_file: int) -> None:
     """Run the command that a file describes, and report to the parent how it ended."""
-    os.set_inheritable(control, False)
     with open(spec_file, "rb") as file:
         spec = marshal.load(file)  # noqa: S302  # written by the parent
+    for descriptor in (control, *spec["readers"]):
+        os.set_inheritable(descriptor, False)
     result = Shim(control, spec).run()
     try:
         os.write(control, marshal.dumps(result))

@@ -6,9 +6,13 @@ import signal
 from collections.abc import Callable, Collection
 from typing import Any, Final, TypeAlias
 
+from msgspec import structs
+
 from engine.core.clock import Clock
 from engine.core.ids import ExecutionId, Instant
-from engine.dispatch.commands import CommandSettings, Order, Ran, order_of, run
+from engine.dispatch.commands import CommandSettings, Order, Ran, order_of
+from engine.dispatch.commands.leases import CommandLeases
+from engine.dispatch.commands.runner import CommandRunner
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatchers
 from engine.dispatch.looped import Looped
 from engine.dispatch.prepared import BODY_SHOWN
@@ -35,6 +39,7 @@ class CommandDispatcher(Looped):
     Args:
         settings: what this node allows: no command where nobody says so.
         on_live: is shown what commands write.
+        leases: says how long running commands may continue.
     """
 
     def __init__(
@@ -45,9 +50,12 @@ class CommandDispatcher(Looped):
         _may_send: MaySend,
         settings: CommandSettings = _NOTHING,
         on_live: OnLive = lambda _execution, _attempt, _text: None,
+        *,
+        leases: CommandLeases | None = None,
     ):
         self._clock = clock
-        self._settings = settings
+        self._runner = CommandRunner(settings)
+        self._leases = leases or CommandLeases()
         self._on_live = on_live
         super().__init__(reactor)
 
@@ -63,7 +71,11 @@ class CommandDispatcher(Looped):
         def show(text: str) -> None:
             self._on_live(order.execution_id, order.attempt, text)
 
-        command, ran = order.command, await run(order, self._settings, show)
+        command = order.command
+        with self._leases.hold(order.execution_id, order.attempt) as lease:
+            ran = await self._runner.run(order, show, lease.end)
+        if ran.is_lost and lease.revoked_for:
+            ran = structs.replace(ran, error=lease.revoked_for)
         return result_of_run(
             request, order, command, ran, started_us, self._clock.monotonic_us() - begun_us
         )
@@ -76,6 +88,8 @@ def result_of_run(
     status = _status(ran)
     error = error_of(ran, command.success_codes, order.timeout_us)
     outcome = AttemptOutcome.FAILED if error else AttemptOutcome.SUCCESS
+    if ran.is_lost:
+        outcome = AttemptOutcome.LOST
     result = AttemptResult(
         execution_id=order.execution_id,
         attempt=order.attempt,
@@ -83,7 +97,7 @@ def result_of_run(
         started_us=started_us,
         finished_us=started_us + took_us,
         # What was ended in the middle has no status that says anything.
-        status_code=0 if ran.timed_out else status,
+        status_code=0 if ran.timed_out or ran.is_lost else status,
         error=error,
         response=ran.output,
         trace=_trace(request, command, ran, status, error, took_us),

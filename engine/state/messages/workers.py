@@ -157,7 +157,7 @@ class AttemptsGiven(Event, frozen=True, kw_only=True):
 
 
 class AttemptLeased(Event, frozen=True, kw_only=True):
-    """The target works on after it answered; `execution` says until when it may."""
+    """An attempt continues under a lease: at its target, or as a command on a node or worker."""
 
     KINDS = ("reported",)
 
@@ -165,4 +165,7 @@ class AttemptLeased(Event, frozen=True, kw_only=True):
 
     def shown(self, reading: Reading) -> Document:
         """As in `Event`."""
-        return summary("reported", "its target works on") | reading.execution(self.execution)
+        text = (
+            "its command is being stopped" if self.execution.stop_reason else "its target works on"
+        )
+        return summary("reported", text) | reading.execution(self.execution)

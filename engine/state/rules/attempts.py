@@ -11,6 +11,7 @@ from engine.model.execution import ELSEWHERE, AttemptOutcome, AttemptResult, Exe
 from engine.model.job import Guarantee, Job
 from engine.model.retry import retry_wait_us
 from engine.model.steps import steps_so_far, steps_together
+from engine.state.command_leases import is_command, left_with_node
 from engine.state.messages import Accepted, Event
 from engine.state.messages.executions import (
     AttemptEnded,
@@ -22,7 +23,13 @@ from engine.state.messages.executions import (
 )
 from engine.state.messages.workers import AttemptLeased
 from engine.state.rules.cluster import fenced
-from engine.state.rules.endings import cut_short, end_execution, ends_when_disabled, stop_steps
+from engine.state.rules.endings import (
+    cut_short,
+    end_execution,
+    end_stopped,
+    ends_when_disabled,
+    stop_steps,
+)
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
@@ -31,6 +38,7 @@ LOST_ATTEMPTS_MAX = 10
 
 # What each run asks for, as in `executions.py`.
 _RUNNING, _SUCCESS, _SUCCEEDED = Status.RUNNING, Status.SUCCESS, AttemptOutcome.SUCCESS
+_LOST = AttemptOutcome.LOST
 
 
 @decides(RecordExecutions)
@@ -53,7 +61,10 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
         if execution.lease is not None:
             trace = steps_together(execution, result.trace, result.started_us)
             result = structs.replace(result, started_us=execution.attempt_started_us, trace=trace)
-        yield from conclude(state, execution, result, context)
+        if result.outcome is _LOST and context.level >= 4:
+            yield from lose_attempt(state, execution, context, result.error, reported=result)
+        else:
+            yield from conclude(state, execution, result, context)
     return Accepted(value=len(command.results) - late)
 
 
@@ -66,6 +77,7 @@ def _leased(execution: Execution, result: AttemptResult, at: Instant) -> Executi
         heard_us=at,
         until_us=known.until_us if known else result.lease.until_us,
         steps=known.steps if known else steps_so_far(result.trace),
+        stop_reason=execution.stop_reason,
     )
     said = result.response or execution.said
     return structs.replace(execution, epoch=ELSEWHERE, lease=lease, said=said)
@@ -81,6 +93,9 @@ def conclude(
     state: State, execution: Execution, result: AttemptResult, context: Context
 ) -> Generator[Event, None, None]:
     """A running attempt is over, and with it its execution, or another attempt follows."""
+    if execution.lease is not None and execution.stop_reason:
+        yield from end_stopped(state, execution, result, context)
+        return
     yield from stop_steps(state, execution, result.error, context)
     sender = state.sent_by(execution)
     yield AttemptEnded(execution=execution, job=sender, result=result)
@@ -179,13 +194,16 @@ def recover(state: State, command: RecoverExecutions, context: Context) -> Decis
 
     Nobody knows whether the target saw them. By the job's guarantee they are sent again with the
     same execution id, so that a target that remembers it sees one fire; or the target is asked
-    first; or they are not sent again.
+    first; or they are not sent again. A command may still be running, so it stays with its node.
     """
     if refusal := fenced(state, command.epoch):
         return refusal
     recovered = 0
     for execution in tuple(state.executions.values()):
         if execution.status is Status.RUNNING and execution.epoch < command.epoch:
+            if context.level >= 4 and is_command(state.sent_by(execution)):
+                yield AttemptLeased(execution=left_with_node(execution, context.at))
+                continue
             event = yield from lose_attempt(state, execution, context)
             recovered += isinstance(event, RetryScheduled)
     return Accepted(value=recovered)
@@ -211,11 +229,18 @@ def lose(state: State, command: LoseAttempts, context: Context) -> Decision:
 
 
 def lose_attempt(
-    state: State, execution: Execution, context: Context, error: str = ""
+    state: State,
+    execution: Execution,
+    context: Context,
+    error: str = "",
+    *,
+    reported: AttemptResult | None = None,
 ) -> Generator[Event, None, RetryScheduled | ExecutionEnded]:
     """The attempt ends as lost; what follows is as the job's guarantee says."""
     at, error = context.at, error or f"the dispatcher on {execution.node} was lost"
-    result = cut_short(execution, AttemptOutcome.LOST, error, context)
+    result = reported or cut_short(execution, AttemptOutcome.LOST, error, context)
+    if execution.stop_reason:
+        return (yield from end_stopped(state, execution, result, context))
     job, sender = state.job_of(execution), state.sent_by(execution)
     yield AttemptEnded(execution=execution, job=sender, result=result)
     follows: RetryScheduled | ExecutionEnded

@@ -6,14 +6,18 @@ from collections.abc import Generator
 from dataclasses import replace
 from typing import Final
 
+from msgspec import structs
+
 from engine.core.ids import Instant, JobId, execution_id
 from engine.model.backfill import Backfill, BackfillState
 from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from engine.model.job import Job
 from engine.model.steps import steps_until
+from engine.state.command_leases import is_command, stopping
 from engine.state.messages import Event, Rejected
 from engine.state.messages.backfills import BackfillEnded
 from engine.state.messages.executions import AttemptEnded, ExecutionEnded, FiresSkipped, Skip
+from engine.state.messages.workers import AttemptLeased
 from engine.state.rules.awaited import change_wait, note_end
 from engine.state.rules.offers import withdraw
 from engine.state.rules.registry import Context, evolves
@@ -112,7 +116,32 @@ def cut_short(
 def stop(
     state: State, execution: Execution, reason: str, context: Context
 ) -> Generator[Event, None, None]:
-    """End an open execution as cancelled, and with it the attempt that is under way."""
+    """Cancel an open execution. That of a running command ends once the command has ended."""
+    if execution.id not in state.executions:  # it ended with the run of which it was a step
+        return
+    is_running = context.level >= 4 and execution.status is Status.RUNNING
+    if not (is_running and is_command(state.sent_by(execution))):
+        yield from stop_now(state, execution, reason, context)
+    elif not execution.stop_reason:
+        yield AttemptLeased(execution=stopping(execution, reason, context.at))
+
+
+def end_stopped(
+    state: State, execution: Execution, result: AttemptResult, context: Context
+) -> Generator[Event, None, ExecutionEnded]:
+    """End a cancelled execution whose command has ended, whatever its result."""
+    job, reason = state.sent_by(execution), execution.stop_reason
+    result = structs.replace(result, outcome=AttemptOutcome.CANCELLED, error=reason, status_code=0)
+    yield AttemptEnded(execution=execution, job=job, result=result)
+    event = end_execution(job, execution, Status.CANCELLED, reason, context.at, result)
+    yield event
+    return event
+
+
+def stop_now(
+    state: State, execution: Execution, reason: str, context: Context
+) -> Generator[Event, None, None]:
+    """End an open execution as cancelled at once, and with it the attempt that is under way."""
     if execution.id not in state.executions:  # it ended with the run of which it was a step
         return
     yield from stop_steps(state, execution, reason, context)
@@ -130,7 +159,7 @@ def stop_steps(
     if state.flows and (flow := state.flows.get(run.id)):
         for identity in flow.executions:
             if (step := state.executions.get(identity)) is not None:
-                yield from stop(state, step, reason, context)
+                yield from stop_now(state, step, reason, context)
 
 
 def ends_when_disabled(execution: Execution) -> bool:

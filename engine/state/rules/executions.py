@@ -42,6 +42,7 @@ from engine.state.state import REQUESTS_MAX, LastRun, State
 # What each run asks for: to find a member in its Enum costs as much as a line of a rule.
 _SCHEDULE, _PENDING, _RUNNING = Trigger.SCHEDULE, Status.PENDING, Status.RUNNING
 _FORBID, _REPLACE, _QUEUE = Concurrency.FORBID, Concurrency.REPLACE, Concurrency.QUEUE
+_IN_TURN = (_QUEUE, _REPLACE)
 _SKIP = WhenFull.SKIP
 
 
@@ -83,7 +84,8 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
         if answer.after:
             yield waiting(claim, job, answer, context.at)
             continue
-        if job.spec.concurrency is _QUEUE and job.id in state.open_by_job:
+        # A replaced run is still open while its command is being terminated.
+        if job.spec.concurrency in _IN_TURN and job.id in state.open_by_job:
             yield _queued_claim(state, claim, context.at)
             continue
         if job.spec.target is not None and type(claim) is AttemptBegun:
@@ -121,6 +123,8 @@ def begin_attempt(
         execution = follows
     running, job = _running(execution, state, context), state.job_of(execution)
     may_wait = job.spec.concurrency is _QUEUE or execution.waited == EARLIER_RUN
+    if job.spec.concurrency is _REPLACE and not may_wait:
+        may_wait = any(state.executions[key].stop_reason for key in state.open_by_job[job.id])
     if may_wait and runs_ahead(state, execution):
         behind = structs.replace(execution, waited=EARLIER_RUN, permits=(), awaits="")
         is_known = behind == state.executions[execution.id]

@@ -30,7 +30,7 @@ from engine.state.rules.endings import (
     leaves_due,
     repeats,
     running_of,
-    stop,
+    stop_now,
     stop_waiting,
     supersede,
 )
@@ -298,7 +298,7 @@ def delete(state: State, command: DeleteJob, context: Context) -> Decision:
         return refusal
     yield from supersede(state, command.superseded)
     for execution_id in tuple(state.open_by_job.get(job.id, ())):
-        yield from stop(state, state.executions[execution_id], "the job was deleted", context)
+        yield from stop_now(state, state.executions[execution_id], "the job was deleted", context)
     for backfill in running_of(state, job.id):
         yield cancelled(backfill, "the job was deleted", context.at)
     yield JobDeleted(job=job)

@@ -18,6 +18,7 @@ from engine.model.execution import (
     Status,
 )
 from engine.model.steps import steps_until
+from engine.state.command_leases import is_node_command
 from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.executions import AttemptBegun, ExecutionQueued
 from engine.state.messages.pings import RunReported
@@ -261,9 +262,13 @@ def end_leases(state: State, command: EndLeases, context: Context) -> Decision:
         execution = state.executions.get(one.execution_id)
         if execution is None or execution.attempt != one.attempt:
             continue
-        if error := overdue(execution, at):
+        if not (error := overdue(execution, at)):
+            continue
+        ended += 1
+        if context.level >= 4 and is_node_command(execution, state.sent_by(execution)):
+            yield from lose_attempt(state, execution, context)
+        else:
             yield from time_out(state, execution, error, context)
-            ended += 1
     return Accepted(value=ended)
 
 

@@ -89,7 +89,9 @@ async def test_a_claim_waits_until_there_is_a_run(door: Door, client: httpx.Asyn
     assert [one["execution_id"] for one in handed["orders"]] == [run]
 
 
-async def test_a_cancelled_run_is_to_be_ended(door: Door, client: httpx.AsyncClient) -> None:
+async def test_a_cancelled_run_is_to_be_ended(
+    door: Door, client: httpx.AsyncClient, monkeypatch
+) -> None:
     run = await waiting(door, client)
     await join(client)
     index = (await claim(client))["index"]
@@ -97,7 +99,9 @@ async def test_a_cancelled_run_is_to_be_ended(door: Door, client: httpx.AsyncCli
     asked = asyncio.create_task(claim(client, turn=2, wait_s=20, holds=holds, index=index))
     await asyncio.sleep(0.05)
     assert not asked.done()
-    assert (await client.post(f"/api/v1/executions/{run}/cancel")).status_code == 200
+    monkeypatch.setattr("app.api.routes.executions.STOP_WAIT_US", 1)
+    unconfirmed = await client.post(f"/api/v1/executions/{run}/cancel")
+    assert (unconfirmed.status_code, unconfirmed.json()["data"]["status"]) == (200, "running")
     assert (await asyncio.wait_for(asked, 15))["stop"] == holds
     behind = await claim(client, turn=2, holds=holds, index=index + 1_000)
     assert behind["stop"] == [], "a node that lags does not know"

@@ -163,24 +163,29 @@ async def _nobody(_scope: Any, _receive: Any, _send: Any) -> None:
     raise httpx.ConnectError("refused")
 
 
-async def test_what_is_cancelled_is_ended_and_not_reported(
-    door: Door, client: httpx.AsyncClient, tmp_path: Path
+@pytest.mark.parametrize("is_draining", [False, True])
+async def test_a_cancelled_command_is_terminated_and_reported(
+    door: Door, client: httpx.AsyncClient, tmp_path: Path, is_draining: bool
 ) -> None:
     run = await waiting(door, client)
-    ended = asyncio.Event()
+    started, stop = asyncio.Event(), asyncio.Event()
 
-    async def sleep(_order: Order, _: OnOutput) -> Ran:
+    async def sleep(_order: Order, on_output: OnOutput) -> Ran:
+        started.set()
         try:
             await asyncio.sleep(3600)
         finally:
-            ended.set()
+            on_output("cleaned up")
         raise AssertionError
 
-    stop = asyncio.Event()
-    serving = asyncio.create_task(made(linked(Edge(door.app)), tmp_path / "w", sleep).serve(stop))
-    await until(door, run, "running")
+    worker = made(linked(Edge(door.app)), tmp_path / "w", sleep)
+    serving = asyncio.create_task(worker.serve(stop))
+    await started.wait()
+    if is_draining:
+        stop.set()
     assert (await client.post(f"/api/v1/executions/{run}/cancel")).status_code == 200
-    await ended.wait()
+    execution = await until(door, run, "over")
+    assert (execution["status"], execution["response"]) == ("cancelled", "cleaned up")
     stop.set()
     await serving
 

@@ -225,6 +225,7 @@ def test_what_a_command_writes_is_kept_until_it_ends() -> None:
     late = ReportAttempts(worker="w1", results=(result(run, attempt=2),), said=(Said(run, 2, "x"),))
     assert log.ok(late) == [0, 1]
     log.ok(CancelExecution(id=run))
+    log.ok(DismissWorker(worker="w1", session="s1"))
     ended = log.committed[-1].events[0]
     assert isinstance(ended, AttemptEnded)
     assert ended.result.response == "onetwo"

@@ -52,7 +52,7 @@ spec:
               app.kubernetes.io/component: node
         {{- end }}
       # At SIGTERM a node hands leadership over, finishes what is at targets and then ends, all by itself.
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 360
       securityContext: {{- include "chronos.podSecurity" . | nindent 8 }}
       containers:
         - name: node

@@ -11,8 +11,10 @@ import time
 from pathlib import Path
 
 import pytest
+from msgspec import structs
 
 from engine.dispatch.commands import CommandSettings, run
+from engine.dispatch.commands.runner import CommandRunner
 from tests.kit.commands import ALL, boxed, order, ran
 from tests.kit.programs import require_root
 
@@ -166,6 +168,12 @@ async def test_a_timeout_kills_a_detached_child_that_ignores_sigterm(tmp_path: P
     assert not _runs(tmp_path / "child")
 
 
+async def test_the_children_of_a_killed_shell_are_terminated(tmp_path: Path) -> None:
+    result = await ran(f"sleep 60 & echo $! > {tmp_path}/child; kill -9 $$")
+    assert result.signal == signal.SIGKILL
+    assert not _runs(tmp_path / "child")
+
+
 async def test_a_command_that_signals_its_process_group_does_not_hit_the_shim() -> None:
     result = await ran("trap 'exit 7' USR1; kill -USR1 0")
     assert result.exit_status == 7
@@ -221,6 +229,23 @@ async def test_a_command_ends_when_its_shim_is_killed(tmp_path: Path) -> None:
     async with asyncio.timeout(20):
         while _runs(tmp_path / "own"):  # noqa: ASYNC110  # it is no child of this process
             await asyncio.sleep(0.01)
+
+
+@pytest.mark.parametrize("job", ["job_a", "job_b"])
+async def test_a_command_waits_for_a_terminating_one_of_its_job_or_semaphore(
+    job: str, tmp_path: Path
+) -> None:
+    runner, folder = CommandRunner(ALL), str(tmp_path)
+    semaphores = () if job == "job_a" else ("default/mutex",)
+    line = "trap 'sleep 0.3; echo ended > file; exit' TERM; : > file; while :; do sleep 0.1; done"
+    old = structs.replace(order(line, directory=folder), semaphores=semaphores)
+    running = asyncio.create_task(runner.run(old, print))
+    await appeared(tmp_path / "file")
+    running.cancel()
+    new = order("cat file", directory=folder)
+    new = structs.replace(new, execution_id="exe_2", job_id=job, semaphores=semaphores)
+    assert (await runner.run(new, print)).output == "ended\n"
+    await asyncio.gather(running, return_exceptions=True)
 
 
 def _runs(file: Path) -> bool:

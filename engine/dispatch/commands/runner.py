@@ -1,0 +1,61 @@
+"""Runs the commands of one machine, and holds a command back while its predecessor terminates.
+
+The log normally does that by keeping the predecessor's attempt open. This covers the attempts that
+end at once: those of a deleted job or a stopped workflow, and those that were declared lost.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from typing import Final, NamedTuple
+
+from engine.dispatch.commands.order import CommandSettings, OnOutput, Order, Ran
+from engine.dispatch.commands.process import LeaseEnd, no_lease
+from engine.dispatch.commands.run import run
+
+WAIT_S: Final = 10.0
+"""A process that outlasts this has had SIGKILL, and runs none of its own code any more."""
+
+
+class _Command(NamedTuple):
+    order: Order
+    task: asyncio.Task[object]
+    lease: LeaseEnd
+
+    def precedes(self, order: Order) -> bool:
+        """Whether this command is about to end, and an order must not overlap with it."""
+        is_ending = self.task.cancelling() > 0 or self.lease() <= time.monotonic()
+        return is_ending or self.order.execution_id == order.execution_id
+
+
+class CommandRunner:
+    """Runs commands on one event loop, as far as `settings` allow them."""
+
+    def __init__(self, settings: CommandSettings):
+        self._settings = settings
+        self._running: dict[asyncio.Future[None], _Command] = {}
+
+    async def run(self, order: Order, on_output: OnOutput, lease: LeaseEnd = no_lease) -> Ran:
+        """Like `run`, once no command of the same job or semaphore is terminating here."""
+        task = asyncio.current_task()
+        assert task is not None
+        if predecessors := [
+            ended
+            for ended, command in self._running.items()
+            if _are_related(command.order, order) and command.precedes(order)
+        ]:
+            await asyncio.wait(predecessors, timeout=WAIT_S)
+        ended = asyncio.get_running_loop().create_future()
+        self._running[ended] = _Command(order, task, lease)
+        try:
+            return await run(order, self._settings, on_output, lease)
+        finally:
+            del self._running[ended]
+            ended.set_result(None)
+
+
+def _are_related(first: Order, second: Order) -> bool:
+    return first.job_id == second.job_id or any(
+        name in second.semaphores for name in first.semaphores
+    )

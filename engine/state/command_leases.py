@@ -1,0 +1,44 @@
+"""Leases that keep a command's attempt open until its processes have ended.
+
+An attempt stays open while its command is being stopped, and while a former leader may still be
+running it. It keeps its permits meanwhile, so nothing that it excludes can start beside it.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec import structs
+
+from engine.core.clock import SECOND_US
+from engine.core.ids import Instant
+from engine.model.execution import ELSEWHERE, Execution, Lease
+from engine.model.job import Job
+
+NODE_LEASE_US: Final = 10 * SECOND_US
+"""How long a node lets a command run after the cluster last confirmed that it may."""
+TAKEOVER_US: Final = NODE_LEASE_US + 5 * SECOND_US
+"""How long the cluster waits for a command's node: the node's lease, and time to terminate it."""
+
+
+def is_command(job: Job) -> bool:
+    """Whether a job's attempts are processes on a node or worker."""
+    return job.spec.protocol == "command"
+
+
+def is_node_command(execution: Execution, job: Job) -> bool:
+    """Whether a running attempt is a command on a node, as opposed to a worker."""
+    return is_command(job) and not (execution.lease and execution.lease.worker)
+
+
+def left_with_node(execution: Execution, at: Instant) -> Execution:
+    """The attempt under a lease that the former leader renews while it runs the command."""
+    lease = Lease(silence_us=TAKEOVER_US, heard_us=at)
+    return structs.replace(execution, epoch=ELSEWHERE, lease=lease)
+
+
+def stopping(execution: Execution, reason: str, at: Instant) -> Execution:
+    """The attempt while its node or worker terminates the command."""
+    lease = execution.lease or Lease(heard_us=at)
+    lease = structs.replace(lease, until_us=at + TAKEOVER_US, stop_reason=reason or "cancelled")
+    return structs.replace(execution, epoch=ELSEWHERE, lease=lease)
