@@ -11,9 +11,9 @@ from msgspec import structs
 
 from app.gate.fire_times import FireTimes
 from app.gate.level import ClusterLevel
-from app.gate.policies import Policies
+from app.gate.policies import Policies, warn
 from app.gate.proposer import Proposer
-from app.gate.refused import Refused, known_job
+from app.gate.refused import known_job
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import JobId, job_id
@@ -24,7 +24,6 @@ from engine.model.job import Job, JobSpec
 from engine.model.targets.heartbeat import heartbeat_of, key_of
 from engine.model.workflow import jobs_run_by
 from engine.model.written import noted, toggles_retry_policy
-from engine.state.messages import Command
 from engine.state.messages.jobs import (
     CreateJobs,
     DeleteJob,
@@ -33,7 +32,6 @@ from engine.state.messages.jobs import (
     NewJob,
     UpdateJob,
 )
-from engine.state.origin import Region
 from engine.state.view import View
 
 JOBS_MAX: Final = 10_000
@@ -49,10 +47,6 @@ class Shared(NamedTuple):
     id: JobId
     generation: int
     written: tuple[str, ...] = ()
-
-
-class _UnknownStepJob(Refused):
-    """A workflow step runs a job that this node does not know."""
 
 
 class Jobs:
@@ -116,13 +110,13 @@ class Jobs:
                 self._policies.check_jobs(written)
                 self._check(written)
                 if not dry_run:
-                    self._check_steps([new.spec for new in command.jobs], actor)
+                    self._warn_about_missing_jobs([new.spec for new in command.jobs])
             return command
 
         if dry_run:
             command = await asyncio.to_thread(create)
             return [self._preview(new, actor) for new in command.jobs]
-        ids = await self._decide(create, actor, request_id)
+        ids = await self._proposer.decide(create, actor, request_id)
         return [known_job(self._view, new) for new in ids]
 
     async def update(
@@ -172,8 +166,8 @@ class Jobs:
 
         def edit() -> UpdateJob:
             present = known_job(self._view, job.id)
-            if not (dry_run or self._is_done(request_id)):
-                self._check_steps([spec], actor, present)
+            if not dry_run:
+                self._warn_about_missing_jobs([spec])
             keeps = spec.fires_like(present.spec) and enabled
             version = (if_version or present.version) + 1
             by_calendar = self._fires.by_calendar(spec)
@@ -197,7 +191,7 @@ class Jobs:
             same = spec == job.spec and enabled == job.enabled
             version = job.version if same else job.version + 1
             return structs.replace(job, spec=spec, enabled=enabled, version=version)
-        version = await self._decide(edit, actor, request_id)
+        version = await self._proposer.decide(edit, actor, request_id)
         edited = structs.replace(job, spec=spec, enabled=enabled, version=version)
         return self._view.job(job.id) or edited  # it was done, also if it is gone by now
 
@@ -252,33 +246,18 @@ class Jobs:
         await self._proposer.decide(delete, actor, request_id)
         return job
 
-    async def _decide(self, make: Callable[[], Command], actor: str, request_id: str) -> Any:
-        """Propose a command. A step's job may be missing only because this node lags behind."""
-        try:
-            return await self._proposer.decide(make, actor, request_id)
-        except _UnknownStepJob:
-            await self._proposer.barrier()
-            return await self._proposer.decide(make, actor, request_id)
+    def _warn_about_missing_jobs(self, specs: Sequence[JobSpec]) -> None:
+        """Warn about workflow steps whose job neither exists nor is among `specs`.
 
-    def _check_steps(self, specs: Sequence[JobSpec], actor: str, before: Job | None = None) -> None:
-        """Reject a new workflow step whose job neither exists nor is among `specs`.
-
-        Dry runs skip this check, because `apply` validates its documents one at a time. So do
-        changes from other regions, which arrive in any order.
-
-        Raises:
-            Refused: there is such a step.
+        It is not an error, because a script may create the job after the workflow. Dry runs skip
+        this check, because `apply` validates its documents one at a time.
         """
-        if isinstance(actor, Region):
-            return
-        known = {f"{spec.namespace}/{spec.name}" for spec in specs}
-        known.update(jobs_run_by(before.spec) if before else ())
+        saved = {f"{spec.namespace}/{spec.name}" for spec in specs}
         for spec in specs:
-            for name in sorted(jobs_run_by(spec) - known):
+            for name in sorted(jobs_run_by(spec) - saved):
                 if self._view.job(name) is None:
-                    reason = f"a step of the workflow {spec.name} runs {name}, which does not exist"
-                    hint = "create that job first, or apply both together"
-                    raise _UnknownStepJob("CONFLICT", reason, (Problem("nodes", reason, hint),))
+                    reason = f"a step runs {name}, which does not exist"
+                    warn(spec, Problem("nodes", reason, "create that job before the workflow runs"))
 
     def _is_done(self, request_id: str) -> bool:
         """Whether a request was carried out before: its answer stands, whatever holds since."""

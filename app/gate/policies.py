@@ -107,7 +107,8 @@ class Policies:
         """
         for spec, _ in jobs:
             if spec.is_workflow:
-                _warn_about_workflow(spec)
+                for problem in workflow_warnings(spec):
+                    warn(spec, problem)
         if not self._book.policies.are_about(JOB):
             return
         known = job_subject(before.spec, before.enabled) if before else None
@@ -184,12 +185,9 @@ def _problem(violation: Violation, place: str) -> Problem:
     return Problem(f"{place}{violation.field}", violation.message, hint)
 
 
-def _warn_about_workflow(spec: JobSpec) -> None:
-    """Add the built-in warnings about a workflow to the response. They belong to no policy."""
-    gathered = WARNED.get()
-    if gathered is None:
-        return
-    for problem in workflow_warnings(spec):
-        message = f"{spec.name}: {problem.reason}; {problem.hint}"
+def warn(workflow: JobSpec, problem: Problem) -> None:
+    """Add a built-in warning about a workflow to the response. It belongs to no policy."""
+    if (gathered := WARNED.get()) is not None:
+        message = f"{workflow.name}: {problem.reason}; {problem.hint}"
         warning = Violation("", "", "workflow", message, "warning", problem.field, None)
-        gathered[(spec.namespace, spec.name), warning.key] = warning
+        gathered[(workflow.namespace, workflow.name), warning.key] = warning

@@ -43,14 +43,14 @@ async def test_a_referenced_job_can_be_neither_deleted_nor_renamed(node, plural,
     assert (await client.delete(path)).is_success
 
 
-async def test_a_step_cannot_run_a_job_that_does_not_exist(node):
+async def test_a_step_whose_job_does_not_exist_is_saved_with_a_warning(node):
     _, client = node
-    response = await client.post("/api/v1/workflows", json=workflow("w", "typo"))
-    assert (response.status_code, "default/typo" in response.text) == (409, True)
-    await made(client, "workflows", workflow("w", "w"))
-    response = await client.put("/api/v1/workflows/default/w", json=workflow("w", "typo"))
-    assert response.status_code == 409
-    assert (await client.delete("/api/v1/workflows/default/w")).is_success
+    path, warning = "/api/v1/workflows/default/w", "a step runs default/typo, which does not exist"
+    created = await client.post("/api/v1/workflows", json=workflow("w", "typo"))
+    assert (created.status_code, warning in created.text) == (201, True)
+    assert "does not exist" not in (await client.put(path, json=workflow("w", "w"))).text
+    edited = await client.put(path, json=workflow("w", "typo"))
+    assert (edited.status_code, warning in edited.text) == (200, True)
 
 
 async def test_documents_are_applied_and_deleted_in_any_order(node):
