@@ -97,6 +97,7 @@ class Process:
         self._report = b""
         self._renewal: asyncio.TimerHandle | None = None
         self.exit = Exit()
+        self.stdout: int | None
         with contextlib.ExitStack() as always, contextlib.ExitStack() as on_error:
             for file in launch.files:
                 always.callback(os.close, file)

@@ -32,11 +32,15 @@ async def is_stream(client: RabbitClient, queue: str) -> bool:
     channel = await client.opened()
     await channel.basic_qos(prefetch_count=1)
     try:
-        await channel.basic_consume(queue, lambda _: None, arguments={OFFSET: "next"})
+        await channel.basic_consume(queue, _ignore, arguments={OFFSET: "next"})
     except aiormq.ChannelPreconditionFailed:  # the server has closed the channel
         return False
     await channel.close()
     return True
+
+
+async def _ignore(_message: object) -> None:
+    """Leave a message unacknowledged."""
 
 
 class OffsetStore:
