@@ -13,6 +13,8 @@ from tests.kit.door import open_door
 from tests.kit.flows import Flows
 from tests.unit.app.api.test_shares import job, made
 
+WARNINGS = "X-Chronos-Warnings"
+
 
 @pytest.fixture
 async def node(tmp_path):
@@ -47,10 +49,10 @@ async def test_a_step_whose_job_does_not_exist_is_saved_with_a_warning(node):
     _, client = node
     path, warning = "/api/v1/workflows/default/w", "a step runs default/typo, which does not exist"
     created = await client.post("/api/v1/workflows", json=workflow("w", "typo"))
-    assert (created.status_code, warning in created.text) == (201, True)
-    assert "does not exist" not in (await client.put(path, json=workflow("w", "w"))).text
+    assert (created.status_code, warning in created.headers[WARNINGS]) == (201, True)
+    assert WARNINGS not in (await client.put(path, json=workflow("w", "w"))).headers
     edited = await client.put(path, json=workflow("w", "typo"))
-    assert (edited.status_code, warning in edited.text) == (200, True)
+    assert (edited.status_code, warning in edited.headers[WARNINGS]) == (200, True)
 
 
 async def test_documents_are_applied_and_deleted_in_any_order(node):
