@@ -57,7 +57,7 @@ SHARED: Final = frozenset(
         *("heard_jobs", "register", "whereabouts", "barred", "run_elsewhere", "is_referenced"),
         *("fires", "fires_of", "jobs", "jobs_by_name", "replace_state"),
         *("held_at", "denial_at", "next_run", "runs_from", "asked", "shared_out"),
-        *("is_step_blocked", "deadlock", "has_queued_runs", "long_waits"),
+        *("is_step_blocked", "deadlock", "has_queued_runs", "long_waits", "enclosing_runs"),
     }
 )
 """What is the cluster's, everybody's, or made of what is said here."""
