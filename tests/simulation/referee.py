@@ -39,6 +39,7 @@ from engine.state.messages.jobs import JobCreated, JobDeleted, JobSwitched, JobU
 from engine.state.messages.pauses import JobsPaused, JobsResumed
 from engine.state.messages.resources import ResourceSaved
 from engine.state.messages.time import JobsAimed, TimeSetBack
+from engine.state.messages.workers import AttemptLeased
 from engine.timing.schedule import Schedule, without
 from tests.simulation.past import is_open_again
 
@@ -73,6 +74,8 @@ class Run:
     """Whether nobody knows if the last attempt had its effect."""
     semaphores: tuple[str, ...] | None = None
     """Those of which it has a permit, once it has begun."""
+    is_stopping: bool = False
+    """Whether it was cancelled, and its command is being terminated."""
 
 
 @dataclass
@@ -400,8 +403,13 @@ class Referee:
         may_queue = job.spec.concurrency is Concurrency.QUEUE and not running
         if job.spec.concurrency is not Concurrency.ALLOW and not may_queue:
             others = [key for key, run in self.runs.items() if run.execution.job_id == job.id]
+            if job.spec.concurrency is Concurrency.REPLACE and not running:
+                others = [key for key in others if not self.runs[key].is_stopping]
             hold(not others, f"{job.name}: {execution.id} overlaps {others}")
         self.runs[execution.id] = Run(execution, running)
+
+    def leased(self, event: AttemptLeased, _: Committed) -> None:
+        self.runs[event.execution.id].is_stopping = bool(event.execution.stop_reason)
 
     def _ends(self, identity: str) -> None:
         hold(identity not in self.over, f"{identity} ends twice")
@@ -582,6 +590,7 @@ _FOLDS: dict[type, Fold] = {
     JobsAimed: Referee.aimed,
     ExecutionAdded: Referee.added,
     AttemptBegun: Referee.begun,
+    AttemptLeased: Referee.leased,
     AttemptEnded: Referee.attempt_ended,
     RetryScheduled: Referee.retried,
     ExecutionEnded: Referee.ended,
