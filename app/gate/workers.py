@@ -10,6 +10,7 @@ from pydantic import ValidationError
 
 from app.gate.proposer import Proposer
 from engine.core.errors import InvalidDocument, Problem
+from engine.guard.caller import access_of
 from engine.model.checked import problem_of
 from engine.model.targets.command import Command
 from engine.state.messages.workers import RegisterWorker
@@ -58,11 +59,14 @@ class Workers:
             problems += [problem_of(fault, Command) for fault in error.errors()]
         if problems:
             raise InvalidDocument(problems)
+        scope = access_of(actor).freely("worker:run")
         command = RegisterWorker(
             worker=name,
             session=session,
             labels=tuple(sorted(f"{key}={value}" for key, value in labels.items())),
             version=version[:40],
             places=places,
+            namespaces=tuple(sorted(scope.names)),
+            others=scope.others,
         )
         await self._proposer.propose(command, actor, request_id)

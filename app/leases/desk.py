@@ -121,10 +121,11 @@ class WorkerDesk:
                     return Handed(self._view.applied_index, turn)
 
     def _is_due(self, worker: Worker, turn: int, most: int, actor: str) -> bool:
-        """Whether a claim would get anything, or the answer that was lost."""
+        """Whether a claim would get anything, repeat a lost response, or update the namespaces."""
         places = access_of(actor).freely(RUN)
         is_repeated = worker.turn == turn and bool(worker.given)
-        return most > 0 and (is_repeated or self._view.has_work(worker, places))
+        is_outdated = places != worker.scope and self._view.level() >= 4
+        return most > 0 and (is_repeated or is_outdated or self._view.has_work(worker, places))
 
     async def _claim(
         self, name: str, asked: Claim, turn: int, actor: str

@@ -8,6 +8,7 @@ from graphlib import TopologicalSorter
 from typing import Any, Final
 
 from app.workbench.resume import PastWork
+from app.workbench.worker_results import recorded_results
 from engine.core.clock import rfc3339
 from engine.history.readable import Readable
 from engine.history.workflow_records import records_of
@@ -51,6 +52,9 @@ def ended_run(history: Readable, run: Document, workflow: Job) -> Document:
     graph, work = graph_of(workflow), PastWork(steps, records)
     over = {name: _past(ends, work) for name, ends in written.items()}
     states = _unwritten(graph, written, work) | over
+    for name in records.workers.keys() & states.keys():
+        statuses = [REUSED if key in work.outputs[name] else "skipped" for key in work.keys[name]]
+        states[name]["workers"] = recorded_results(name, records.workers[name], steps, statuses)
     shown = {name: states[name] for name in [*graph.nodes, *over] if name in states}
     return _run(run, run["job_version"]) | {"inputs": records.start.inputs, "node_states": shown}
 

@@ -275,7 +275,7 @@ WORKFLOW_RECORDS: Final = Table(
         Column("run_id", "VARCHAR", "Id of the workflow's execution"),
         Column("namespace", "VARCHAR", "Namespace of the workflow"),
         Column("step", "VARCHAR", "Id of the fan-out step; empty for the start of the run"),
-        Column("data", "JSON", "Hashes of the list's entries, or the inputs and reused outputs"),
+        Column("data", "JSON", "Entry hashes, worker names, or the inputs and reused outputs"),
     ),
 )
 

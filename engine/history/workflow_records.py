@@ -28,17 +28,19 @@ class RunStart(Value, frozen=True, kw_only=True):
 
 
 class RunRecords(NamedTuple):
-    """How a run started, and the entry keys of each of its fan-out steps."""
+    """How a run started, the entry keys of its fan-out steps, and the workers of its broadcasts."""
 
     start: RunStart
     lists: dict[str, list[str]]
+    workers: dict[str, list[str]]
 
 
 def record_row(event: FlowPrepared | StepSpread) -> tuple[str, str, str, str]:
     """The values of the row of `workflow_records` for an event."""
     if isinstance(event, StepSpread):
         run, node, values = event.spread
-        return run, event.namespace, node, msgspec.json.encode(entry_keys(values)).decode()
+        data = {"workers": values} if event.is_broadcast else entry_keys(values)
+        return run, event.namespace, node, msgspec.json.encode(data).decode()
     start = RunStart(inputs=event.inputs, steps=event.kept)
     if checkpoint := event.checkpoint:
         start = RunStart(
@@ -60,4 +62,7 @@ def records_of(history: Readable, run: ExecutionId) -> RunRecords:
     with history.cursor() as db:
         rows = dict(db.execute(query, {"run": run}).fetchall())
     start = msgspec.json.decode(rows.pop("", "{}"), type=RunStart)
-    return RunRecords(start, {node: msgspec.json.decode(keys) for node, keys in rows.items()})
+    lists = {node: msgspec.json.decode(data) for node, data in rows.items()}
+    workers = {node: data["workers"] for node, data in lists.items() if isinstance(data, dict)}
+    lists |= {node: entry_keys(names) for node, names in workers.items()}
+    return RunRecords(start, lists, workers)

@@ -17,7 +17,7 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.model.asked import shown_options
 from engine.model.checked import problem_of
 from engine.model.inputs import misplaced
-from engine.model.job import HEARTBEAT, WORKFLOW, Concurrency, Document, JobSpec, Target
+from engine.model.job import COMMAND, HEARTBEAT, WORKFLOW, Concurrency, Document, JobSpec, Target
 from engine.model.reader import one_of
 from engine.model.redaction import HIDDEN
 from engine.model.target_document import TYPES, webhook_document
@@ -81,6 +81,8 @@ def read_steps(workflow: JobSpec, target: Target, read: ReadJob) -> dict[str, Jo
     steps, problems = {}, []
     for name, node in nodes.items():
         try:
+            if node.every_worker:
+                _check_broadcast(node)
             if node.type in CONFIGS:
                 _check_own(node)
             else:
@@ -92,6 +94,19 @@ def read_steps(workflow: JobSpec, target: Target, read: ReadJob) -> dict[str, Jo
     if problems:
         raise InvalidDocument(problems)
     return steps
+
+
+def _check_broadcast(node: Node) -> None:
+    """Check a step with `every_worker`."""
+    if node.type not in (SCRIPT, COMMAND):
+        problem = Problem("every_worker", "applies only to script steps", "remove it")
+    elif node.each:
+        problem = Problem("every_worker", "cannot be combined with each", "remove either")
+    elif not node.config.get("labels"):
+        problem = Problem("config.labels", "are required with every_worker", "labels: {role: web}")
+    else:
+        return
+    raise InvalidDocument([problem])
 
 
 def _check_own(node: Node) -> None:

@@ -16,6 +16,7 @@ from engine.model.execution import Execution, Status
 from engine.model.targets.heartbeat import heartbeat_of
 from engine.raft.batches import propose_batch
 from engine.raft.store import Store
+from engine.state.broadcast import is_waiting_entry, why_stranded
 from engine.state.command_leases import is_node_command
 from engine.state.messages.executions import Lost
 from engine.state.messages.pings import Ping, RecordPings, Signal
@@ -94,6 +95,8 @@ class Leases:
         late = [one for one in leased if overdue(one, now)]
         if is_new:  # unlike workers and targets, a node that is not heard terminates its commands
             late = [run for run in late if (job := view.sent_by(run)) and is_node_command(run, job)]
+        else:
+            late += [run for run in runs if run.wants and _is_stranded(view, run, now)]
         silent = [] if is_new else view.silent_workers(now)
         if late or silent:
             attempts = tuple(Lost(one.id, one.attempt) for one in late[:BATCH_MAX])
@@ -125,6 +128,12 @@ class Leases:
                 self._asked[one.id] = lease.ask_us, monotonic_us
         if due:
             self._ask(due)
+
+
+def _is_stranded(view: View, run: Execution, now: Instant) -> bool:
+    """Whether a run is an entry of a broadcast whose worker has disappeared."""
+    job = view.sent_by(run) if is_waiting_entry(run) else None
+    return job is not None and bool(why_stranded(run, job, view.worker, now))
 
 
 def _is_unheard(view: View, run: Execution, now: Instant) -> bool:

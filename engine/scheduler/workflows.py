@@ -40,6 +40,7 @@ from engine.model.workflow import (
     step_job_id,
 )
 from engine.scheduler.step_values import StepValues
+from engine.state.broadcast import matching_workers
 from engine.state.flows import ITEMS_MAX, Items, Progress
 from engine.state.messages.workflows import AdvanceWorkflows, Going, Settled, Spread
 from engine.state.view import View
@@ -181,6 +182,8 @@ class _Plan:
         items = self._progress.items.get(name)
         if node.each and items is None:
             self._spread(name, evaluate(node.each, self._known))
+        elif node.every_worker and items is None:
+            self._spread(name, self._workers_for(self._job_of(name, node)))
         elif node.type == "condition":
             said = evaluate(Condition.model_validate(node.config).expression, self._known)
             if not isinstance(said, bool):
@@ -226,6 +229,12 @@ class _Plan:
             self.spreads.append(Spread(self.run, name, values))
         else:
             self._settle(name, StepStatus.SUCCESS, output="[]")
+
+    def _workers_for(self, job: Job) -> list[str]:
+        if names := matching_workers(self._view.workers(), job):
+            return names
+        labels = ", ".join(job.spec.labels)
+        raise Faulty(f"no worker has {labels} and may run jobs of the namespace {job.namespace}")
 
     def _begin(self, name: str, node: Node, items: Items | None, room: int) -> None:
         job = self._job_of(name, node)

@@ -11,7 +11,7 @@ from __future__ import annotations
 from operator import attrgetter
 from typing import Final
 
-from engine.model.job import CALL_TIMEOUT_US_MAX, Concurrency, JobSpec
+from engine.model.job import CALL_TIMEOUT_US_MAX, Concurrency, JobSpec, Target
 from engine.timing.dialects import Dialect, goes_around
 from engine.timing.parse import MANUALLY
 from engine.timing.union import SEPARATOR
@@ -66,6 +66,8 @@ def needed_by(spec: JobSpec) -> tuple[int, str]:
         found.append((3, "a target that works on after 202"))
     if spec.is_workflow and spec.target and spec.target.options.get("cleanup_timeout"):
         found.append((4, "the field cleanup_timeout of a workflow"))
+    if spec.steps and spec.target and _has_broadcast(spec.target):
+        found.append((4, "the field every_worker of a workflow step"))
     if any(step.semaphores for step in spec.steps.values()):
         found.append((4, "semaphores of a workflow step"))
     if any(part.timeout_us > CALL_TIMEOUT_US_MAX for part in spec.parts):
@@ -77,6 +79,10 @@ def needed_by(spec: JobSpec) -> tuple[int, str]:
     if SEPARATOR in spec.schedule:
         found.append((4, "several schedules for one job"))
     return max(found, default=(0, ""))
+
+
+def _has_broadcast(workflow: Target) -> bool:
+    return any(node.get("every_worker") for node in workflow.options["nodes"].values())
 
 
 def _has_typed_parameters(spec: JobSpec) -> bool:

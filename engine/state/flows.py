@@ -28,6 +28,7 @@ class Items:
         failed: which did not succeed.
         outputs: what came of them, by their places, where another step reads it.
         keys: the `entry_keys` of the values; empty until they are needed.
+        is_broadcast: whether the values are the workers that must run the entries.
     """
 
     values: list[Any]
@@ -36,6 +37,7 @@ class Items:
     failed: dict[int, None] = field(default_factory=dict)
     outputs: dict[int, str] = field(default_factory=dict)
     keys: list[str] = field(default_factory=list)
+    is_broadcast: bool = False
 
 
 class Abort(NamedTuple):

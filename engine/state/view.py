@@ -586,7 +586,7 @@ class View:
         if not self._state.workers.waiting:
             return False
         with self._lock:
-            lines = lines_for(self._state, worker.labels)
+            lines = lines_for(self._state, worker.all_labels)
             return next_for(self._state, lines, places) is not None
 
     def missed_workers(self, at: Instant, places: Places = EVERYWHERE) -> list[Missed]:

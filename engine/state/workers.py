@@ -17,6 +17,7 @@ from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Record
 from engine.guard.places import Places
 from engine.model.execution import Execution, Status
+from engine.state.broadcast import PIN, pinned_worker
 
 if TYPE_CHECKING:
     from engine.state.state import State
@@ -34,7 +35,7 @@ class Worker(Record, frozen=True, kw_only=True):
 
     It runs `places` commands at once. `given` is what it got by its claim number `turn`, in case
     the answer to that was lost. `is_lost`: it was silent for too long, and has what others can run
-    no more.
+    no more. Its key may run jobs of `namespaces`, or with `others` of all but those.
     """
 
     name: str
@@ -48,6 +49,18 @@ class Worker(Record, frozen=True, kw_only=True):
     turn: int = 0
     given: tuple[ExecutionId, ...] = ()
     is_lost: bool = False
+    namespaces: tuple[str, ...] = ()
+    others: bool = True
+
+    @property
+    def scope(self) -> Places:
+        """The namespaces whose jobs it may run, as of its registration or latest claim."""
+        return Places(frozenset(self.namespaces), self.others)
+
+    @property
+    def all_labels(self) -> frozenset[str]:
+        """Its labels, and the label that pins the entries of broadcasts to it."""
+        return frozenset((*self.labels, PIN + self.name))
 
     def is_silent(self, at: Instant) -> bool:
         """Whether it was not heard of for too long."""
@@ -120,7 +133,8 @@ def runs_by_worker(executions: Iterable[Execution]) -> defaultdict[str, list[Exe
 def forsaken(state: State, runs: Sequence[Execution], at: Instant) -> Sequence[Execution]:
     """What a silent worker runs and others can run, who are there; `runs` is all that it has.
 
-    What nobody else can run stays with it: if it was only cut off, its command goes on.
+    What no other worker can run stays with it: if it was only cut off, its command goes on. An
+    entry of a broadcast is always lost, because its step must report that the worker disappeared.
     """
     if not runs:
         return runs
@@ -128,7 +142,8 @@ def forsaken(state: State, runs: Sequence[Execution], at: Instant) -> Sequence[E
     return [
         one
         for one in runs
-        if any(labels.issuperset(state.job_of(one).spec.labels) for labels in there)
+        if pinned_worker(state, one)
+        or any(labels.issuperset(state.job_of(one).spec.labels) for labels in there)
     ]
 
 
@@ -160,10 +175,10 @@ def overdue(execution: Execution, at: Instant) -> str:
 
 def missed(state: State, at: Instant, places: Places) -> Iterator[Missed]:
     """What of some namespaces waits for workers that are not there."""
-    there = [one for one in state.workers.known.values() if not one.is_lost]
+    there = [worker.all_labels for worker in state.workers.known.values() if not worker.is_lost]
     for line, namespaces in state.workers.waiting.items():
         wants = _labels_in(line)
-        if any(wants <= frozenset(one.labels) for one in there):
+        if any(wants <= labels for labels in there):
             continue
         mine = (jobs for namespace, jobs in namespaces.items() if namespace in places)
         jobs = [runs for jobs in mine for runs in jobs.values()]

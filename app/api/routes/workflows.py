@@ -42,6 +42,7 @@ from app.api.schemas.workflows import (
 from app.gate.refused import Refused
 from app.services import Services
 from app.workbench.resume import ResumePlanner
+from app.workbench.worker_results import open_results
 from app.workbench.workflows import ended_run, open_run, summary
 from engine.core.errors import Problem
 from engine.core.ids import requested_execution_id
@@ -331,7 +332,12 @@ async def _run(services: Services, job: Job, identity: str) -> Document:
     """A run and where its steps stand."""
     progress = services.view.flow(identity)
     if progress is not None and progress.workflow.id == job.id:
-        return open_run(progress)
+        run = open_run(progress)
+        if any(items.is_broadcast for items in progress.items.values()):
+            found = await run_in_threadpool(open_results, services.view, services.history, progress)
+            for node in found.keys() & run["node_states"].keys():
+                run["node_states"][node]["workers"] = found[node]
+        return run
     run = await _find_run(services, job, identity)
     resumes = await _resumes_of(services, job, identity)
     return await run_in_threadpool(ended_run, services.history, run, job) | {"resumed_as": resumes}

@@ -72,6 +72,16 @@ class ItemCounts(Shape):
     reused: int = Field(0, description="Successful entries that an earlier run did.")
 
 
+class WorkerResult(Shape):
+    """The result on one worker of a step with `every_worker`."""
+
+    worker: str
+    status: Status | Literal["reused"]
+    execution_id: str
+    error: str
+    output: str = Field(description="The last 1,000 characters. The execution has the full log.")
+
+
 class NodeState(Shape):
     """Where a step stands."""
 
@@ -96,6 +106,7 @@ class NodeState(Shape):
     error: str = ""
     answered_by: str = ""
     items: ItemCounts | None = None
+    workers: list[WorkerResult] = Field([], description="Only for a step with every_worker.")
 
 
 class Resume(Shape):

@@ -20,6 +20,7 @@ WORKFLOWS: Final = ("namespace", "name", "schedule", "enabled", "last_status", "
 RUNS: Final = ("id", "status", "trigger", "scheduled_time", "ended_at", "error")
 PLANNED: Final = ("step", "begins", "ends", "usual_ms", "spare_ms", "critical")
 STEPS: Final = ("step", "status", "started_at", "ended_at", "items", "execution_id", "error")
+WORKERS: Final = ("step", "worker", "status", "execution_id", "error")
 
 Ref = Annotated[str, typer.Argument(metavar="WORKFLOW", help="Its name, namespace/name or id.")]
 Run = Annotated[str, typer.Argument(metavar="RUN", help="The id of a run.")]
@@ -180,7 +181,11 @@ def _show(run: dict[str, Any], output: Output) -> None:
     notes = [f"resumed as {other['id']}: {other['status']}" for other in run.get("resumed_as", ())]
     if run.get("cleaning_up"):
         notes.append(f"cleaning up: {run['cleaning_up']}")
-    show(run, output, [said, *notes, *rows(steps, STEPS)])
+    lines = [said, *notes, *rows(steps, STEPS)]
+    results = [{"step": step["step"], **row} for step in steps for row in step.get("workers", ())]
+    if results:
+        lines += ["", *rows(results, WORKERS)]
+    show(run, output, lines)
 
 
 def _counts(items: dict[str, int] | None) -> str:

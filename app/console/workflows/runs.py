@@ -17,6 +17,7 @@ from app.console.widgets.format import clock, counted, plain, status_badge
 from app.console.widgets.layout import card, confirmed, header
 from app.console.workflows.editor import PAGE
 from app.console.workflows.inputs import changed_inputs
+from app.console.workflows.worker_results import worker_results
 
 Json = dict[str, Any]
 OPEN: Final = ("pending", "running")
@@ -53,6 +54,7 @@ def _draw(console: Console, workflow: Json, run: Json) -> None:
             console.go(PAGE, id=workflow["id"])
         _actions(console, workflow, run)
     _said(console, workflow, run)
+    worker_results(console, run)
     left, right = st.columns([5, 2])
     with left:
         chosen = canvas(_graph(workflow, run), key=f"run_{run['id']}", label="Steps of the run")

@@ -79,7 +79,9 @@ def step_form(console: Console, drawing: Drawing, name: str, faults: Faults) -> 
             part = _part(drawing, (NODES, name, CONFIG), said, faults)
             _fields(part, schema, choices, _NOT_BOTH.get(kind, ""))
         part = _part(drawing, (NODES, name), step, faults)
-        without = (*ON_CANVAS, *(OF_JOBS if kind in CONFIGS else ()))
+        without: tuple[str, ...] = (*ON_CANVAS, *(OF_JOBS if kind in CONFIGS else ()))
+        if kind not in (SCRIPT, "command") and "every_worker" not in step:
+            without = (*without, "every_worker")
         with _more("How it runs", part, {*Node.model_fields} - {*ON_CANVAS}):
             schema_form(part, Node.model_json_schema(), choices, without=without)
 

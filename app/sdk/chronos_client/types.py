@@ -4493,6 +4493,8 @@ class NodeState(TypedDict):
     error: NotRequired[str]
     answered_by: NotRequired[str]
     items: NotRequired[ItemCounts | None]
+    workers: NotRequired[list[WorkerResult]]
+    """Only for a step with every_worker."""
 
 
 class Notification(TypedDict):
@@ -8535,6 +8537,20 @@ class Worker(TypedDict):
     """The first of them, as far as you may see them."""
     since: str | None
     last_heard: str | None
+
+
+class WorkerResult(TypedDict):
+    """The result on one worker of a step with `every_worker`."""
+
+    worker: str
+    status: (
+        Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
+        | Literal["reused"]
+    )
+    execution_id: str
+    error: str
+    output: str
+    """The last 1,000 characters. The execution has the full log."""
 
 
 class WorkerRun(TypedDict):

@@ -70,6 +70,10 @@ class Node(Checked):
         Expression,
         Field(description="A list: it runs once for each entry, which is `item` there."),
     ] = ""
+    every_worker: Annotated[
+        bool,
+        Field(description="Run a script once on every worker that has its labels."),
+    ] = False
     parallel: Annotated[
         int, Field(ge=1, le=PARALLEL_MAX, description="How many of them run at once.")
     ] = 50

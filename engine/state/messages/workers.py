@@ -18,7 +18,8 @@ from engine.state.workers import Worker, worker_words
 class RegisterWorker(Command, frozen=True, kw_only=True):
     """A process begins to run commands under a worker's name.
 
-    What an earlier process of that name ran and did not report is lost.
+    What an earlier process of that name ran and did not report is lost. `namespaces` and
+    `others` are as in `ClaimAttempts`, and are ignored below level 4.
     """
 
     LEVEL = 3
@@ -30,6 +31,8 @@ class RegisterWorker(Command, frozen=True, kw_only=True):
     labels: tuple[str, ...]
     version: str
     places: int
+    namespaces: tuple[str, ...] = ()
+    others: bool = True
 
     def needs(self, known: Known) -> Iterable[Need]:
         """As in `Command`: the route asks, and each claim says where a worker may run anything."""
@@ -112,7 +115,7 @@ class EndLeases(Command, frozen=True, kw_only=True):
 
 
 class WorkerJoined(Event, frozen=True, kw_only=True):
-    """A worker is there."""
+    """A worker has registered, or the namespaces of its key have changed."""
 
     KINDS = ("worker",)
 

@@ -99,6 +99,7 @@ class StepSpread(Event, frozen=True, kw_only=True):
 
     spread: Spread
     namespace: str = ""
+    is_broadcast: bool = False
 
 
 class StepBegun(Event, frozen=True, kw_only=True):

@@ -10,6 +10,7 @@ from engine.model.job import QUEUED_RUNS_MAX, Concurrency, Job, WhenFull
 from engine.model.pause import pause_of
 from engine.model.pause_document import pause_words
 from engine.state.awaited import BEGINS, asked
+from engine.state.broadcast import required_labels
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.executions import (
     AttemptBegun,
@@ -140,6 +141,7 @@ def begin_attempt(
             return ExecutionQueued(execution=running)
     if labels:
         waiting = structs.replace(execution, permits=running.permits)
+        labels = required_labels(state, execution, job)
         return ExecutionQueued(execution=offered(waiting, labels, context.at))
     return AttemptBegun(execution=running, claimed=False, next_us=None)
 

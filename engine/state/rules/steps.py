@@ -17,6 +17,7 @@ from engine.model.execution import Execution, Status
 from engine.model.job import Job
 from engine.model.step_output import unavailable
 from engine.model.workflow import Beside, Graph, Step, StepStatus, graph_of, passes
+from engine.state.broadcast import failure_summary
 from engine.state.flows import KEPT_BYTES_MAX, Flow, Items
 from engine.state.messages import Event
 from engine.state.messages.executions import ExecutionEnded
@@ -208,6 +209,8 @@ def _of_items(step: Step, items: Items, at: Instant) -> Step:
     error = (
         f"{failed:,} of {count:,} failed, the first at entry {min(items.failed)}" if failed else ""
     )
+    if failed and items.is_broadcast:
+        error = failure_summary(items)
     status = StepStatus.FAILED if failed else StepStatus.SUCCESS
     error = "; ".join(filter(None, (error, step.error)))
     return structs.replace(step, status=status, ended_us=at, error=error)

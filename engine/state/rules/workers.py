@@ -18,6 +18,7 @@ from engine.model.execution import (
     Status,
 )
 from engine.model.steps import steps_until
+from engine.state.broadcast import why_stranded
 from engine.state.command_leases import is_node_command
 from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.executions import AttemptBegun, ExecutionQueued
@@ -36,6 +37,7 @@ from engine.state.messages.workers import (
 )
 from engine.state.rules.attempts import conclude, lose_attempt
 from engine.state.rules.cleanup import time_out
+from engine.state.rules.endings import end_execution
 from engine.state.rules.pings import SAID_MAX, joined
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.shares import admitted
@@ -81,6 +83,8 @@ def register(state: State, command: RegisterWorker, context: Context) -> Decisio
         since_us=context.at,
         heard_us=context.at,
     )
+    if context.level >= 4:
+        fresh = structs.replace(fresh, namespaces=command.namespaces, others=command.others)
     yield WorkerJoined(worker=fresh)
     return Accepted()
 
@@ -97,10 +101,13 @@ def claim(state: State, command: ClaimAttempts, context: Context) -> Decision:
     if refusal := _stranger(state, command.worker, command.session):
         return refusal
     worker = state.workers.known[command.worker]
+    places = Places(frozenset(command.namespaces), command.others)
+    if context.level >= 4 and places != worker.scope:
+        worker = structs.replace(worker, namespaces=command.namespaces, others=command.others)
+        yield WorkerJoined(worker=worker)
     if command.turn <= worker.turn:  # of an earlier one nobody waits for the answer any more
         return Accepted(value=list(worker.given) if command.turn == worker.turn else [])
-    places = Places(frozenset(command.namespaces), command.others)
-    lines = lines_for(state, worker.labels)
+    lines = lines_for(state, worker.all_labels)
     given: list[str] = []
     while len(given) < command.most:
         execution = next_for(state, lines, places)
@@ -261,6 +268,11 @@ def end_leases(state: State, command: EndLeases, context: Context) -> Decision:
     for one in command.attempts:
         execution = state.executions.get(one.execution_id)
         if execution is None or execution.attempt != one.attempt:
+            continue
+        job = state.sent_by(execution)
+        if reason := why_stranded(execution, job, state.workers.known.get, at):
+            yield end_execution(job, execution, Status.FAILED, reason, at)
+            ended += 1
             continue
         if not (error := overdue(execution, at)):
             continue

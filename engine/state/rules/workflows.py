@@ -56,8 +56,12 @@ def advance(state: State, command: AdvanceWorkflows, context: Context) -> Decisi
     for spread in command.spreads:
         flow = state.flows.get(spread.run)
         if flow and spread.node in flow.ready and spread.node not in flow.items:
-            namespace = state.sent_by(state.executions[spread.run]).namespace
-            yield StepSpread(spread=spread, namespace=namespace if context.level >= 4 else "")
+            workflow = state.sent_by(state.executions[spread.run])
+            yield StepSpread(
+                spread=spread,
+                namespace=workflow.namespace if context.level >= 4 else "",
+                is_broadcast=graph_of(workflow).nodes[spread.node].every_worker,
+            )
     for settled in command.settled:
         flow = state.flows.get(settled.run)
         if flow is None or not (settled.node in flow.ready or settled.node in flow.waits):
@@ -223,7 +227,8 @@ def spread(state: State, event: StepSpread) -> None:
     """Its entries are ready to start, except those that an earlier run has done."""
     run, node, values = event.spread
     flow = state.flows[run]
-    flow.items[node] = Items(values=values, left=dict.fromkeys(range(len(values))))
+    left = dict.fromkeys(range(len(values)))
+    flow.items[node] = Items(values=values, left=left, is_broadcast=event.is_broadcast)
     graph = graph_of(state.sent_by(state.executions[run]))
     reuse_entries(flow, node, is_read=node in graph.read)
     if values and not flow.items[node].left:

@@ -148,3 +148,11 @@ def test_the_text_says_what_is_kept() -> None:
     assert "- load -> sign" in plain
     assert "source" not in plain
     assert "retry_policy" not in plain
+
+
+def test_a_broadcast_shows_a_row_for_each_worker(pages: Pages, client: RecordingClient) -> None:
+    result = {"status": "success", "execution_id": "exe_2", "error": "", "output": "done"}
+    state = {"status": "success", "workers": [result | {"worker": name} for name in "ab"]}
+    client.answers["workflow_run"] = RUN | {"status": "success", "node_states": {"load": state}}
+    at = pages.open(PAGE, id="job_1", run="exe_1")
+    assert list(at.dataframe[0].value["worker"]) == ["a", "b"]

@@ -8,8 +8,10 @@ from pathlib import Path
 import httpx
 import pytest
 
+from engine.state.messages.workers import RegisterWorker
 from tests.kit.door import Door
 from tests.kit.served import Served
+from tests.unit.app.api.test_broadcast import STEP
 from tests.unit.app.api.test_workflows import NIGHTLY, Leader
 from tests.unit.app.cli.conftest import Run
 
@@ -90,3 +92,16 @@ def test_the_text_of_a_workflow_stays_as_it_was_written(
     assert httpx.patch(f"{served.url}/api/v1/workflows/default/told", json=patch).is_success
     changed = late.replace('"http://h/tell"', "'http://h/2'").replace('"0 2 * * *"', "0 3 * * *")
     assert run("get", "workflow", "told").output == changed
+
+
+def test_the_status_of_a_broadcast_lists_its_workers(run: Run, door: Door, tmp_path: Path) -> None:
+    leader, file = Leader(door), tmp_path / "nightly.json"
+    file.write_text(json.dumps({"kind": "workflow", "name": "nightly", "nodes": {"rotate": STEP}}))
+    run("apply", "-f", str(file))
+    door.store.apply(
+        RegisterWorker(worker="web1", session="s", labels=("role=web",), version="", places=1)
+    )
+    run("workflow", "run", "nightly")
+    leader.finish()
+    last_line = run("workflow", "status", "nightly").output.splitlines()[-1]
+    assert last_line.split()[:3] == ["rotate", "web1", "pending"]

@@ -1,0 +1,30 @@
+"""Tables with the result on each worker of the steps with `every_worker`."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pandas as pd
+
+from app.console.session import Console
+from app.console.widgets.format import counted, plain
+from app.console.widgets.layout import card
+from app.console.widgets.rows import table_to_open
+
+
+def worker_results(console: Console, run: dict[str, Any]) -> None:
+    """Draw a table for each broadcast step of a run. A row opens the run on that worker."""
+    for name, state in run["node_states"].items():
+        results = state.get("workers")
+        if not results:
+            continue
+        workers, key = counted(len(results), "worker"), f"workers_{run['id']}_{name}"
+        with card(plain(name), workers, key=key):
+            table_to_open(
+                console,
+                pd.DataFrame(results, columns=["worker", "status", "error", "output"]),
+                "execution",
+                [result["execution_id"] for result in results],
+                key=f"{key}_table",
+                alt=f"Results of the step {name} on {workers}",
+            )

@@ -1,0 +1,81 @@
+"""Broadcast steps: workflow steps with `every_worker`, which run once on each matching worker.
+
+Such a step is a fan-out whose entries are worker names. Each entry is pinned to its worker by an
+extra label that only this worker has, so it waits and is claimed like any other command.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING, Final
+
+from engine.core.clock import SECOND_US
+from engine.core.ids import Instant
+from engine.model.execution import Execution
+from engine.model.job import Job
+from engine.state.flows import Items
+
+if TYPE_CHECKING:
+    from engine.state.state import State
+    from engine.state.workers import Worker
+
+PIN: Final = "name:"
+"""Prefix of the label that pins an entry. Users' labels cannot contain a colon."""
+RETURN_US: Final = 30 * SECOND_US
+"""How long an entry waits for a worker that is unavailable, which may only be restarting."""
+NAMES_SHOWN: Final = 20
+
+
+def matching_workers(workers: Iterable[Worker], job: Job) -> list[str]:
+    """The names of the workers that a broadcast runs on. Silent workers are included."""
+    return [worker.name for worker in workers if not _mismatch(worker, job)]
+
+
+def pinned_worker(state: State, execution: Execution) -> str:
+    """The worker that must run an entry of a broadcast; empty for any other execution."""
+    part = execution.part
+    if part is None or (flow := state.flows.get(part.run)) is None:
+        return ""
+    items = flow.items.get(part.node)
+    return items.values[part.item] if items and items.is_broadcast else ""
+
+
+def required_labels(state: State, execution: Execution, job: Job) -> tuple[str, ...]:
+    """The labels that a worker needs to claim an execution. The pin, if any, comes last."""
+    name = pinned_worker(state, execution)
+    return (*job.spec.labels, PIN + name) if name else job.spec.labels
+
+
+def is_waiting_entry(execution: Execution) -> bool:
+    """Whether an execution is an entry of a broadcast that its worker has yet to claim."""
+    return bool(execution.wants) and execution.wants[-1].startswith(PIN)
+
+
+def why_stranded(
+    entry: Execution, job: Job, find_worker: Callable[[str], Worker | None], at: Instant
+) -> str:
+    """Why an entry stops waiting for its worker and fails; empty if it does not."""
+    if not is_waiting_entry(entry) or at - entry.due_us <= RETURN_US:
+        return ""
+    name = entry.wants[-1].removeprefix(PIN)
+    worker = find_worker(name)
+    if worker is None:
+        return f"the worker {name} has left the cluster"
+    reason = "is not responding" if worker.is_silent(at) else _mismatch(worker, job)
+    return f"the worker {name} {reason}" if reason else ""
+
+
+def failure_summary(items: Items) -> str:
+    """The error of a broadcast step, which names the workers on which it failed."""
+    names = [items.values[index] for index in sorted(items.failed)]
+    more = f" and {len(names) - NAMES_SHOWN:,} more" if len(names) > NAMES_SHOWN else ""
+    listed = ", ".join(names[:NAMES_SHOWN])
+    return f"failed on {len(names):,} of {len(items.values):,} workers: {listed}{more}"
+
+
+def _mismatch(worker: Worker, job: Job) -> str:
+    if not {*job.spec.labels} <= {*worker.labels}:
+        return "no longer has the step's labels"
+    if job.namespace not in worker.scope:
+        return f"may no longer run jobs of the namespace {job.namespace}"
+    return ""
