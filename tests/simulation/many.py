@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.simulation import merging, owning, placing, world
+from tests.simulation.mixes import world as mixes
 from tests.simulation.raft_sim import world as raft_world
 
 CHUNK = 50
@@ -35,6 +36,7 @@ def raft_broken_by(seed: int) -> str | None:
 
 WORLDS: dict[str, Callable[[int], str | None]] = {
     "cluster": world.broken_by,
+    "mixes": mixes.broken_by,
     "raft": raft_broken_by,
     "placing": placing.broken_by,
     "owning": owning.broken_by,

@@ -20,6 +20,9 @@ from unittest import mock
 
 from msgspec.structs import replace
 
+from app.notify import planning, routing
+from app.workbench import resume
+from engine.dispatch.guards.guard import Guard
 from engine.dispatch.watchdog import Watchdog
 from engine.federation import peer, placing, turns
 from engine.model.job import Guarantee
@@ -32,7 +35,7 @@ from engine.raft.pysync.votes import Votes
 from engine.raft.replica import Replica
 from engine.scheduler import planner
 from engine.scheduler.time_keeper import TimeKeeper
-from engine.state import machine, view
+from engine.state import machine, shares, view
 from engine.state.messages import Accepted
 from engine.state.messages.backfills import BeginBackfill
 from engine.state.messages.executions import LoseAttempts, RecoverExecutions, StartExecutions
@@ -272,6 +275,56 @@ def _wrong_clock_leads(stack: contextlib.ExitStack) -> None:
     _swap(stack, Clocks, "_lay_down", lambda _self: None)
 
 
+# ---- mixes of features --------------------------------------------------------------------------
+
+
+def _workflows_take_slots(stack: contextlib.ExitStack) -> None:
+    _swap(stack, shares, "takes_slot", lambda *_: True)
+
+
+def _no_deadlock_detection(stack: contextlib.ExitStack) -> None:
+    _swap(stack, view.View, "deadlock", lambda _view: None)
+
+
+def _no_wait_alarms(stack: contextlib.ExitStack) -> None:
+    _swap(stack, view.View, "long_waits", lambda *_: {})
+
+
+def _breaker_holds_all(stack: contextlib.ExitStack) -> None:
+    _swap(stack, Guard, "has_failed", lambda *_: True)
+
+
+def _first_recovery_resolves(stack: contextlib.ExitStack) -> None:
+    def is_over(incident: Any, now: int, original: Any = planning._is_over) -> bool:
+        recovered = {key: job for key, job in incident.affected.items() if job.recovered_us}
+        return original(replace(incident, affected=recovered or incident.affected), now)
+
+    _swap(stack, planning, "_is_over", is_over)
+
+
+def _no_incident_updates(stack: contextlib.ExitStack) -> None:
+    _swap(stack, routing._Outbox, "_is_update_due", lambda *_: False)
+
+
+def _resume_without(field: str) -> Patch:
+    def reusable(*arguments: Any, original: Any = resume.reusable) -> Any:
+        return replace(original(*arguments), **{field: {}})
+
+    return lambda stack: _swap(stack, resume, "reusable", reusable)
+
+
+def _compensated_steps_reused(stack: contextlib.ExitStack) -> None:
+    _swap(stack, resume.PastWork, "had_effect", lambda *_: False)
+
+
+def _ambiguous_steps_resumed(stack: contextlib.ExitStack) -> None:
+    _swap(stack, resume.ResumePlanner, "_ambiguous_ends", lambda *_: [])
+
+
+def _mix(name: str, what: str, patch: Patch, sign: str) -> Mutant:
+    return Mutant(name, what, patch, "mixes", (f"Broken: {sign}",))
+
+
 # ---- regions ------------------------------------------------------------------------------------
 
 
@@ -334,6 +387,16 @@ MUTANTS = (
     Mutant("in-line", "nobody looks whether a place is free again", _endless_line),
     Mutant("cancel", "what is cancelled and waits is sent", _queued_cancelled),
     Mutant("worker", "a worker that died keeps what it ran", _kept_by_the_dead),
+    _mix("quota-deadlock", "workflow runs take quota slots", _workflows_take_slots, "progress"),
+    _mix("deadlock", "cycles of waiting runs stay", _no_deadlock_detection, "progress"),
+    _mix("wait-alarm", "long waits raise no alarm", _no_wait_alarms, "progress"),
+    _mix("breaker-victim", "a breaker holds back healthy jobs", _breaker_holds_all, "isolation"),
+    _mix("early-resolve", "one recovery resolves an incident", _first_recovery_resolves, "alerts"),
+    _mix("unannounced", "jobs join an incident silently", _no_incident_updates, "alerts"),
+    _mix("fan-out", "a resume repeats all fan-out entries", _resume_without("entries"), "repeat"),
+    _mix("sub-workflow", "a resume repeats sub-workflows", _resume_without("sub_runs"), "repeat"),
+    _mix("compensated", "a resume reuses compensated steps", _compensated_steps_reused, "success"),
+    _mix("ambiguous", "a resume repeats at_most_once steps", _ambiguous_steps_resumed, "repeat"),
     Mutant("fsync", "a flush does nothing", _no_flush, "raft"),
     Mutant("early-ack", "entries are acknowledged before the flush", _early_ack, "raft"),
     Mutant("vote", "term and vote are not written down", _forgotten_vote, "raft", costly=True),

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from app.dispatch_feed import DispatchFeed
 from app.feed import HistoryFeed
+from app.gate.executions import FindExecution
 from app.gate.gate import Gate
 from app.keyring import Keyring
 from app.leases.desk import WorkerDesk
@@ -20,7 +21,7 @@ from app.operate.leader_work import LeaderWork
 from app.operate.registration import keep_registered
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
-from engine.core.supervisor import Supervisor
+from engine.core.supervisor import Supervisor, Work
 from engine.core.version import LEVEL, VERSION
 from engine.dispatch.outbox import Outbox
 from engine.dispatch.secrets import no_secrets
@@ -169,20 +170,13 @@ class SimNode:
         """A process begins: from its own snapshot, or, where it lags too far, from a donor's."""
         self._life += 1
         self.up, self.applied, self.believes, self._flushing = True, 0, False, False
-        clock, sim = self.clock, self._sim
+        clock = self.clock
         self.feed = Feed(self)
         self.replica = Replica(watermark=lambda: self.rows.watermark, on_gap=self.feed.gap)
         self.port = Port(self.group, self)
         self.store = RaftStore(self.port, self.replica, clock)  # type: ignore[arg-type]
         self.outbox = Outbox(self.id, self.store)
-        self.worker: Any = Hands(
-            sim,
-            self._world.targets,
-            self.store.log_time,
-            may_send=self.port.lease_valid,
-            on_results=self.outbox.put,
-            watch=lambda request: self._world.referee.sends(self, request),
-        )
+        self.worker: Any = self._make_worker()
         view = self.replica.view
         dispatch_feed = DispatchFeed(view, self.worker, lambda: self.leadership.epoch)
         self.watchdog = Watchdog(
@@ -206,18 +200,10 @@ class SimNode:
             level=lambda: view.level(self._members),
             ask=dispatch_feed.ask,
         )
-        beside = {"leases": leases.run}
+        beside = {"leases": leases.run} | self._leader_tasks()
         work = LeaderWork(self.scheduler, self.watchdog, keeper, self.worker, beside)
         self.leadership = Leadership(self.id, self.store, work.run)
-        self.gate = Gate(
-            self.store,
-            clock,
-            find_version=lambda _id, _version: None,
-            find_execution=lambda _id: None,
-            find_imported=lambda _label, _ids, latest, _wait: (latest, set()),
-            keyring=Keyring(Path("none")),
-            members=self._members,
-        )
+        self.gate = self._make_gate(lambda _id: None, Keyring(Path("none")))
         self.desk = WorkerDesk(self.gate.proposer, view, clock, no_secrets)
         for sink in (
             self._keep,
@@ -240,6 +226,31 @@ class SimNode:
             data, applied = self.random.choice(self.snapshots)
             self._restore(data, applied)
         self.stir()
+
+    def _make_worker(self) -> Any:
+        return Hands(
+            self._sim,
+            self._world.targets,
+            self.store.log_time,
+            may_send=self.port.lease_valid,
+            on_results=self.outbox.put,
+            watch=lambda request: self._world.referee.sends(self, request),
+        )
+
+    def _make_gate(self, find_execution: FindExecution, keyring: Keyring) -> Gate:
+        return Gate(
+            self.store,
+            self.clock,
+            find_version=lambda _id, _version: None,
+            find_execution=find_execution,
+            find_imported=lambda _label, _ids, latest, _wait: (latest, set()),
+            keyring=keyring,
+            members=self._members,
+        )
+
+    def _leader_tasks(self) -> dict[str, Work]:
+        """Further background tasks that run while this node leads, by name."""
+        return {}
 
     def crash(self) -> None:
         """As `kill -9` and a cut of the power: what was not flushed is gone."""

@@ -12,6 +12,7 @@ import pytest
 
 from tests.kit.cluster import ROOT
 from tests.simulation.many import broken_by, repeat
+from tests.simulation.mixes.world import MixWorld
 from tests.simulation.world import World
 
 COUNT = int(os.environ.get("CHRONOS_SEEDS", "600"))
@@ -50,6 +51,30 @@ def test_every_promise_is_kept_whatever_fails() -> None:
     assert [name for name in (*REACHED, "gap", "five nodes") if not met[name]] == []
 
 
+MIXES = 40
+MIXES_REACH = (
+    *("schedule success", "manual success", "event success", "replay success", "workflow failed"),
+    *("ExecutionQueued", "StepSpread", "FlowUndone", "resumed sub-workflow", "CanaryBegan"),
+    *("skip paused", "skip missed", "skip concurrency", "TargetsChanged", "AttemptPutOff"),
+    *("message opened", "message resolved"),
+)
+"""What must happen in these mixes, so that passing them means something."""
+
+
+@pytest.mark.slow
+def test_the_invariants_hold_for_random_mixes_of_features() -> None:
+    seen: Counter[str] = Counter()
+    for seed in range(MIXES):
+        world = MixWorld(seed)
+        try:
+            world.run()
+        except Exception as error:
+            error.add_note(f"repeat with: {repeat('mixes', seed)}")
+            raise
+        seen += world.referee.seen
+    assert [name for name in MIXES_REACH if not seen[name]] == []
+
+
 def test_no_job_runs_in_a_region_where_it_may_not() -> None:
     for seed, fault in broken_by("placing", range(2_000)):
         pytest.fail(f"{fault}\nrepeat with: {repeat('placing', seed)}")
@@ -70,6 +95,11 @@ def test_regions_end_equal_and_lose_no_edit_in_silence() -> None:
 CLUSTER = """
 from tests.simulation.world import World
 world = World(7)
+world.run()
+print(world.group.log)
+
+from tests.simulation.mixes.world import MixWorld
+world = MixWorld(15)
 world.run()
 print(world.group.log)
 """

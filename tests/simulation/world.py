@@ -56,25 +56,32 @@ WRONG_S = (20, 60, 3_600, 315_360_000, -60, -3_600)
 class World:
     """One run; `run` drives it."""
 
+    SIZES = (1, 3, 3, 3, 3, 3, 5)
+    FAULT_INTERVAL_S = (0.05, 0.6)
+
     def __init__(self, seed: int):
         self.seed = seed
         self.random = rng = random.Random(seed)
         self.loop = VirtualLoop()
-        self.count = rng.choice((1, 3, 3, 3, 3, 3, 5))
+        self.count = rng.choice(self.SIZES)
         self.hostile = True
         self.has_crew = rng.random() < CREWS
         self.has_chains = random.Random(f"chains {seed}").random() < CHAINS
         self.wrong_us = 0
         """By how much the clocks of all nodes are wrong."""
         self.flush_s = rng.choice((0.05, 0.2, 3.0))
-        self.referee = Referee()
+        self.referee = self._make_referee()
         self.targets = Targets(rng)
         self.group = Group(self.loop, rng, harm=_harm(rng))
         self.crashing, self.cutting = rng.random() < 0.8, rng.random() < 0.8
-        self.group.nodes = [
-            SimNode(self, number, rng.randrange(-SKEW_US, SKEW_US)) for number in range(self.count)
-        ]
+        self.group.nodes = [self._make_node(number) for number in range(self.count)]
         self._fault: BaseException | None = None
+
+    def _make_referee(self) -> Any:
+        return Referee()
+
+    def _make_node(self, number: int) -> SimNode:
+        return SimNode(self, number, self.random.randrange(-SKEW_US, SKEW_US))
 
     @property
     def now_us(self) -> Instant:
@@ -182,7 +189,7 @@ class World:
         acts = [self._crash] * 4 * self.crashing + [self._cut] * 4 * self.cutting
         acts += [self._snapshot, self._snapshot, self._ship, self._step, self._mend]
         while True:
-            await asyncio.sleep(self.random.uniform(0.05, 0.6))
+            await asyncio.sleep(self.random.uniform(*self.FAULT_INTERVAL_S))
             self.random.choice(acts)()
             for node in self.group.nodes:
                 if not node.up and self.random.random() < 0.25:

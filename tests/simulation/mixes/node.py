@@ -1,0 +1,88 @@
+"""A simulated node that also runs the dispatch worker, circuit breakers, triggers and notifier."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from app.gate.gate import Gate
+from app.health import wait_alarms
+from app.keyring import Keyring
+from app.notify.notifier import Notifier
+from engine.core.supervisor import Work
+from engine.dispatch.dispatcher import Request
+from engine.dispatch.guards.keeper import TargetKeeper
+from engine.scheduler.events import EventRuns
+from tests.simulation.mixes.checks import LONG_WAIT_US
+from tests.simulation.mixes.dispatch import Response, VirtualWorker
+from tests.simulation.node import SimNode
+
+
+class PlainKeyring(Keyring):
+    """Does not encrypt, because random nonces would make a seed unrepeatable."""
+
+    def seal(self, text: str, label: str, *, for_urls: bool = False) -> str:
+        return f"plain.{text}"
+
+    async def ready(self) -> None:
+        """There is no key to share."""
+
+
+class InlineExecutor:
+    """Replaces the notifier's thread pool."""
+
+    def __init__(self, *_options: Any):
+        pass
+
+    def submit(self, function: Callable[..., None], *arguments: Any) -> None:
+        function(*arguments)
+
+    def shutdown(self, **_options: Any) -> None:
+        """There are no threads to stop."""
+
+
+class MixNode(SimNode):
+    def _make_worker(self) -> VirtualWorker:
+        return VirtualWorker(
+            self._sim,
+            self._send,
+            clock=self.store.log_time,
+            may_send=self.port.lease_valid,
+            on_results=self.outbox.put,
+        )
+
+    def _send(self, request: Request) -> Response:
+        response = self._world.endpoints.respond(request)
+        try:
+            self.referee.on_request(request, response)
+        except Exception as error:  # the worker would turn it into a failed attempt
+            self._world.fails(error)
+        return response
+
+    def _make_gate(self, *_defaults: Any) -> Gate:
+        return super()._make_gate(self._world.history.execution, PlainKeyring(Path("none")))
+
+    def _leader_tasks(self) -> dict[str, Work]:
+        store, view = self.store, self.replica.view
+
+        def epoch() -> int:
+            return self.leadership.epoch
+
+        def level() -> int:
+            return view.level(self._members)
+
+        notifier = Notifier(
+            self.id,
+            store,
+            self.clock,
+            epoch=epoch,
+            level=level,
+            alarms=lambda: [*wait_alarms(view, self.clock.now_us(), LONG_WAIT_US)],
+            send=self._world.deliver,
+        )
+        guards = TargetKeeper(self.id, store, self.worker.guards, epoch=epoch, level=level)
+        events = EventRuns(self.id, store, epoch)
+        self.replica.subscribe(notifier.take)
+        self.replica.subscribe(events.take)
+        return {"notifier": notifier.run, "target-guards": guards.run, "events": events.run}
