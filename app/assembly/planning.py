@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 
 import structlog
 
@@ -25,6 +26,7 @@ from engine.core.supervisor import Work
 from engine.dispatch.guards.keeper import TargetKeeper
 from engine.dispatch.watchdog import Watchdog
 from engine.history.ran_ahead import Past
+from engine.history.recent_failures import recent_failures
 from engine.scheduler.events import EventRuns
 from engine.scheduler.leases import Leases
 from engine.scheduler.loop import Scheduler
@@ -87,6 +89,7 @@ class Planning:
             tallies=base.queries.tallies,
             foreseen=lambda: forecaster.foreseen,
             spent=lambda: spending.alerts,
+            past_failures=partial(recent_failures, base.history),
         )
         targets = TargetKeeper(
             node, store, sending.worker.guards, epoch=base.epoch, level=base.level

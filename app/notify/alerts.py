@@ -12,12 +12,14 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import count
 from typing import Any, Final, NamedTuple, TypeAlias
 
+from app.notify.past_failures import failure_event
 from app.notify.rules import Rule, deadlines
 from app.observe.runs import MISSED
 from engine.core.containment import contained, report_item_failure
 from engine.core.durations import parse_duration
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.dispatch.reached import reaches_others, server_reached
+from engine.history.recent_failures import PastFailure
 from engine.model.execution import Execution, Status, Trigger
 from engine.model.finding import FindingState
 from engine.model.incident import AlertKind
@@ -105,18 +107,27 @@ class Heard:
     """A log subscriber that remembers each job's latest failed, missed and lost run.
 
     It also remembers automatic rollbacks of canaries.
+
+    Attributes:
+        skipped_through: the last log entry that a snapshot replaced, so that this subscriber never
+            received it; 0 if there is none.
     """
 
     def __init__(self, view: View) -> None:
         self._view = view
         self._lock = threading.Lock()
         self._number = count(1)
+        self._next_index = 1
+        self.skipped_through = 0
         self._events: dict[tuple[_MakeAlert, JobId], tuple[int, Instant, Event]] = {}
         self._streaks: dict[JobId, tuple[int, Instant]] = {}
         """The number of runs that a job lost since its last success, and when the first was."""
 
     def take(self, committed: Committed) -> None:
         """Remember what went wrong; in the tick thread."""
+        if committed.index > self._next_index:
+            self.skipped_through = committed.index - 1
+        self._next_index = committed.index + 1
         for event in committed.events:
             # By its exact type first, for speed.
             if type(event) is ExecutionEnded and event.status is _SUCCESS:
@@ -124,6 +135,18 @@ class Heard:
                     del self._streaks[event.job.id]
             elif type(event) in _HEARD:
                 self._examine(event, committed.actor, committed.at)
+
+    def recall(self, failures: Sequence[PastFailure]) -> None:
+        """Remember failures from skipped entries, unless a later one of the job is known."""
+        for failure in failures:
+            job = self._view.job(failure.job_id)
+            # Whether a user watched a step of a disabled job is no longer known.
+            if job is None or (failure.trigger == Trigger.WORKFLOW and not job.enabled):
+                continue
+            event = failure_event(failure, job)
+            known = self._events.get((_missed if type(event) is FiresSkipped else _failed, job.id))
+            if known is None or known[1] < failure.recorded_us:
+                self._examine(event, "", failure.recorded_us)
 
     def _examine(self, event: Event, actor: str, at: Instant) -> None:
         match event:

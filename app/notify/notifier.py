@@ -14,14 +14,15 @@ from typing import Final
 import structlog
 from msgspec import structs
 
-from app.notify.alerts import Alert, Heard, Tally, lasting
+from app.notify.alerts import FRESH_US, Alert, Heard, Tally, lasting
 from app.notify.planning import plan
 from app.notify.rules import Rule, rules_of
 from app.notify.sending import Undelivered
 from engine.core.clock import Clock
-from engine.core.containment import report_item_failure
+from engine.core.containment import contained, report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant, JobId
+from engine.history.recent_failures import PastFailure
 from engine.model.incident import Incident, Message
 from engine.raft.batches import propose_batch
 from engine.raft.store import Store
@@ -54,6 +55,7 @@ class Notifier:
         tallies: how the runs of each job went since an instant; called in a thread.
         foreseen: what forecasts say is late; None where nobody looked yet.
         spent: what is to be said of budgets, likewise.
+        past_failures: `recent_failures` of this node's history; called in a thread.
     """
 
     def __init__(
@@ -69,6 +71,7 @@ class Notifier:
         tallies: Callable[[Instant], Mapping[JobId, Tally]] = lambda _: {},
         foreseen: Callable[[], Sequence[Alert] | None] = tuple,
         spent: Callable[[], Sequence[Alert] | None] = tuple,
+        past_failures: Callable[[Instant, int], Sequence[PastFailure] | None] = lambda *_: (),
     ):
         self._node = node
         self._store = store
@@ -80,6 +83,8 @@ class Notifier:
         self._tally = tallies
         self._foreseen = foreseen
         self._spent = spent
+        self._past_failures = past_failures
+        self._recalled_through = 0
         self._heard = Heard(store.view)
         self.take = self._heard.take
         self._failed_epoch: int | None = None
@@ -115,6 +120,7 @@ class Notifier:
             pool.shutdown(wait=False, cancel_futures=self._failed_epoch is None)
 
     async def _round(self, pool: ThreadPoolExecutor) -> None:
+        await self._recall_skipped_entries()
         view, now, epoch = self._store.view, self._clock.now_us(), self._epoch()
         number, alerts = self._heard.after(self._number, now)
         if not epoch or self._level() < RecordIncidents.LEVEL or not view.resources("channel"):
@@ -150,6 +156,20 @@ class Notifier:
                 if message.id not in self._sending and message.id not in self._sent:
                     self._sending.add(message.id)
                     pool.submit(self._deliver, incident, message)
+
+    async def _recall_skipped_entries(self) -> None:
+        """Read the failures that a snapshot covers from the history: they may be unreported."""
+        through = self._heard.skipped_through
+        if through == self._recalled_through:
+            return
+        failures: Sequence[PastFailure] | None = ()
+        with contained("history query", "recent failures"):
+            if self._store.view.resources("channel"):
+                since_us = self._clock.now_us() - FRESH_US
+                failures = await asyncio.to_thread(self._past_failures, since_us, through)
+            if failures is not None:
+                self._heard.recall(failures)
+                self._recalled_through = through
 
     def _tallies(self, rules: Sequence[Rule], now: Instant) -> Mapping[JobId, Tally]:
         """How runs went in 30 days, counted now and then, and only where a rule asks."""

@@ -20,7 +20,7 @@ from unittest import mock
 
 from msgspec.structs import replace
 
-from app.notify import planning, routing
+from app.notify import alerts, planning, routing
 from app.workbench import resume
 from engine.dispatch.guards.guard import Guard
 from engine.dispatch.watchdog import Watchdog
@@ -306,6 +306,10 @@ def _no_incident_updates(stack: contextlib.ExitStack) -> None:
     _swap(stack, routing._Outbox, "_is_update_due", lambda *_: False)
 
 
+def _snapshot_hides_failures(stack: contextlib.ExitStack) -> None:
+    _swap(stack, alerts.Heard, "recall", lambda *_: None)
+
+
 def _resume_without(field: str) -> Patch:
     def reusable(*arguments: Any, original: Any = resume.reusable) -> Any:
         return replace(original(*arguments), **{field: {}})
@@ -393,6 +397,7 @@ MUTANTS = (
     _mix("breaker-victim", "a breaker holds back healthy jobs", _breaker_holds_all, "isolation"),
     _mix("early-resolve", "one recovery resolves an incident", _first_recovery_resolves, "alerts"),
     _mix("unannounced", "jobs join an incident silently", _no_incident_updates, "alerts"),
+    _mix("recall", "failures in a snapshot go unreported", _snapshot_hides_failures, "alerts"),
     _mix("fan-out", "a resume repeats all fan-out entries", _resume_without("entries"), "repeat"),
     _mix("sub-workflow", "a resume repeats sub-workflows", _resume_without("sub_runs"), "repeat"),
     _mix("compensated", "a resume reuses compensated steps", _compensated_steps_reused, "success"),

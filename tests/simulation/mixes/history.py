@@ -1,6 +1,6 @@
-"""An in-memory stand-in for the DuckDB queries that resuming a workflow needs.
+"""An in-memory stand-in for the DuckDB queries of the resume planner and the notifier.
 
-The rows come from the real projection, and the real `ResumePlanner` reads them.
+The rows come from the real projection, and the real code reads them.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from engine.core.clock import rfc3339
+from engine.history.recent_failures import PastFailure
 from engine.history.rows import empty, project
 from engine.history.schema import STORED
 from engine.state.messages import Committed
@@ -33,6 +34,19 @@ class MemoryHistory:
     def replays_of(self, execution_id: str, most: int) -> list[dict[str, Any]]:
         return self._select("executions", "replay_of", execution_id)[:most]
 
+    def recent_failures(self, since_us: int, through: int) -> list[PastFailure]:
+        latest = {}
+        for row in self._select("executions"):
+            is_missed = row["status"] == "skipped" and row["reason"].startswith("missed")
+            is_recent = row["recorded_at"] >= since_us and row["raft_index"] <= through
+            if is_recent and (is_missed or row["status"] in ("failed", "unknown")):
+                latest[row["job_id"], is_missed] = PastFailure(
+                    *map(row.get, ("job_id", "id", "status", "trigger")),
+                    row["scheduled_until"] or row["scheduled_time"],
+                    *map(row.get, ("recorded_at", "reason", "error", "status_code")),
+                )
+        return list(latest.values())
+
     def cursor(self) -> nullcontext[MemoryHistory]:
         return nullcontext(self)
 
@@ -51,11 +65,13 @@ class MemoryHistory:
         output = step["output"] or run["response"]
         return *map(step.get, names), output, step["error"], step["changed_by"], run["attempts"]
 
-    def _select(self, table: str, column: str, value: str) -> list[dict[str, Any]]:
+    def _select(
+        self, table: str, column: str = "id", value: str | None = None
+    ) -> list[dict[str, Any]]:
         for committed in self._log[self._projected :]:
             project(committed, self._rows)
         self._projected = len(self._log)
         names = _COLUMNS[table]
         index = names.index(column)
-        rows = (row for row in self._rows[table] if row[index] == value)
+        rows = (row for row in self._rows[table] if value in (None, row[index]))
         return [dict(zip(names, row, strict=True)) for row in rows]

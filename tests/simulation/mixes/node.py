@@ -13,6 +13,7 @@ from app.notify.notifier import Notifier
 from engine.core.supervisor import Work
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.guards.keeper import TargetKeeper
+from engine.history.recent_failures import PastFailure
 from engine.scheduler.events import EventRuns
 from tests.simulation.mixes.checks import LONG_WAIT_US
 from tests.simulation.mixes.dispatch import Response, VirtualWorker
@@ -63,6 +64,10 @@ class MixNode(SimNode):
     def _make_gate(self, *_defaults: Any) -> Gate:
         return super()._make_gate(self._world.history.execution, PlainKeyring(Path("none")))
 
+    def _past_failures(self, since_us: int, through: int) -> list[PastFailure] | None:
+        has_entry = self.rows.watermark >= through
+        return self._world.history.recent_failures(since_us, through) if has_entry else None
+
     def _leader_tasks(self) -> dict[str, Work]:
         store, view = self.store, self.replica.view
 
@@ -80,6 +85,7 @@ class MixNode(SimNode):
             level=level,
             alarms=lambda: [*wait_alarms(view, self.clock.now_us(), LONG_WAIT_US)],
             send=self._world.deliver,
+            past_failures=self._past_failures,
         )
         guards = TargetKeeper(self.id, store, self.worker.guards, epoch=epoch, level=level)
         events = EventRuns(self.id, store, epoch)

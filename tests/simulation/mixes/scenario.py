@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from dataclasses import dataclass, field
+from itertools import permutations
 from typing import Any
 
 from engine.model.workflow_document import as_job
@@ -74,8 +75,10 @@ class _Generator:
             scenario.jobs += [self._heartbeat(f"beat{n}") for n in range(rng.choice((1, 2, 2, 6)))]
         bystander = _plain_job(BYSTANDER, "good", BYSTANDER_PERIOD_S)
         scenario.jobs.append(bystander | {"namespace": "default", "concurrency": "allow"})
-        scenario.jobs = [job | {"enabled": True} for job in scenario.jobs]
         self._add_alerting()
+        if len(scenario.permits) == 2 and self._chance(0.25):
+            self._add_crossed_workflows()
+        scenario.jobs = [job | {"enabled": True} for job in scenario.jobs]
         return scenario
 
     def _chance(self, probability: float) -> bool:
@@ -102,6 +105,14 @@ class _Generator:
         timing = rng.choice(({}, {"debounce": "1s"}, {"throttle": "2s"}))
         self._add_resource("trigger", "orders", job=rng.choice(self._callable), **timing)
         self._scenario.has_trigger = True
+
+    def _add_crossed_workflows(self) -> None:
+        """Two workflows that start together, and each need the semaphore that the other holds."""
+        for held, needed in permutations(self._scenario.permits):
+            step = self._request(f"flow-{held}.a") | {"semaphores": [needed], "on_full": "wait"}
+            document = {"kind": "workflow", "name": f"flow-{held}", "namespace": TEAM}
+            document |= {"schedule": "*/10 * * * * *", "semaphores": [held], "nodes": {"a": step}}
+            self._add(as_job(document))
 
     def _add_alerting(self) -> None:
         """A channel for the operators, one for the team, and sometimes a further alert rule."""

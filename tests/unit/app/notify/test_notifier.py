@@ -1,13 +1,17 @@
-"""A restart of the notifier repeats no message."""
+"""A restart of the notifier repeats no message and loses no failure."""
 
 import asyncio
+from functools import partial
 
 from app.notify import notifier as module
 from app.notify import planning
 from app.notify.notifier import Notifier
 from engine.core.supervisor import spawn
 from engine.core.version import LEVEL
+from engine.history.recent_failures import recent_failures
+from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.cluster import ClaimLeadership
+from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions, TriggerJob
 from tests.kit.door import open_door
 
 
@@ -46,3 +50,53 @@ async def test_a_message_that_was_sent_but_not_recorded_is_not_sent_again(tmp_pa
         task.cancel()
         await asyncio.wait([task])
     assert (len(sent), errors) == (1, [])
+
+
+async def test_a_failure_that_only_a_snapshot_covers_is_reported(tmp_path, monkeypatch):
+    monkeypatch.setattr(module, "PACE_S", 0.01)
+    monkeypatch.setattr(planning, "GATHERED_US", 0)
+    async with open_door(tmp_path) as (door, client):
+        await client.post("/api/v1/channels", json={"name": "ops", "address": "http://127.0.0.1/"})
+        store, clock = door.store, door.services.clock
+        store.apply(ClaimLeadership(node="chronos-1", nonce="before"))
+        for name, is_enabled in (("tried-by-hand", False), ("backup", True)):
+            job = {"name": name, "schedule": "@daily", "enabled": is_enabled}
+            await client.post("/api/v1/jobs", json=job | {"webhook": {"url": "http://127.0.0.1/"}})
+            run, now = f"exe_{name}", clock.now_us()
+            store.apply(TriggerJob(job_id=store.view.job(f"default/{name}").id, execution_id=run))
+            store.apply(StartExecutions(epoch=store.view.epoch, begins=(Begin(run, 1),)))
+            result = AttemptResult(
+                execution_id=run,
+                attempt=1,
+                outcome=AttemptOutcome.FAILED,
+                started_us=now,
+                finished_us=now,
+                status_code=404,
+                error="HTTP 404",
+                retry_after_us=None,
+            )
+            store.apply(RecordExecutions(results=(result,)))
+
+        # Like the notifier of a node that starts from a snapshot, it receives only later entries.
+        sent = []
+        notifier = Notifier(
+            "chronos-1",
+            store,
+            clock,
+            epoch=lambda: store.view.epoch,
+            level=lambda: LEVEL,
+            alarms=list,
+            send=lambda incident, _message: sent.append(incident),
+            past_failures=partial(recent_failures, door.history),
+        )
+        door.replica.subscribe(notifier.take)
+        store.apply(ClaimLeadership(node="chronos-1", nonce="after"))
+        task = spawn("notifier", notifier.run)
+        async with asyncio.timeout(60):
+            while not sent:  # noqa: ASYNC110
+                await asyncio.sleep(0.01)
+        task.cancel()
+        await asyncio.wait([task])
+        incidents = [(found.title, found.cause) for found in store.view.incidents()]
+    assert incidents == [("backup failed", "HTTP 404")]
+    assert sent[0].execution_id == "exe_backup"
