@@ -325,8 +325,11 @@ def _ambiguous_steps_resumed(stack: contextlib.ExitStack) -> None:
     _swap(stack, resume.ResumePlanner, "_ambiguous_ends", lambda *_: [])
 
 
+_RARELY_FOUND = ("deadlock", "wait-alarm", "unannounced", "recall", "compensated", "ambiguous")
+
+
 def _mix(name: str, what: str, patch: Patch, sign: str) -> Mutant:
-    return Mutant(name, what, patch, "mixes", (f"Broken: {sign}",))
+    return Mutant(name, what, patch, "mixes", (f"Broken: {sign}",), costly=name in _RARELY_FOUND)
 
 
 # ---- regions ------------------------------------------------------------------------------------

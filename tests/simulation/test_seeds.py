@@ -58,7 +58,7 @@ MIXES_REACH = (
     *("skip paused", "skip missed", "skip concurrency", "TargetsChanged", "AttemptPutOff"),
     *("message opened", "message resolved"),
 )
-"""What must happen in these mixes, so that passing them means something."""
+"""The events and outcomes that these mixes must cover."""
 
 
 @pytest.mark.slow

@@ -291,7 +291,7 @@ class Observer:
     Attributes:
         facts: the log.
         resumable: the outermost workflow runs that did not succeed.
-        seen: how often each notable thing happened, so that a test can tell that it does.
+        seen: counts events and outcomes by name, so that a test can check their coverage.
     """
 
     def __init__(self, scenario: Scenario, now_us: Callable[[], Instant]):
