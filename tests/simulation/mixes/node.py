@@ -44,6 +44,12 @@ class InlineExecutor:
 
 
 class MixNode(SimNode):
+    def crash(self) -> None:
+        super().crash()
+        for writer in (self.gate.events, self.gate.pings):
+            if task := writer._gathering._task:
+                task.cancel()
+
     def _make_worker(self) -> VirtualWorker:
         return VirtualWorker(
             self._sim,
