@@ -20,7 +20,7 @@ from engine.state.messages.backfills import (
 )
 from engine.state.messages.executions import ExecutionAdded
 from engine.state.rules.cluster import fenced
-from engine.state.rules.endings import cancelled
+from engine.state.rules.endings import cancelled, stop
 from engine.state.rules.jobs import missing, retimed
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.shares import paced
@@ -101,13 +101,19 @@ def advanced(state: State, event: BackfillAdvanced) -> None:
 
 @decides(CancelBackfill)
 def cancel(state: State, command: CancelBackfill, context: Context) -> Decision:
-    """Begin no more of it; what it has open goes on. Idempotent."""
+    """Cancel the backfill and its runs that have not started; the others continue. Idempotent."""
     backfill = state.backfills.get(command.id)
     if backfill is None:
         message = f"there is no backfill {command.id}"
         return Rejected(code="NOT_FOUND", message=message, field="id")
     if backfill.state is BackfillState.RUNNING:
         yield cancelled(backfill, f"cancelled by {context.actor}", context.at)
+        if context.level >= 4:
+            reason = f"its backfill was cancelled by {context.actor}"
+            for key in tuple(state.open_by_job.get(backfill.job_id, ())):
+                run = state.executions[key]
+                if run.backfill == backfill.id and not run.started_us:
+                    yield from stop(state, run, reason, context)
     return Accepted(value=command.id)
 
 

@@ -14,8 +14,10 @@ from engine.model.job import Job
 from engine.model.pause import Pause
 from engine.model.pause_document import parse_scope
 from engine.scheduler.backfills import plan_backfills
+from engine.state.entry import Entry
+from engine.state.machine import apply
 from engine.state.messages.backfills import BeginBackfill, CancelBackfill, StartBackfill
-from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions
+from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions, TriggerJob
 from engine.state.messages.jobs import DeleteJob, UpdateJob
 from engine.state.messages.pauses import PauseJobs
 from engine.state.view import View
@@ -110,13 +112,32 @@ def test_a_proposal_that_lost_its_race_or_its_epoch_begins_nothing() -> None:
 def test_a_cancelled_backfill_lets_what_runs_go_on() -> None:
     log = log_of()
     begin_all(log)
+    [run] = log.state.executions.values()
+    log.ok(StartExecutions(epoch=log.state.epoch, begins=(Begin(run.id, run.attempt),)))
     assert log.ok(CancelBackfill(id="bfl_1")) == log.ok(CancelBackfill(id="bfl_1"))
     assert planned(log) == []
-    finish(log)
+    log.ok(RecordExecutions(results=(result(run.id, AttemptOutcome.SUCCESS),)))
     backfill = log.state.backfills["bfl_1"]
     assert (backfill.state, backfill.begun, backfill.succeeded) == (BackfillState.CANCELLED, 1, 1)
     assert backfill.reason == "cancelled by alice"
     assert log.refused(CancelBackfill(id="bfl_2")).code == "NOT_FOUND"
+
+
+@pytest.mark.parametrize(("level", "remaining"), [(3, 3), (4, 1)])
+def test_cancelling_a_backfill_cancels_its_runs_that_have_not_started(
+    level: int, remaining: int
+) -> None:
+    log = log_of(parallel=3)
+    begin_all(log)
+    first = next(iter(log.state.executions.values()))
+    log.ok(StartExecutions(epoch=log.state.epoch, begins=(Begin(first.id, first.attempt),)))
+    log.ok(TriggerJob(job_id="job_backup", execution_id="exe_manual"))
+    entry = Entry(
+        at=log.now, actor="alice", request_id="", command=CancelBackfill(id="bfl_1"), level=level
+    )
+    apply(log.state, log.index + 1, entry)
+    assert log.state.backfills["bfl_1"].open == remaining
+    assert {first.id, "exe_manual"} <= log.state.executions.keys()
 
 
 def test_an_edit_of_the_schedule_ends_it_and_another_edit_does_not() -> None:
