@@ -32,6 +32,9 @@ class Hands:
         self.sent += [request.execution.id for request in requests]
         self.urls += [request.job.spec.url for request in requests]
 
+    def expect(self, jobs: list[Any]) -> None:
+        self.told += [f"expect {job.name}" for job in jobs]
+
     def cancel(self, execution_id: str) -> None:
         self.told.append(f"cancel {execution_id}")
 
@@ -100,3 +103,16 @@ def test_a_step_is_sent_as_it_was_when_its_run_began() -> None:
     going = Going("exe_1", "load", -1, step_job_id("job_a", "load"))
     led.do(AdvanceWorkflows(epoch=1, going=(going,)))
     assert led.hands.urls == ["http://h/before"]
+
+
+def test_the_worker_is_not_asked_to_prepare_a_workflow() -> None:
+    """A workflow has no protocol of its own, so the worker would log a warning at every fire."""
+    led = Led()
+    document = {"kind": "workflow", "name": "nightly", "nodes": {"start": {"type": "trigger"}}}
+    workflow = NewJob(
+        id="job_nightly", spec=parse_job(as_job(document))[0], enabled=True, next_us=None
+    )
+    led.do(CreateJobs(jobs=(workflow, new_job())))
+    hands: Any = Hands()
+    DispatchFeed(led.replica.view, hands, lambda: 1).expect(["job_nightly", "job_backup"])
+    assert hands.told == ["expect backup"]
