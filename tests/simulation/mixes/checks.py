@@ -217,8 +217,8 @@ class Alerting(Check):
     def __init__(self) -> None:
         self._failures: dict[str, tuple[Job, Instant]] = {}
         """When each job last failed, missed its ping or was skipped for the third time in a row."""
-        self._failing: dict[str, tuple[Instant, Instant]] = {}
-        """The fire time and the end of the first failure from which a job has not recovered."""
+        self._failing: dict[str, Instant] = {}
+        """When each job first failed since its latest success."""
         self._succeeded: dict[str, Instant] = {}
         self._skips = Counter[str]()
         self._incidents: dict[tuple[str, int], Incident] = {}
@@ -229,8 +229,7 @@ class Alerting(Check):
             case ExecutionEnded(status=Status.SUCCESS, execution=run, job=job):
                 self._succeeded[job.id] = max(run.scheduled_us, self._succeeded.get(job.id, 0))
                 self._skips.pop(job.id, None)
-                if job.id in self._failing and run.scheduled_us >= self._failing[job.id][0]:
-                    del self._failing[job.id]
+                self._failing.pop(job.id, None)
             case ExecutionEnded(status=Status.FAILED | Status.UNKNOWN, execution=run, job=job):
                 self._fail(job, run.scheduled_us, at)
             case FiresSkipped(job=job, reason=reason) if reason.startswith("missed"):
@@ -248,7 +247,7 @@ class Alerting(Check):
     def _fail(self, job: Job, fire_us: Instant, at: Instant) -> None:
         self._failures[job.id] = job, at
         if not is_step(job.id) and fire_us > self._succeeded.get(job.id, 0):
-            self._failing.setdefault(job.id, (fire_us, at))
+            self._failing.setdefault(job.id, at)
 
     def _skip(self, job: Job, reason: str, at: Instant) -> None:
         if reason.startswith(("dependencies", "no room")):
@@ -262,7 +261,7 @@ class Alerting(Check):
         covered = {job for other in self._incidents.values() if other.is_open for job in other.jobs}
         for job in incident.jobs:
             # A failure of the last second may not have reached the leader yet.
-            if job in self._failing and self._failing[job][1] < incident.resolved_us - SECOND_US:
+            if job in self._failing and self._failing[job] < incident.resolved_us - SECOND_US:
                 hold(job in covered, f"alerts: {incident.key} is resolved while {job} still fails")
 
     def on_message(self, incident: Incident, message: Message) -> None:
