@@ -24,7 +24,8 @@ from engine.model.job import HEARTBEAT, Document, Job
 
 router = ApiRouter(prefix="/api/v1/heartbeats", tags=["heartbeats"], needs="job:read")
 
-_OUTPUT: Final = {"requestBody": {"content": {"text/plain": {"schema": {"type": "string"}}}}}
+_BYTES: Final = {"schema": {"type": "string", "format": "binary"}}
+_OUTPUT: Final = {"requestBody": {"content": {"application/octet-stream": _BYTES}}}
 _NEW_ONLY: Final = "Applies only if the ping creates the job."
 
 
