@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-import orjson
+import msgspec
 
 TRACEPARENT: Final = "traceparent"
 """The name of the HTTP header, and of the CloudEvents attribute."""
@@ -26,4 +26,4 @@ def traceparent_of_events(events: Sequence[str]) -> str:
     """The trace context of the last of these CloudEvents, which are given as JSON."""
     if not events or TRACEPARENT not in events[-1]:
         return ""
-    return valid_traceparent(orjson.loads(events[-1]).get(TRACEPARENT))
+    return valid_traceparent(msgspec.json.decode(events[-1]).get(TRACEPARENT))
