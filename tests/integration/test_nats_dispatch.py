@@ -93,8 +93,9 @@ def test_the_reason_is_what_the_server_or_the_system_said(
     result = bench.sent(**how)
     assert reason in result.error
     assert bool(reason) is bool(result.error)
-    # None of these had an effect, so that a job which is sent at most once is tried again.
-    assert not result.error or not result.is_doubtful
+    # These had no effect, so an at_most_once job is retried. But a client that cannot subscribe
+    # to the reply may already have published its request.
+    assert not result.is_doubtful or how.get("user") == "deaf"
     assert not caplog.records
 
 

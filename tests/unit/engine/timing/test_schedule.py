@@ -333,7 +333,7 @@ def test_the_calendar_holds_in_far_centuries() -> None:
 def test_the_page_on_schedules_names_each_descriptor() -> None:
     page = (Path(__file__).parents[4] / "docs" / "reference" / "schedules.md").read_text()
     named = set(re.findall(r"`(@[a-z]+)", page))
-    assert named == {*DESCRIPTORS, "@every", "@at", "@reboot"}
+    assert named == {*DESCRIPTORS, "@every", "@at", "@manually", "@reboot"}
 
 
 @pytest.mark.parametrize(
