@@ -45,7 +45,8 @@ class Relay:
     async def _cut(self) -> None:
         self._server.close()
         for writer in self._writers:
-            writer.transport.abort()
+            with suppress(AttributeError):  # a closed TLS transport, in Python 3.11.2
+                writer.transport.abort()
         self._writers.clear()
 
     async def _carry(self, near: asyncio.StreamReader, back: asyncio.StreamWriter) -> None:

@@ -109,6 +109,7 @@ class Aws(Peer):
 
     def __init__(self, port: int):
         super().__init__(port)
+        self.trust(1_000)  # an earlier server in this process may have turned authentication on
         iam = self._client("iam", "x", "x")
         name = f"jobs-{port}"  # moto has one account for all servers of a process
         iam.create_user(UserName=name)
