@@ -87,6 +87,7 @@ class DispatchFeed:
     def expect(self, jobs: Sequence[JobId]) -> None:
         """Have the worker make ready what it can of jobs that are about to fire."""
         known = [job for job in map(self._view.job, jobs) if job is not None]
+        # Heartbeats and workflows have no dispatcher; searching for one imports every protocol.
         self._worker.expect([job for job in known if job.spec.has_target])
         for secrets in {job.spec.secrets for job in known if job.spec.secrets}:
             with contained("secret", ", ".join(secrets)):

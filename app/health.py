@@ -134,7 +134,7 @@ def wait_alarms(view: View, now_us: Instant, limit_us: int) -> Iterator[str]:
     for subject in sorted(waits)[:WAIT_ALARMS_MAX]:
         yield (
             f"runs wait unusually long for {subject}: {waits[subject]} waiting for more than "
-            f"{format_duration(limit_us)}; chronosctl why shows what a job waits for"
+            f"{format_duration(limit_us)}; see chronosctl execution list --status pending"
         )
 
 

@@ -7,11 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 
 from app.backups.asked import Errand, Found, Trial
 from app.backups.pieces import Chain, Piece, chains_of
-from app.backups.restoring import entries, load
+from app.backups.restoring import entries, load, load_rows
 from app.backups.storage import PlaceFault, Storage
 from engine.core.errors import CorruptData, InvalidDocument, Problem
 from engine.history.transfer import unpack
@@ -51,8 +52,7 @@ def try_out(folder: Path, trial: Trial) -> Iterator[Found]:
             raise CorruptData(f"{point.name} is not what the log makes of {before[-1].name}")
         for piece in chain.rows:
             if piece.after >= (before[-1].upto if before else 0):
-                with storage.local(f"{chain.name}/{piece.name}") as path:
-                    unpack(path.read_bytes(), piece.after)
+                load_rows(storage, chain.name, piece, partial(unpack, watermark=piece.after))
         yield Found(point.name, 0)
 
 

@@ -158,7 +158,10 @@ class Way(NamedTuple):
             until_us = last_us
         known = [one for one in chains if one.states[0].at_us <= until_us]
         if not known or until_us > last_us:
-            raise NotThere(f"it has {rfc3339(first_us)} to {rfc3339(last_us)}")
+            raise NotThere(
+                f"the backup does not cover {rfc3339(until_us)}; "
+                f"choose a time from {rfc3339(first_us)} to {rfc3339(last_us)}"
+            )
         chain = known[-1]
         state = [one for one in chain.states if one.at_us <= until_us][-1]
         log = chain.log_behind(state)

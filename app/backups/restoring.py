@@ -60,8 +60,7 @@ def restore(
     history.start()
     try:
         for piece in way.rows:
-            with storage.local(f"{way.chain}/{piece.name}") as path:
-                history.import_range(path.read_bytes())
+            load_rows(storage, way.chain, piece, history.import_range)
         replica = Replica(watermark=lambda: history.watermark, on_gap=_lacks)
         replica.subscribe(history.project)
         load(storage, way.chain, way.state, replica.restore)
@@ -144,6 +143,19 @@ def load(
                 take(state, last[1])
         except SnapshotDamaged as error:
             raise CorruptData(f"{piece.name} is damaged: {error}") from error
+
+
+def load_rows(storage: Storage, chain: str, piece: Piece, take: Callable[[bytes], object]) -> None:
+    """Pass the history rows of a piece to `take`.
+
+    Raises:
+        CorruptData: the file is damaged; the message names it.
+    """
+    with storage.local(f"{chain}/{piece.name}") as path:
+        try:
+            take(path.read_bytes())
+        except CorruptData as error:
+            raise CorruptData(f"cannot read {chain}/{piece.name}: {error}") from error
 
 
 def _lacks(held: int, through: int) -> None:

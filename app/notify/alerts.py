@@ -249,7 +249,8 @@ def _failed(event: ExecutionEnded, seen: Instant) -> Alert:
 def _run_alert(job: Job, run: Execution, cause: str, seen: Instant, *, is_down: bool) -> Alert:
     """The alert for a run that failed, or that waits for its target."""
     group = None
-    if target := server_reached(job.spec):
+    # A run that failed before its first attempt, as in a deadlock, says nothing about its target.
+    if (run.attempt_started_us or run.awaits) and (target := server_reached(job.spec)):
         title, waits = f"Jobs that call {target} fail", bool(run.awaits)
         group = Group(f"failed:{target}", title, target, is_down or waits, is_certain=waits)
     return _job_alert(

@@ -6,25 +6,47 @@ import re
 from typing import Final
 
 from engine.core.ids import ExecutionId
+from engine.dispatch.dispatcher import WorkerLimits
 from engine.history.queries import Queries
 from engine.history.readable import Readable
+from engine.model.job import Document
 from engine.state.view import View
 
 HISTORY_WAIT_S: Final = 2.0
 LINES_MAX: Final = 20
 BYTES_MAX: Final = 1_500
 """Leaves room for the rest of the message at services that accept 4 KiB."""
+TRUNCATED: Final = "… (truncated)"
+_RECORDED_BYTES: Final = WorkerLimits().response_bytes_max
 _UNPRINTABLE: Final = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]|[\x00-\x08\x0b-\x1f\x7f-\x9f]")
 
 
 def recorded_output(history: Readable, view: View, run: ExecutionId) -> str:
     """The output or response of a run's last attempt. Blocks.
 
-    It is read from the history so that the replicated state holds no output.
+    It is read from the history so that the replicated state holds no output. The end of a long
+    response is not recorded, so only its first lines are returned.
     """
     history.wait_for(view.applied_index, HISTORY_WAIT_S)
     attempts = Queries(history).attempts(run)
-    return str(attempts[-1]["response"] or "") if attempts else ""
+    if not attempts:
+        return ""
+    response = str(attempts[-1]["response"] or "")
+    return _first_lines(response) if _may_be_truncated(attempts[-1], response) else response
+
+
+def _may_be_truncated(attempt: Document, response: str) -> bool:
+    """Whether an attempt received an HTTP response that reaches the limit of what is recorded."""
+    details = (step["detail"] for step in attempt["steps"])
+    sizes = [detail.get("bytes", 0) for detail in details if "http" in detail]
+    return bool(response and sizes) and max(sizes[-1], len(response)) >= _RECORDED_BYTES
+
+
+def _first_lines(response: str) -> str:
+    """The beginning of a response, marked as truncated and short enough for `output_tail`."""
+    lines = "\n".join(printable(response).split("\n")[:LINES_MAX])
+    head = lines.encode(errors="replace")[: BYTES_MAX - len(TRUNCATED.encode())]
+    return head.decode(errors="ignore").rstrip() + TRUNCATED
 
 
 def printable(text: str) -> str:

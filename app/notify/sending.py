@@ -25,7 +25,7 @@ from engine.state.view import View
 
 JOBS_SHOWN: Final = 10
 CAUSE_SHOWN: Final = 500
-OUTPUT_HEADING: Final = "\n\nEnd of the output:\n"
+OUTPUT_HEADING: Final = "\n\nOutput:\n"
 BEGINS: Final = {
     News.OPENED: "",
     News.UPDATED: "More jobs affected: ",

@@ -15,7 +15,7 @@ from engine.history.queries import Queries
 from engine.history.readable import Readable
 from engine.history.workflow_records import RunRecords, records_of
 from engine.history.workflow_steps import PastStep, steps_of
-from engine.model.checkpoint import NO_ENTRY, Checkpoint, index_key, reusable
+from engine.model.checkpoint import NO_ENTRY, Checkpoint, index_key, reusable, stale_readers
 from engine.model.job import Document, Guarantee, Job
 from engine.model.workflow import graph_of, job_run_by, step_job
 from engine.state.view import View
@@ -140,6 +140,12 @@ class ResumePlanner:
         failed = [node for node in incomplete if node in work.keys]
         compensated = [node for node, by in graph.undoing.items() if work.had_effect(by)]
         checkpoint = reusable(done, graph, failed, compensated, restart_from)
+        for node in sorted(filter(work.had_effect, stale_readers(graph, compensated))):
+            if (reader := self._job_of(job, node)) and reader.spec.has_at_most_once_request:
+                risks.append(
+                    f"step {node} is at_most_once and would run again, "
+                    "because it used the output of a compensated step"
+                )
         inputs = records.start.inputs
         declared = {name: value for name, value in inputs.items() if name in graph.workflow.inputs}
         return ResumePlan(checkpoint, declared, risks)

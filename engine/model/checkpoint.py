@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections import Counter
+import re
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from graphlib import TopologicalSorter
 from hashlib import blake2b
@@ -13,11 +14,16 @@ from msgspec import field, structs
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Value
+from engine.model.targets.workflow import expressions_of
 from engine.model.workflow import Graph
 
 NO_ENTRY: Final = ""
 """The entry key of a step that does not fan out."""
 _COMPUTED: Final = ("condition", "transform")
+_OUTPUT_REFERENCE: Final = re.compile(
+    r"""(?<![\w.])steps\s*(?:\.\s*(\w+)\b|\[\s*["']([\w-]+)["']\s*\])"""
+    r"(?!\s*\.\s*(?:status|error)\b)"
+)
 
 
 class Checkpoint(Value, frozen=True, kw_only=True):
@@ -76,7 +82,8 @@ def reusable(
     """
     succeeded = {*done.steps, *done.entries}.difference(failed)
     repeated = graph.behind(restart_from) or follow_ups(graph, failed, succeeded)
-    repeated |= {*compensated, *_computed_after(graph, compensated)}
+    outdated = {*compensated, *stale_readers(graph, compensated)}
+    repeated |= outdated | _computed_after(graph, outdated)
     valid = graph.nodes.keys() - repeated - {*graph.undoing.values()}
     return structs.replace(
         done,
@@ -84,6 +91,23 @@ def reusable(
         entries={name: outputs for name, outputs in done.entries.items() if name in valid},
         sub_runs={name: runs for name, runs in done.sub_runs.items() if name in valid},
     )
+
+
+def stale_readers(graph: Graph, compensated: Collection[str]) -> set[str]:
+    """The other steps that read the output of a compensated step, directly or through others."""
+    if not compensated:
+        return set()
+    readers = defaultdict[str, set[str]](set)
+    for name, node in graph.nodes.items():
+        for expression in () if node.compensates else expressions_of(node):
+            for dotted, quoted in _OUTPUT_REFERENCE.findall(expression):
+                readers[dotted or quoted].add(name)
+    found, waiting = set[str](), [*compensated]
+    while waiting:
+        new = readers[waiting.pop()] - found
+        found |= new
+        waiting += new
+    return found.difference(compensated)
 
 
 def follow_ups(graph: Graph, failed: Collection[str], succeeded: Collection[str]) -> set[str]:

@@ -315,6 +315,11 @@ class JobSpec(Value, frozen=True, kw_only=True):
         return tuple(self.steps.values()) if self.is_workflow else (self,)
 
     @property
+    def has_at_most_once_request(self) -> bool:
+        """Whether its own request, or that of any of its steps, is `at_most_once`."""
+        return any(part.guarantee is Guarantee.AT_MOST_ONCE for part in (self, *self.parts))
+
+    @property
     def labels(self) -> tuple[str, ...]:
         """Those of the worker that runs it, such as `host=db1`; none where the leader does."""
         if self.target is None or self.target.protocol != COMMAND:

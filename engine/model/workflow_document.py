@@ -17,7 +17,16 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.model.asked import shown_options
 from engine.model.checked import problem_of
 from engine.model.inputs import misplaced
-from engine.model.job import COMMAND, HEARTBEAT, WORKFLOW, Concurrency, Document, JobSpec, Target
+from engine.model.job import (
+    COMMAND,
+    HEARTBEAT,
+    WORKFLOW,
+    Concurrency,
+    Document,
+    Guarantee,
+    JobSpec,
+    Target,
+)
 from engine.model.reader import one_of
 from engine.model.redaction import HIDDEN
 from engine.model.target_document import TYPES, webhook_document
@@ -86,7 +95,7 @@ def read_steps(workflow: JobSpec, target: Target, read: ReadJob) -> dict[str, Jo
             if node.type in CONFIGS:
                 _check_own(node)
             else:
-                request = _request(name, node, workflow.namespace, read)
+                request = _request(name, node, workflow, read)
                 steps[name] = structs.replace(request, name=f"{workflow.name}.{name}")
         except InvalidDocument as error:
             place = f"nodes.{name}"
@@ -125,8 +134,8 @@ def _check_own(node: Node) -> None:
         raise InvalidDocument(problems)
 
 
-def _request(name: str, node: Node, namespace: str, read: ReadJob) -> JobSpec:
-    """The job that a step is by itself."""
+def _request(name: str, node: Node, workflow: JobSpec, read: ReadJob) -> JobSpec:
+    """The job that a step is by itself. It inherits `at_most_once` unless it sets a guarantee."""
     protocol = "command" if node.type == SCRIPT else node.type
     if protocol not in TYPES or protocol in _NO_STEPS:
         hint = one_of(node.type, STEPS)
@@ -134,6 +143,9 @@ def _request(name: str, node: Node, namespace: str, read: ReadJob) -> JobSpec:
     given = {field: getattr(node, field) for field in OF_JOBS if getattr(node, field)}
     if node.semaphores:
         given["semaphores"] = [*node.semaphores]
+    if workflow.guarantee is Guarantee.AT_MOST_ONCE:
+        given.setdefault("guarantee", workflow.guarantee.value)
+    namespace = workflow.namespace
     what = {"dispatch": {"type": protocol, protocol: node.config}}
     document = {"name": name.lstrip("_-") or "step", "namespace": namespace, "schedule": MANUALLY}
     try:

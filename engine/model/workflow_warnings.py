@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from graphlib import TopologicalSorter
+from typing import Final
 
 from engine.core.durations import format_duration, parse_duration
 from engine.core.errors import Problem
-from engine.model.job import JobSpec
+from engine.model.job import Guarantee, JobSpec
 from engine.model.targets import options_of
 from engine.model.targets.workflow import Node, WorkflowSteps
-from engine.model.workflow import Graph
+from engine.model.workflow import Graph, job_run_by
+
+STEPS_SHOWN: Final = 5
 
 
 def workflow_warnings(spec: JobSpec) -> list[Problem]:
@@ -19,7 +22,21 @@ def workflow_warnings(spec: JobSpec) -> list[Problem]:
     if not isinstance(steps, WorkflowSteps):
         return []
     graph = Graph(steps)
-    return [*_waits_beyond_timeout(graph, spec.timeout_us), *_bypassed_conditions(graph)]
+    return [
+        *_waits_beyond_timeout(graph, spec.timeout_us),
+        *_bypassed_conditions(graph),
+        *_guarantee_not_inherited(spec, graph),
+    ]
+
+
+def _guarantee_not_inherited(spec: JobSpec, graph: Graph) -> Iterator[Problem]:
+    """The steps of an `at_most_once` workflow that run another job, which has its own guarantee."""
+    if spec.guarantee is not Guarantee.AT_MOST_ONCE:
+        return
+    if names := [name for name in graph.nodes if job_run_by(spec, name)]:
+        shown = ", ".join(names[:STEPS_SHOWN]) + (", ..." if len(names) > STEPS_SHOWN else "")
+        reason = f"at_most_once does not apply to steps that run another job or workflow: {shown}"
+        yield Problem("guarantee", reason, "set the guarantee on those jobs and workflows")
 
 
 def _waits_beyond_timeout(graph: Graph, timeout_us: int) -> Iterator[Problem]:

@@ -13,10 +13,12 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from engine.core.clock import SECOND_US
+from engine.core.durations import format_duration
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Record
 from engine.guard.places import Places
 from engine.model.execution import Execution, Status
+from engine.model.job import Job
 from engine.state.broadcast import PIN, pinned_worker
 
 if TYPE_CHECKING:
@@ -170,6 +172,19 @@ def overdue(execution: Execution, at: Instant) -> str:
         return f"nobody reported its end within {took_s:g} s"
     if lease.silence_us and at - lease.heard_us > lease.silence_us:
         return f"nothing was heard of it for {lease.silence_us / SECOND_US:g} s"
+    return ""
+
+
+def exceeded_timeout(execution: Execution, job: Job, at: Instant) -> str:
+    """The error for a workflow run or an accepted request that is past its timeout, or else ""."""
+    lease = execution.lease
+    if lease is None or not 0 < lease.until_us < at:
+        return ""
+    timeout = format_duration(lease.until_us - execution.attempt_started_us)
+    if job.spec.is_workflow:
+        return f"the workflow did not finish within its timeout of {timeout}"
+    if job.spec.webhook.accepted is not None:
+        return f"the target reported no final status within the accepted.timeout of {timeout}"
     return ""
 
 

@@ -19,6 +19,7 @@ from app.backups.storage import Storage
 from app.observe.backups import STALLED_US, backup_alarms
 from app.plugins.files import ModuleFiles
 from engine.core.clock import SystemClock
+from engine.core.errors import CorruptData
 from engine.history.store import History
 from engine.raft.pysync import snapshots
 from engine.raft.replica import Replica
@@ -139,8 +140,12 @@ async def test_any_moment_is_restored_and_equal_to_what_was(tmp_path: Path) -> N
     assert jobs_of(tmp_path / "between") == {"first", "second"}
     assert ModuleFiles(tmp_path / "latest" / "plugins").read(digest) == plugin()
     assert not (tmp_path / "between" / "plugins").exists()
-    with pytest.raises(NotThere, match="it has"):
+    with pytest.raises(NotThere, match="does not cover 1970"):
         put_back("never", 1)
+    rows = min(place.glob("*/rows-*"))
+    rows.write_bytes(rows.read_bytes()[:-1])
+    with pytest.raises(CorruptData, match=rows.name):
+        await asyncio.to_thread(put_back, "truncated")
 
 
 def chains(place: Path) -> list[Path]:

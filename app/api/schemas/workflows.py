@@ -17,6 +17,7 @@ class WorkflowDocument(JobDocument):
 
     kind: Literal["workflow"] = "workflow"
     schedule: str = Field("@manually", description="As of a job; without one it is run by hand.")
+    timeout: str = Field("24h", description="For the whole run, including delays and approvals.")
     inputs: dict[str, Any] = Field({}, description="What a run can be given, with its defaults.")
     variables: dict[str, Any] = Field({}, description="What all steps know.")
     nodes: dict[str, Node]

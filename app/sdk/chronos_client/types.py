@@ -8674,6 +8674,7 @@ class WorkflowDocument(TypedDict):
     dispatch: NotRequired[Dispatch | None]
     retry_policy: NotRequired[RetryPolicy]
     timeout: NotRequired[str]
+    """For the whole run, including delays and approvals."""
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
     """What is done where nobody knows whether an attempt had its effect."""

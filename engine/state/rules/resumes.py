@@ -5,10 +5,17 @@ from __future__ import annotations
 from typing import Any, Final
 
 from engine.core.ids import ExecutionId
-from engine.model.checkpoint import NO_ENTRY, Checkpoint, entry_keys, index_key, reusable
+from engine.model.checkpoint import (
+    NO_ENTRY,
+    Checkpoint,
+    entry_keys,
+    index_key,
+    reusable,
+    stale_readers,
+)
 from engine.model.execution import Execution, Part, Status
 from engine.model.job import Guarantee, Job
-from engine.model.workflow import Step, StepStatus, graph_of
+from engine.model.workflow import Step, StepStatus, graph_of, job_run_by
 from engine.state.flows import Flow, Items
 from engine.state.messages import Rejected
 from engine.state.messages.executions import ExecutionEnded, TriggerJob
@@ -102,7 +109,22 @@ def remember_for_retry(state: State, flow: Flow, event: ExecutionEnded) -> None:
     enclosing = state.lineage(state.executions[part.run])
     if any(state.job_of(run).spec.retry_policy.max_attempts > 1 for run in enclosing):
         key = NO_ENTRY if part.item < 0 else _keys(flow.items[part.node])[part.item]
-        flow.sub_runs.setdefault(part.node, {})[key] = _checkpoint(inner, step, event.job)
+        graph, done = graph_of(event.job), _finished_work(inner, step, event.job)
+        succeeded = {*done.steps, *(name for name, outputs in done.entries.items() if outputs)}
+        compensated = [name for name in inner.undone if graph.undoing[name] in succeeded]
+        checkpoint = reusable(done, graph, inner.failed, compensated)
+        flow.sub_runs.setdefault(part.node, {})[key] = checkpoint
+        repeated = stale_readers(graph, compensated) & succeeded
+        if any(_is_at_most_once(state, event.job, name) for name in repeated):
+            flow.in_doubt = part.node
+
+
+def _is_at_most_once(state: State, workflow: Job, node: str) -> bool:
+    """Whether a step, or the job that it runs, sends an `at_most_once` request."""
+    namespace, _, name = job_run_by(workflow.spec, node).partition("/")
+    job = state.jobs.get(state.by_name.get(namespace, {}).get(name, ""))
+    spec = job.spec if job else workflow.spec.steps.get(node)
+    return spec is not None and spec.has_at_most_once_request
 
 
 def _keys(items: Items) -> list[str]:
@@ -111,9 +133,9 @@ def _keys(items: Items) -> list[str]:
     return items.keys
 
 
-def _checkpoint(flow: Flow, run: Execution, workflow: Job) -> Checkpoint:
-    """The reusable work of a run that is ending."""
-    graph, entries = graph_of(workflow), dict(flow.known_entries)
+def _finished_work(flow: Flow, run: Execution, workflow: Job) -> Checkpoint:
+    """Everything that succeeded in a run that is ending."""
+    entries = dict(flow.known_entries)
     for name, items in flow.items.items():
         unfinished = items.left | items.failed | items.open
         keyed = enumerate(_keys(items))
@@ -123,7 +145,7 @@ def _checkpoint(flow: Flow, run: Execution, workflow: Job) -> Checkpoint:
         for name, step in (flow.known | flow.steps).items()
         if step.status is StepStatus.SUCCESS and name not in entries
     }
-    done = Checkpoint(
+    return Checkpoint(
         run=run.id,
         job_id=workflow.id,
         scheduled_us=flow.scheduled_us or run.scheduled_us,
@@ -131,6 +153,3 @@ def _checkpoint(flow: Flow, run: Execution, workflow: Job) -> Checkpoint:
         entries=entries,
         sub_runs=flow.sub_runs,
     )
-    undoing = {name: graph.undoing[name] for name in flow.undone}
-    compensated = [name for name, by in undoing.items() if by in steps or entries.get(by)]
-    return reusable(done, graph, flow.failed, compensated)

@@ -46,6 +46,7 @@ from engine.state.state import State
 from engine.state.workers import (
     FORGOTTEN_US,
     Worker,
+    exceeded_timeout,
     forsaken,
     lines_for,
     next_for,
@@ -280,6 +281,8 @@ def end_leases(state: State, command: EndLeases, context: Context) -> Decision:
         if context.level >= 4 and is_node_command(execution, state.sent_by(execution)):
             yield from lose_attempt(state, execution, context)
         else:
+            if context.level >= 4:
+                error = exceeded_timeout(execution, job, at) or error
             yield from time_out(state, execution, error, context)
     return Accepted(value=ended)
 

@@ -27,13 +27,14 @@ class Hands:
         self.sent: list[str] = []
         self.urls: list[str] = []
         self.told: list[str] = []
+        self.expected = []
+
+    def expect(self, jobs):
+        self.expected += [job.name for job in jobs]
 
     def submit(self, requests: list[Any]) -> None:
         self.sent += [request.execution.id for request in requests]
         self.urls += [request.job.spec.url for request in requests]
-
-    def expect(self, jobs: list[Any]) -> None:
-        self.told += [f"expect {job.name}" for job in jobs]
 
     def cancel(self, execution_id: str) -> None:
         self.told.append(f"cancel {execution_id}")
@@ -49,7 +50,8 @@ class Led:
         self.hands = Hands()
         self.replica = Replica(watermark=lambda: 1 << 60, on_gap=lambda _held, _through: None)
         hands: Any = self.hands
-        self.replica.subscribe(DispatchFeed(self.replica.view, hands, lambda: 1).take)
+        self.feed = DispatchFeed(self.replica.view, hands, lambda: 1)
+        self.replica.subscribe(self.feed.take)
         self.heard: list[Committed] = []
         self.replica.subscribe(self.heard.append)
         self.do(ClaimLeadership(node="n1", nonce="1"))
@@ -105,14 +107,14 @@ def test_a_step_is_sent_as_it_was_when_its_run_began() -> None:
     assert led.hands.urls == ["http://h/before"]
 
 
-def test_the_worker_is_not_asked_to_prepare_a_workflow() -> None:
-    """A workflow has no protocol of its own, so the worker would log a warning at every fire."""
-    led = Led()
-    document = {"kind": "workflow", "name": "nightly", "nodes": {"start": {"type": "trigger"}}}
-    workflow = NewJob(
-        id="job_nightly", spec=parse_job(as_job(document))[0], enabled=True, next_us=None
+def test_jobs_without_a_dispatcher_are_not_prepared_for_dispatch():
+    documents = (
+        {"name": "beat", "schedule": "@hourly", "dispatch": {"type": "heartbeat", "heartbeat": {}}},
+        as_job({"name": "flow", "nodes": {"start": {"type": "trigger"}}}),
     )
-    led.do(CreateJobs(jobs=(workflow, new_job())))
-    hands: Any = Hands()
-    DispatchFeed(led.replica.view, hands, lambda: 1).expect(["job_nightly", "job_backup"])
-    assert hands.told == ["expect backup"]
+    specs = [parse_job(document)[0] for document in documents]
+    jobs = [NewJob(id=f"job_{job.name}", spec=job, enabled=True, next_us=None) for job in specs]
+    led = Led()
+    led.do(CreateJobs(jobs=(*jobs, new_job())))
+    led.feed.expect(["job_beat", "job_flow", "job_backup"])
+    assert led.hands.expected == ["backup"]

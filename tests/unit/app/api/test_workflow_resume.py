@@ -122,6 +122,39 @@ async def test_a_step_runs_again_if_it_was_compensated(workflows, broken, repeat
     assert workflows.called == repeated
 
 
+@pytest.mark.parametrize("guarantee", ["at_least_once", "at_most_once"])
+async def test_steps_that_read_a_compensated_output_run_again(workflows, guarantee):
+    nodes = {
+        "mk": call("mk"),
+        "undo": call("undo", compensates="mk"),
+        "use": call("use${{ steps.mk.output }}", guarantee=guarantee),
+        "next": call("next${{ steps['use'].output }}"),
+        "mkdir": call("mkdir-${{ steps.mk.status }}"),
+        "z": call("z"),
+    }
+    await workflows.create(nodes, "mk -> use", "use -> next", "next -> mkdir", "mkdir -> z")
+    workflows.responses |= {"mk": "1", "use1": "1"}
+    run = await workflows.start(broken="z")
+    workflows.responses |= {"mk": "2", "use2": "2"}
+    if is_risky := guarantee == "at_most_once":
+        assert "step use is at_most_once and would run again" in await workflows.rejection(run)
+    await workflows.resume(run, force=is_risky)
+    assert workflows.called == ["mk", "use2", "next2", "z"]
+
+
+async def test_own_steps_inherit_at_most_once_and_other_steps_produce_a_warning(workflows, door):
+    await workflows.create({"a": call("a")}, name="inner")
+    nodes = {
+        "pay": call("pay"),
+        "read": call("read", guarantee="at_least_once"),
+        "sub": {"type": "sub_workflow", "config": {"workflow": "inner"}},
+    }
+    response = await workflows.create(nodes, guarantee="at_most_once")
+    assert "another job or workflow: sub" in response.headers["X-Chronos-Warnings"]
+    steps = door.store.view.job("default/nightly").spec.steps
+    assert (steps["pay"].guarantee, steps["read"].guarantee) == ("at_most_once", "at_least_once")
+
+
 async def test_a_resumed_run_cleans_up_again_and_keeps_the_scheduled_time(workflows):
     await workflows.create({"a": call("${{ run.scheduled_time }}")}, name="inner")
     tidy = {"type": "sub_workflow", "config": {"workflow": "inner"}}

@@ -377,7 +377,8 @@ def accepted(run: str, log: Log, **lease: Any) -> RecordExecutions:
 
 
 def begun() -> tuple[Log, str]:
-    log = Log().with_jobs(new_job("a", retry_policy={"max_attempts": 1}))
+    webhook = {"url": "http://h/", "accepted": {"timeout": "1m"}}
+    log = Log().with_jobs(new_job("a", retry_policy={"max_attempts": 1}, webhook=webhook))
     log.now = 10 * SECOND
     claim_ = Fire("job_a", 1, 10 * SECOND, 20 * SECOND)
     (run,) = log.ok(StartExecutions(epoch=lead(log), fires=(claim_,)))
@@ -418,7 +419,7 @@ def test_a_target_may_report_before_it_has_answered() -> None:
 
 
 @pytest.mark.parametrize(
-    ("seconds", "error"), [(11, "nothing was heard of it for 10 s"), (61, "within 60 s")]
+    ("seconds", "error"), [(11, "nothing was heard of it for 10 s"), (61, "accepted.timeout of 1m")]
 )
 def test_a_target_that_is_silent_or_too_slow_has_failed(seconds: int, error: str) -> None:
     log, run = begun()

@@ -174,3 +174,22 @@ def test_a_retry_never_sends_an_ambiguous_at_most_once_step_again():
     retry(flows)
     assert not flows.sent
     assert "not retried, because step sub may have had its effect" in flows.end("exe_1").reason
+
+
+def test_a_retry_does_not_repeat_an_at_most_once_step_that_read_a_compensated_output():
+    flows = Flows(lambda name, _run: None if name == "ship" else "ok")
+    config = {"url": "http://h/${{ steps.reserve.output }}"}
+    nodes = {name: SAGA[name] for name in ("reserve", "release", "ship")}
+    nodes["pay"] = {"type": "http", "config": config, "guarantee": "at_most_once"}
+    flows.workflow(nodes, "reserve -> pay", "pay -> ship", name="inner")
+    flows.workflow({"sub": {"type": "sub_workflow", "config": {"workflow": "inner"}}}, **TWICE)
+    flows.begin()
+    retry(flows)
+    assert names(flows) == ["reserve", "pay", "ship", "release"]
+    assert "not retried, because step sub may have had its effect" in flows.end("exe_1").reason
+
+
+def test_the_error_of_a_timed_out_run_names_the_timeout():
+    flows = waiting_saga()
+    time_out(flows)
+    assert "did not finish within its timeout of 1h" in flows.end("exe_1").reason
