@@ -37,6 +37,10 @@ INTENDED = {
     "300809ae": {
         # The default is still the node's own version.
         "GET /api/v1/fleet/order > version has another default",
+        # A workflow's default timeout always was 24h, but the document gave that of a job.
+        "POST /api/v1/workflows > body.timeout has another default",
+        "POST /api/v1/workflows/plan > body.timeout has another default",
+        "PUT /api/v1/workflows/{ref} > body.timeout has another default",
     },
 }
 """Differences that break no program, each with the reason."""
