@@ -34,7 +34,7 @@ def test_each_node_shows_what_came_to_any_of_them(tmp_path: Path) -> None:
             assert shown == [one.name for one in (first, second, third)]
 
         heard: list[Any] = []
-        asked = {"after": sent, "wait": "60s"}
+        asked = {"after": [*sent], "wait": "60s"}
 
         def listen() -> None:
             url = second.url + CAPTURES
