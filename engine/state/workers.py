@@ -180,10 +180,11 @@ def exceeded_timeout(execution: Execution, job: Job, at: Instant) -> str:
     lease = execution.lease
     if lease is None or not 0 < lease.until_us < at:
         return ""
-    timeout = format_duration(lease.until_us - execution.attempt_started_us)
     if job.spec.is_workflow:
+        timeout = format_duration(job.spec.timeout_us)
         return f"the workflow did not finish within its timeout of {timeout}"
-    if job.spec.webhook.accepted is not None:
+    if (accepted := job.spec.webhook.accepted) is not None:
+        timeout = format_duration(accepted.timeout_us)
         return f"the target reported no final status within the accepted.timeout of {timeout}"
     return ""
 
