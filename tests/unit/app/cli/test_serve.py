@@ -4,6 +4,7 @@ import json
 import socket
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +22,13 @@ OPENAPI = ROOT / "docs" / "reference" / "openapi.json"
 def chronos(*given: str) -> subprocess.CompletedProcess[str]:
     command = [sys.executable, "-m", "app.cli.serve", *given]
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+
+
+def forked_chronos(*given: str) -> tuple[int, str]:
+    """The exit status and the output of `chronos`, without importing the node again."""
+    with tempfile.NamedTemporaryFile() as log:
+        status = Node.forks.start("app.cli.serve", given, log).wait(PATIENCE_S)
+        return status, log.read().decode()
 
 
 def test_flags_alone_mean_serve() -> None:
@@ -59,11 +67,11 @@ def test_a_node_whose_port_is_taken_says_which_and_ends(tmp_path: Path, taken: s
         address = f"127.0.0.1:{other.getsockname()[1]}"
         flags = {"--http": f"127.0.0.1:{http}", "--raft": f"127.0.0.1:{raft}", taken: address}
         given = [word for flag in flags.items() for word in flag]
-        done = chronos("serve", "--data-dir", str(tmp_path / "data"), *given)
-    assert done.returncode == 1
-    assert len(done.stderr.splitlines()) == 1
-    assert address in done.stderr
-    assert taken in done.stderr
+        status, output = forked_chronos("serve", "--data-dir", str(tmp_path / "data"), *given)
+    assert status == 1
+    assert len(output.splitlines()) == 1
+    assert address in output
+    assert taken in output
 
 
 def test_a_node_that_cannot_keep_its_data_says_so_and_ends(tmp_path: Path) -> None:
@@ -85,11 +93,11 @@ def test_a_file_that_cannot_be_written_is_named_in_one_line(tmp_path: Path) -> N
         ("openapi", "--output", within),
         ("restore", within, "--data-dir", str(tmp_path / "data")),
     ):
-        done = chronos(*given)
-        assert done.returncode == 1, given
-        assert len(done.stderr.splitlines()) == 1, done.stderr
-        assert str(tmp_path / "taken") in done.stderr
-        assert "Errno" not in done.stderr
+        status, output = forked_chronos(*given)
+        assert status == 1, given
+        assert len(output.splitlines()) == 1, output
+        assert str(tmp_path / "taken") in output
+        assert "Errno" not in output
 
 
 def test_a_checked_configuration_is_printed_without_its_secrets(tmp_path: Path) -> None:
@@ -122,11 +130,8 @@ def test_what_is_printed_can_be_read_again(tmp_path: Path) -> None:
         (("dance",), "dance"),
     ],
 )
-def test_wrong_settings_end_with_2_and_a_name(
-    tmp_path: Path, given: tuple[str, ...], word: str
-) -> None:
-    with (tmp_path / "output").open("wb") as log:
-        assert Node.forks.start("app.cli.serve", given, log).wait(PATIENCE_S) == 2
-    output = (tmp_path / "output").read_text()
+def test_wrong_settings_end_with_2_and_a_name(given: tuple[str, ...], word: str) -> None:
+    status, output = forked_chronos(*given)
+    assert status == 2
     assert word in output
     assert "Traceback" not in output
