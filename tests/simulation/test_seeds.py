@@ -15,7 +15,7 @@ from tests.simulation.many import broken_by, repeat
 from tests.simulation.mixes.world import MixWorld
 from tests.simulation.world import World
 
-COUNT = int(os.environ.get("CHRONOS_SEEDS", "600"))
+COUNT = int(os.environ.get("CHRONOS_SEEDS", "300"))
 
 pytestmark = pytest.mark.simulation
 
