@@ -266,7 +266,8 @@ def test_a_broken_file_is_moved_aside_and_the_history_starts_empty(
     target = data / ("history.duckdb.wal" if what == "wal" else "history.duckdb")
     content = bytearray(target.read_bytes())
     if what == "wal":
-        content[len(content) // 2] ^= 0xFF
+        # Inside an entry: DuckDB takes a damaged length field for the end of an unfinished write.
+        content[content.index(b"executions")] ^= 0xFF
     else:
         content[:64] = bytes(64)
     target.write_bytes(content)
