@@ -10,6 +10,7 @@ from __future__ import annotations
 import threading
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 
 import duckdb
 import httpx
@@ -63,6 +64,7 @@ class HistoryFeed:
         self._filling = False
         self._through = 0
         self._stopped = threading.Event()
+        self._writing = threading.Lock()
 
     @property
     def filling(self) -> bool:
@@ -92,8 +94,18 @@ class HistoryFeed:
         supervised_thread("history-backfill", self._fill).start()
 
     def stop(self) -> None:
-        """Give up; the next start finds the rest of the hole again."""
-        self._stopped.set()
+        """Finish the current write and give up; the next start finds the rest of the gap again.
+
+        A thread that is still inside DuckDB or Arrow when Python exits aborts the process.
+        """
+        with self._writing:
+            self._stopped.set()
+
+    def _write(self, write: Callable[[], object]) -> None:
+        """Write to the history, unless the node is stopping."""
+        with self._writing:
+            if not self._stopped.is_set():
+                write()
 
     def _fill(self) -> None:
         began = self._history.watermark
@@ -109,7 +121,7 @@ class HistoryFeed:
         """Older rows may name people who were erased by an entry of the hole."""
         while (erased := self._erased()) and not self._stopped.is_set():
             try:
-                self._history.forget(erased)
+                self._write(partial(self._history.forget, erased))
             except duckdb.Error as error:
                 log.warning("names are not erased yet", error=str(error))
                 self._stopped.wait(RETRY_S)
@@ -132,7 +144,7 @@ class HistoryFeed:
             try:
                 answer = self._ask(url)
                 answer.raise_for_status()
-                self._history.import_range(answer.content)
+                self._write(partial(self._history.import_range, answer.content))
             except (httpx.HTTPError, CorruptData, duckdb.Error) as error:
                 log.warning("no history from this peer", url=url, error=str(error))
             else:

@@ -114,3 +114,28 @@ def test_a_snapshot_taken_while_a_hole_is_filled_knows_where_it_ends() -> None:
     again = Replica(watermark=lambda: 7, on_gap=lambda *gap: gaps.append(gap))
     again.restore(filling.snapshot(), 40)
     assert gaps == [(7, 40), (7, 40)]
+
+
+def test_stop_waits_for_the_range_that_is_being_written(histories, monkeypatch):
+    source, behind = histories
+    for entry in story():
+        source.project(entry)
+    assert source.wait_for(12, 120)
+    peer, import_range = Peer(source, []), behind.import_range
+    feed = HistoryFeed(behind, peers=lambda: [peer.url])
+    stopping = threading.Thread(target=feed.stop)
+    was_waiting = []
+
+    def import_while_stopping(data):
+        if not was_waiting:
+            stopping.start()
+            stopping.join(0.2)
+            was_waiting.append(stopping.is_alive())
+        import_range(data)
+
+    monkeypatch.setattr(behind, "import_range", import_while_stopping)
+    feed.gap(0, 12)
+    wait_for(lambda: was_waiting and not stopping.is_alive())
+    peer.close()
+    assert was_waiting == [True]
+    assert behind.watermark > 0
