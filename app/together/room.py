@@ -135,7 +135,7 @@ class Room:
             if step == STATE:
                 member.tell(sync(MISSING, self._lacking(data)))
             elif step in (MISSING, UPDATE) and data != NOTHING and member.may_write:
-                self._edit(member, data)
+                self._edit(member, data, is_catching_up=step == MISSING)
         elif kind == AWARENESS:
             most = CLIENTS_EACH if member.name is not None else 10 * CLIENTS_EACH
             said = states_in(reader.bytes(), most)
@@ -151,25 +151,41 @@ class Room:
         except ValueError:
             raise Unreadable("a frame asks for the edits after no state") from None
 
-    def _edit(self, member: Member, edit: bytes) -> None:
+    def _edit(self, member: Member, edit: bytes, *, is_catching_up: bool) -> None:
         if self._kept is None:
             return
         if self._size + len(edit) > DRAFT_MAX:
             self._size = len(self._doc.get_update())
             if self._size + len(edit) > DRAFT_MAX:
                 raise TooLarge(f"a draft has no more than {DRAFT_MAX:,} bytes")
-        try:
-            self._doc.apply_update(edit)
-        except (ValueError, RuntimeError):
-            raise Unreadable("an edit cannot be read") from None
+        changes = self._apply(edit)
         self._size += len(edit)
         self._kept.append(edit)
         if self._kept.is_loose:
             self._kept.merge(self._doc.get_update())
-        frame = sync(UPDATE, edit)
         for other in self.members:
-            if other is not member and _hears(other, member):
-                other.tell(frame)
+            if other.name is None:
+                if _hears(other, member):
+                    other.tell(sync(UPDATE, edit))
+            elif other is not member or is_catching_up:
+                for change in changes:
+                    other.tell(sync(UPDATE, change))
+
+    def _apply(self, edit: bytes) -> list[bytes]:
+        """Apply an edit, and return the resulting changes to the document.
+
+        They include earlier edits that were waiting for this one. A user who connected in the
+        meantime has not received those.
+        """
+        changes: list[bytes] = []
+        subscription = self._doc.observe(lambda event: changes.append(event.update))
+        try:
+            self._doc.apply_update(edit)
+        except (ValueError, RuntimeError):
+            raise Unreadable("an edit cannot be read") from None
+        finally:
+            self._doc.unobserve(subscription)
+        return changes
 
     def _pass_on(self, states: list[State], member: Member) -> None:
         if not states:

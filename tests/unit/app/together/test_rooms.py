@@ -12,14 +12,14 @@ from pathlib import Path
 import httpx
 import pytest
 import uvicorn
-from pycrdt import Doc, Text
+from pycrdt import Doc, Text, handle_sync_message
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed, InvalidStatus
 
 from app.api.connections import bounded
 from app.together.kept import KeptEdits
-from app.together.room import FRAME_MAX
-from app.together.wire import AWARENESS, UPDATE, Reader, State, awareness, states_in, sync
+from app.together.room import FRAME_MAX, Member, Room
+from app.together.wire import AWARENESS, STATE, UPDATE, Reader, State, awareness, states_in, sync
 from tests.kit.access import ADMIN, bearer, give_key, guarded
 from tests.kit.cluster import free_ports
 from tests.kit.door import open_door
@@ -184,3 +184,22 @@ def test_what_a_cut_left_half_written_is_dropped(tmp_path: Path) -> None:
         found.append(b"later")
         found.close()
         assert KeptEdits(tmp_path / "a.yjs", "job/1").read() == [*before, b"later"]
+
+
+async def test_a_user_receives_an_edit_that_was_waiting_when_they_connected(tmp_path):
+    author = Doc()
+    text = author.get("text", type=Text)
+    text += "first "
+    first, state = author.get_update(), author.get_state()
+    text += "second"
+    room, document = Room(KeptEdits(tmp_path / "a.yjs", "job/1")), Doc()
+    node, user = Member(None, may_write=True), Member("ann", may_write=True)
+    room.enter(node)
+    room.take(node, sync(UPDATE, author.get_update(state)))
+    room.enter(user)
+    room.take(user, sync(STATE, document.get_state()))
+    room.take(node, sync(UPDATE, first))
+    for _ in range(3):  # the room's state, the reply to the user's, and the change
+        handle_sync_message((await user.next())[1:], document)
+    assert str(document.get("text", type=Text)) == "first second"
+    room.close()
