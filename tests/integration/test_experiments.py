@@ -61,6 +61,17 @@ def test_runs_that_are_tried_again_bear_some_errors(node: Node, sink: Target) ->
     assert (found["during"]["failed"], found["during"]["missed"]) == (0, 0)
 
 
+def test_one_switch_ends_all_and_what_hangs_is_sent(node: Node, sink: Target) -> None:
+    """Runs before any run has failed: an experiment does not start while its jobs are failing."""
+    name = begun(node, fault="hangs", duration="10m")
+    assert status(node, name)["state"] == "running"
+    wait_for(lambda: node.status()["dispatch"]["in_flight"] > 2, what="some hang")
+    seen = len(sink.arrivals)
+    node.request("POST", "/api/v1/experiments/-/stop-all", json={})
+    assert over(node, name)["state"] == "stopped"
+    wait_for(lambda: any("load" in one.path for one in sink.arrivals[seen:]), what="they are sent")
+
+
 def test_what_breaks_too_much_ends_early_and_disturbs_nobody_else(node: Node, sink: Target) -> None:
     name = begun(node, fault="fails", duration="10m")
     began, seen = time.monotonic(), len(sink.arrivals)
@@ -71,15 +82,6 @@ def test_what_breaks_too_much_ends_early_and_disturbs_nobody_else(node: Node, si
     assert time.monotonic() - began < 500
     after = len(sink.arrivals)
     wait_for(lambda: any("load" in one.path for one in sink.arrivals[after:]), what="all is well")
-
-
-def test_one_switch_ends_all_and_what_hangs_is_sent(node: Node, sink: Target) -> None:
-    name = begun(node, fault="hangs", duration="10m")
-    wait_for(lambda: node.status()["dispatch"]["in_flight"] > 2, what="some hang")
-    seen = len(sink.arrivals)
-    node.request("POST", "/api/v1/experiments/-/stop-all", json={})
-    assert over(node, name)["state"] == "stopped"
-    wait_for(lambda: any("load" in one.path for one in sink.arrivals[seen:]), what="they are sent")
 
 
 def test_what_disturbs_nobody_has_no_verdict(node: Node) -> None:
