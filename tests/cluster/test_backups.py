@@ -241,6 +241,7 @@ def test_a_node_restored_from_s3_to_a_point_in_time_grows_to_three(
     assert new.executions() == past
 
     first.kill()
+    wait_for(restored.settled, what="the two remaining nodes agree")
     check_usable(restored.leader(), lost.sink)
 
 
