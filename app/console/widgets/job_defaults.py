@@ -1,0 +1,53 @@
+"""The initial values of the job editor."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+from app.console.drafts import Draft
+from app.console.widgets.target import EMPTY_WEBHOOK, belongs
+
+NEW_JOB: dict[str, Any] = {
+    "name": "",
+    "namespace": "default",
+    "description": "",
+    "schedule": "*/5 * * * *",
+    "timezone": "UTC",
+    "dialect": "debian",
+    "dst": "debian",
+    "starts_at": None,
+    "ends_at": None,
+    "calendar": "",
+    "on_closed": "skip",
+    "webhook": EMPTY_WEBHOOK,
+    "retry_policy": {
+        "max_attempts": 3,
+        "initial_interval": "1s",
+        "max_interval": "1m",
+        "multiplier": 2.0,
+    },
+    "timeout": "5m",
+    "concurrency": "forbid",
+    "guarantee": "at_least_once",
+    "missed_run_policy": "execute_one",
+    "catch_up_window": None,
+    "tags": {},
+    "semaphores": [],
+    "on_full": "wait",
+    "after_last_run": "keep",
+    "dependencies": None,
+    "region_config": None,
+    "window": "0s",
+    "window_start": "drawn",
+    "enabled": True,
+}
+
+
+def needs_attention(draft: Draft, names: Iterable[str]) -> bool:
+    """Whether any of these fields differs from its default or has a validation error."""
+    return any(
+        draft.base.get(name, NEW_JOB[name]) != NEW_JOB[name]
+        or any(belongs(field, name) for field, _ in draft.faults)
+        for name in names
+    )
