@@ -32,7 +32,7 @@ KEYS: Final = "secrets.key"
 ADMIN_PASSWORD: Final = "admin-password"  # noqa: S105  # the name of a file
 """Has what the first administrator logs in with, and so is in no backup either."""
 STAGING: Final = ".restoring"
-"""Where a restore builds the new files."""
+"""The folder in which a restore builds the new files."""
 REPLACED: Final = ".replaced"
 """Holds the old files while a restore moves the new ones in, so it marks an interrupted restore."""
 NOT_REPLACED: Final = (LOCK, KEYS, STAGING, "lost+found")

@@ -214,8 +214,9 @@ class Node:
 
     def _sealed(self) -> list[str]:
         view = self._base.view
-        sealed = [text for one in view.resources() for text in one.sealed.values()]
-        return sealed + [text for one in view.resources("user") if (text := one.own.get(PASSWORD))]
+        sealed = [text for item in view.resources() for text in item.sealed.values()]
+        passwords = [user.own.get(PASSWORD) for user in view.resources("user")]
+        return sealed + [password for password in passwords if password]
 
     # ---- called in other threads -------------------------------------------------------------
 

@@ -48,7 +48,7 @@ class Thing(NamedTuple):
 
 @dataclass(slots=True)
 class Plan:
-    """What a commit defines, compared with the previous sync.
+    """The resources that a commit defines, compared with the previous sync.
 
     Attributes:
         paths: the file of every resource that the commit defines.

@@ -18,7 +18,7 @@ from engine.model.steps import Step, steps_of
 
 
 class Reply(NamedTuple):
-    """What a target answered; `detail` is noted in the trace.
+    """The response of a target. `detail` is recorded in the trace.
 
     `output` is the encoded value for later workflow steps. By default it is the whole of `text`.
     """

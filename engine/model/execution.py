@@ -18,7 +18,7 @@ from engine.core.value import Record
 ELSEWHERE: Final = 1 << 62
 """The epoch of what runs elsewhere: no change of leadership loses it."""
 EARLIER_RUN: Final = "an earlier run of the job"
-"""What a run waits for while it is in the queue of its job."""
+"""The wait reason of a run in its job's queue."""
 GATEWAY_ERRORS: Final = frozenset({502, 504, 520, 524})
 """Status codes of a gateway that got no response from the server behind it, which may still be
 working. The last two are Cloudflare's."""

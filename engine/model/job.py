@@ -32,7 +32,7 @@ CALL_TIMEOUT_US_MAX: Final = 24 * 3600 * SECOND_US
 """The longest timeout of a job that is neither a command nor a workflow."""
 COMMAND_ATTEMPTS: Final = 1
 COMMAND_TIMEOUT: Final = "24h"
-"""What the console and the assistant propose for a new command job; the REST API does not."""
+"""Defaults for a new command job in the console and the assistant, but not in the REST API."""
 
 
 class Concurrency(StrEnum):

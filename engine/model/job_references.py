@@ -1,4 +1,4 @@
-"""What refers to a job: dependencies, workflow steps and triggers. Names are `namespace/name`.
+"""References to jobs: dependencies, workflow steps and triggers. Names are `namespace/name`.
 
 Selectors, such as the `jobs` of an alert rule, are patterns that may match nothing. They are not
 references.

@@ -194,12 +194,12 @@ class Guard:
 
     @property
     def breaker_reason(self) -> str:
-        """What a run waits for when the breaker holds it back."""
+        """The wait reason of a run that the breaker holds back."""
         return f"{self.name} to recover: {self.breaker.reason}"
 
     @property
     def waited(self) -> str:
-        """What a run waits for when a user's order or the rate limit holds it back."""
+        """The wait reason of a run that a manual override or the rate limit holds back."""
         if self.order is not None and self.order.is_open:
             until = rfc3339(self.order.until_us // SECOND_US * SECOND_US)
             reason = f": {self.order.reason}" if self.order.reason else ""
