@@ -85,7 +85,7 @@ class Plugins:
         self._view = view
         self._epoch = epoch
         self._admissions: dict[ExecutionId, Future[Request | Unsendable]] = {}
-        """The result of `before` for each open workflow run; all its steps wait for it."""
+        """The result of `before` for each open run. A new leader calls the hook again."""
         self._lanes = Lane(folder, "plugin-calls"), Lane(folder, "slow-plugin-calls")
         self._slow: set[str] = set()
         self._hooks: dict[str, tuple[str, ...]] = {}
@@ -118,7 +118,8 @@ class Plugins:
 
     def prepare(self, request: Request, then: Callable[[Request | Unsendable], None]) -> None:
         """As in `Between`."""
-        self._admit(self._view.enclosing_runs(request.execution), request, then)
+        runs = self._view.enclosing_runs(request.execution)
+        self._admit([*runs, (request.execution, request.job)], request, then)
 
     def _of(self, execution: Execution, job: Job) -> Sequence[Plugin]:
         """The plugins of a job, and of the workflows that run it as a step, by name."""
@@ -134,14 +135,14 @@ class Plugins:
         request: Request,
         then: Callable[[Request | Unsendable], None],
     ) -> None:
-        """Call `before` once for each of these workflow runs, then prepare the step's request.
+        """Call `before` for each of these runs that it has not admitted, then prepare the request.
 
         A workflow sends nothing itself, so its hook is called when its first step is about to.
         """
         if not runs:
-            self._go(self._prepared(request, BEFORE, REQUEST), then, Unsendable(BROKEN))
+            self._go(self._prepared(request, REQUEST), then, Unsendable(BROKEN))
             return
-        (run, workflow), *inner = runs
+        (run, job), *inner = runs
 
         def proceed(admission: Future[Request | Unsendable]) -> None:
             if isinstance(outcome := admission.result(), Unsendable):
@@ -155,30 +156,28 @@ class Plugins:
         admission = self._admissions.setdefault(run.id, new)
         admission.add_done_callback(proceed)
         if admission is new:
-            hook = self._prepared(Request(execution=run, job=workflow), BEFORE)
+            if self._view.execution(run.id) is None:  # it has ended, so `take` will not remove it
+                self._admissions.pop(run.id, None)
+            hook = self._prepared(Request(execution=run, job=job), BEFORE)
             self._go(hook, new.set_result, Unsendable(BROKEN))
 
-    def _prepared(self, request: Request, *hooks: str) -> Steps[Request | Unsendable]:
-        plugins = self._of(request.execution, request.job)
-        for hook in hooks:
-            if hook == BEFORE and request.execution.attempt > 1:
+    def _prepared(self, request: Request, hook: str) -> Steps[Request | Unsendable]:
+        for plugin in self._of(request.execution, request.job):
+            if not self._wants(plugin, hook):
                 continue
-            for plugin in plugins:
-                if not self._wants(plugin, hook):
-                    continue
-                given = said.of_run(request.execution, request.job)
-                given[REQUEST] = said.of_request(request.job)
-                told, fault = yield Asked(plugin, hook, given)
-                if told.refuse:
-                    return Unsendable(f"the plugin {plugin.name}: {told.refuse}", is_final=True)
-                if told.request and hook == REQUEST:
-                    try:
-                        request = said.with_request(request, told.request)
-                    except (InvalidDocument, TypeError, AttributeError) as error:
-                        fault = f"what it wants to be sent cannot be: {said.reason_of(error)}"
-                        self.costs.add(plugin.name, plugin.version, hook, Done(fault=fault))
-                if fault and plugin.spec.on_error == FAIL:
-                    return Unsendable(f"the plugin {plugin.name} failed: {fault}")
+            given = said.of_run(request.execution, request.job)
+            given[REQUEST] = said.of_request(request.job)
+            told, fault = yield Asked(plugin, hook, given)
+            if told.refuse:
+                return Unsendable(f"the plugin {plugin.name}: {told.refuse}", is_final=True)
+            if told.request and hook == REQUEST:
+                try:
+                    request = said.with_request(request, told.request)
+                except (InvalidDocument, TypeError, AttributeError) as error:
+                    fault = f"what it wants to be sent cannot be: {said.reason_of(error)}"
+                    self.costs.add(plugin.name, plugin.version, hook, Done(fault=fault))
+            if fault and plugin.spec.on_error == FAIL:
+                return Unsendable(f"the plugin {plugin.name} failed: {fault}")
         return request
 
     def judges(self, request: Request) -> bool:

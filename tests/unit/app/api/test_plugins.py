@@ -10,6 +10,7 @@ from typing import Any
 
 import httpx
 import pytest
+from msgspec import structs
 
 from app.plugins.compiling import compile_into
 from app.plugins.costs import FAULTS_MAX
@@ -279,5 +280,33 @@ async def test_before_is_called_once_for_a_workflow_run_and_its_refusal_stops_al
     for request in requests:
         refusal = prepared(door, request)
         assert (str(refusal), refusal.is_final) == (f"the plugin {name}: frozen", True)
+    status = (await client.get(f"{PATH}/-/status")).json()["data"]["plugins"][0]
+    assert status["calls"]["before"]["calls"] == 1
+
+
+def retry_of(request):
+    return Request(execution=structs.replace(request.execution, attempt=2), job=request.job)
+
+
+async def test_a_retry_is_not_sent_while_the_before_hook_fails(pair, made):
+    door, client = pair
+    request = await begun(door, client)
+    name = await made("no JSON", "before", on_error="fail")
+    for attempt in (request, retry_of(request)):
+        assert str(prepared(door, attempt)).startswith(f"the plugin {name} failed")
+
+
+async def test_before_can_refuse_a_run_whose_first_attempt_was_lost(pair, made):
+    door, client = pair
+    await made({"refuse": "frozen"}, "before")
+    assert isinstance(prepared(door, retry_of(await begun(door, client))), Unsendable)
+
+
+async def test_before_is_not_called_again_for_a_run_that_it_admitted(pair, made):
+    door, client = pair
+    await made({}, "before")
+    request = await begun(door, client)
+    for attempt in (request, retry_of(request)):
+        assert isinstance(prepared(door, attempt), Request)
     status = (await client.get(f"{PATH}/-/status")).json()["data"]["plugins"][0]
     assert status["calls"]["before"]["calls"] == 1
