@@ -150,11 +150,18 @@ class Execution(Record, frozen=True, kw_only=True):
     traceparent: str = ""
     """The trace context of the request or event that started it."""
     captures_output: bool = False
+    has_yielded: bool = False
+    """Whether it released its permits to wait for its target, and needs them before it retries."""
+
+    @property
+    def is_admitted(self) -> bool:
+        """Whether it has started and holds all the permits that it needs."""
+        return bool(self.started_us) and not self.has_yielded
 
     @property
     def in_line(self) -> bool:
         """Whether it waits for places, and begins when they are free."""
-        return bool(self.permits) and not self.started_us and not self.wants
+        return bool(self.permits) and not self.is_admitted and not self.wants
 
     @property
     def is_queued(self) -> bool:
@@ -171,7 +178,7 @@ class Execution(Record, frozen=True, kw_only=True):
     @property
     def waits_for(self) -> str:
         """What keeps it from its attempt, in words; empty where that is its time alone."""
-        is_kept = self.wants or self.awaits or not self.started_us
+        is_kept = self.wants or self.awaits or not self.is_admitted
         return self.waited if self.status is Status.PENDING and is_kept else ""
 
     @property

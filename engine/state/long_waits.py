@@ -23,18 +23,29 @@ def long_waits(state: State, now: Instant, limit_us: int) -> Counter[str]:
 
     Dependencies are meant for long waits, so those also get half of their own timeout.
     """
-    waits = Counter[str]()
+    waits, causes = Counter[str](), _awaited_targets(state)
     for execution in state.executions.values():
         if execution.after:
             waits.update(_late_dependencies(state, execution, now, limit_us))
         elif execution.in_line and now - execution.due_us > limit_us:
             key = lacking(state, execution.permits, in_line=True)
-            waits[place_words(state, key) if key else execution.waited] += 1
+            waits[place_words(state, key) + causes.get(key, "") if key else execution.waited] += 1
         elif execution.is_queued and now - execution.due_us > limit_us:
             waits[_other_run(state.job_of(execution))] += 1
         elif execution.status is Status.RUNNING and execution.id in state.flows:
             waits.update(_blocking_jobs(state, execution, now - limit_us))
     return waits
+
+
+def _awaited_targets(state: State) -> dict[str, str]:
+    """An explanation for each permit whose holder, or a step of it, waits for a target."""
+    return {
+        key: f", held by a run that waits for {execution.awaits}"
+        for execution in state.executions.values()
+        if execution.awaits
+        for run in state.lineage(execution)
+        for key in run.permits
+    }
 
 
 def _late_dependencies(state: State, run: Execution, now: Instant, limit_us: int) -> Iterator[str]:

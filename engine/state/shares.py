@@ -1,7 +1,8 @@
 """Places that runs share: permits of semaphores, and what a namespace may run at once.
 
 A run takes all of its places or none when it begins, and gives them back when it is over; it keeps
-them between two attempts. Who finds none gets in line, and nobody new passes a line.
+them between two attempts, unless it has to wait for its target. A run that finds none gets in line,
+and no new run passes a line.
 
 A workflow run waits for its steps while it holds its places. It therefore takes no slot of its
 namespace, and lends each of its permits to one step at a time. `deadlocks.py` finds the cycles

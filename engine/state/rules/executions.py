@@ -133,7 +133,7 @@ def begin_attempt(
     labels = job.spec.labels
     # A worker that is away keeps nobody else from a place: it asks for one when it begins.
     asks = execution.permits or (is_bounded(state, job) and not labels)
-    if asks and not execution.started_us:
+    if asks and not execution.is_admitted:
         running = admitted(state, job, execution, running)
         if running is execution:
             return None
@@ -248,6 +248,7 @@ def _running(execution: Execution, state: State, context: Context) -> Execution:
         epoch=state.epoch,
         node=state.leader,
         awaits="",
+        has_yielded=False,
     )
     return _by_steps(running, job, context.at) if job.spec.is_workflow else running
 

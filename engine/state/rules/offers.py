@@ -82,7 +82,7 @@ def ask_again(state: State, job: Job, old: Job) -> None:
         free = structs.replace(execution, wants=(), waited="", due_us=due_us)
         if execution.wants:
             withdraw(state, execution, old)
-        if execution.permits and not execution.started_us:
+        if execution.permits and not execution.is_admitted:
             move(state, execution, None)
             free = structs.replace(free, permits=())
         state.executions[key] = free

@@ -102,6 +102,8 @@ def admitted(state: State, job: Job, waiting: Execution, running: Execution) -> 
     if places != own and not lacking(state, own):  # the loan is in use, but another permit is free
         return structs.replace(running, permits=own)
     waited = place_words(state, key)
+    if waiting.has_yielded:  # `due_us` was the end of its wait for the target
+        waiting = structs.replace(waiting, due_us=min(waiting.due_us, state.now))
     return structs.replace(waiting, permits=places, waited=waited, wants=(), awaits="")
 
 
@@ -154,7 +156,7 @@ def set_quotas(state: State, resource: Resource, *, gone: bool = False) -> None:
     if RUNNING in quotas:
         for one in mine:
             is_here = (
-                one.started_us and not one.is_reported and takes_slot(state, state.job_of(one))
+                one.is_admitted and not one.is_reported and takes_slot(state, state.job_of(one))
             )
             if is_here and resource.key not in one.permits:
                 after = structs.replace(one, permits=(*one.permits, resource.key))

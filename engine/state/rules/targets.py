@@ -77,7 +77,7 @@ def changed(state: State, event: TargetsChanged) -> None:
 
 
 @decides(PutOffAttempts)
-def put_off(state: State, command: PutOffAttempts, _context: Context) -> Decision:
+def put_off(state: State, command: PutOffAttempts, context: Context) -> Decision:
     """Attempts that were not sent wait; one that was begun again since is another."""
     if refusal := fenced(state, command.epoch):
         return refusal
@@ -90,12 +90,12 @@ def put_off(state: State, command: PutOffAttempts, _context: Context) -> Decisio
             and (execution.attempt, execution.attempt_started_us) == (one.attempt, one.begun_us)
         ):
             count += 1
-            yield AttemptPutOff(execution=_waiting(execution, one))
+            yield AttemptPutOff(execution=_waiting(execution, one, context.level))
     return Accepted(value=count)
 
 
-def _waiting(execution: Execution, one: PutOff) -> Execution:
-    """The execution as it waits; of one that never reached its target others get the places."""
+def _waiting(execution: Execution, one: PutOff, level: int) -> Execution:
+    """The execution as it waits. It releases its permits unless it may still be working."""
     waiting = structs.replace(
         execution,
         status=Status.PENDING,
@@ -106,8 +106,13 @@ def _waiting(execution: Execution, one: PutOff) -> Execution:
         waited=one.waited,
         awaits=one.target,
     )
+    was_lost = execution.attempt - 1 > execution.failures
+    if level >= 4 and (was_lost or execution.lease is not None):
+        return waiting
     if execution.attempt == 1:
         return structs.replace(waiting, started_us=0, permits=())
+    if level >= 4 and execution.permits:
+        return structs.replace(waiting, permits=(), has_yielded=True)
     return waiting
 
 

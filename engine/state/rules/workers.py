@@ -116,7 +116,7 @@ def claim(state: State, command: ClaimAttempts, context: Context) -> Decision:
             break
         job = state.job_of(execution)
         running = _begun_by(worker, execution, job.version, job.spec.timeout_us, context.at)
-        if not execution.started_us and not execution.permits and is_bounded(state, job):
+        if not execution.is_admitted and not execution.permits and is_bounded(state, job):
             running = admitted(state, job, execution, running)
             if running.status is Status.PENDING:
                 yield ExecutionQueued(execution=running)
@@ -142,6 +142,7 @@ def _begun_by(
         epoch=ELSEWHERE,
         node=worker.name,
         wants=(),
+        has_yielded=False,
         waited=execution.waited if at - execution.due_us >= _WAITED_US else "",
         lease=Lease(worker=worker.name, until_us=at + timeout_us + OVERRUN_US, heard_us=at),
     )

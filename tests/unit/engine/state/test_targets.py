@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
 from msgspec import structs
 
 from engine.core.version import LEVEL
 from engine.model.circuit import Circuit
-from engine.model.execution import Status
-from engine.state.messages.executions import Begin, StartExecutions, TriggerJob
+from engine.model.execution import AttemptOutcome, AttemptResult, Status
+from engine.state.long_waits import long_waits
+from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions, TriggerJob
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.messages.targets import (
     GiveUpRuns,
@@ -16,6 +18,7 @@ from engine.state.messages.targets import (
     RecordTargets,
     SwitchTarget,
 )
+from engine.state.shares import next_in_line
 from engine.state.snapshot import decode_state, encode_state
 from tests.kit.jobs import SECOND, Log, new_job
 from tests.unit.engine.state.test_executions import fire, lead
@@ -47,6 +50,61 @@ def test_a_run_that_was_not_sent_gives_its_semaphore_to_others() -> None:
     assert log.state.executions[second].status is Status.RUNNING
     again = decode_state(encode_state(log.state, LEVEL))
     assert again.executions == log.state.executions
+
+
+def end_attempt(log, key, outcome):
+    attempt = log.state.executions[key].attempt
+    times = {"started_us": log.now, "finished_us": log.now}
+    result = AttemptResult(execution_id=key, attempt=attempt, outcome=outcome, **times)
+    log.ok(RecordExecutions(results=(result,)))
+
+
+def held_retry(limit, outcome):
+    """A log in which the retry `exe_a` waits for its target, and `exe_b` for the same limit."""
+    log = Log()
+    if limit == "semaphore":
+        draft, fields = Draft(kind=limit, namespace="default", name="db", body={}), ["db"]
+    else:
+        quota = {"quotas": {"max_concurrent_jobs": 1}}
+        draft, fields = Draft(kind="namespace", namespace="", name="default", body=quota), []
+    log.ok(ApplyResources(save=(draft,)))
+    log.with_jobs(*(new_job(name, semaphores=fields) for name in "ab"))
+    epoch, log.now = lead(log), 10 * SECOND
+    for name in "ab":
+        log.ok(TriggerJob(job_id=f"job_{name}", execution_id=f"exe_{name}"))
+        log.ok(StartExecutions(epoch=epoch, begins=(Begin(f"exe_{name}", 1),)))
+    end_attempt(log, "exe_a", outcome)
+    log.now += 60 * SECOND
+    log.ok(StartExecutions(epoch=epoch, begins=(Begin("exe_a", 2),)))
+    assert not next_in_line(log.state, 9)
+    assert put_off(log, epoch, "exe_a", attempt=2) == 1
+    return log, epoch
+
+
+@pytest.mark.parametrize("limit", ["semaphore", "quota"])
+def test_a_held_retry_lets_other_jobs_run_and_then_waits_for_its_turn(limit):
+    log, epoch = held_retry(limit, AttemptOutcome.FAILED)
+    runs = log.state.executions
+    started_us = runs["exe_a"].started_us
+    assert [run.id for run in next_in_line(log.state, 9)] == ["exe_b"]
+    log.ok(StartExecutions(epoch=epoch, begins=(Begin("exe_b", 1), Begin("exe_a", 2))))
+    assert (runs["exe_a"].status, runs["exe_b"].status) == ("pending", "running")
+    assert [*long_waits(log.state, log.now + 2 * SECOND, SECOND)] == [runs["exe_a"].waits_for]
+    assert decode_state(encode_state(log.state, LEVEL)).executions == runs
+
+    end_attempt(log, "exe_b", AttemptOutcome.SUCCESS)
+    assert [run.id for run in next_in_line(log.state, 9)] == ["exe_a"]
+    log.ok(StartExecutions(epoch=epoch, begins=(Begin("exe_a", 2),)))
+    assert (runs["exe_a"].status, runs["exe_a"].started_us) == ("running", started_us)
+    assert [*log.state.shares.holders.values()] == [{"exe_a": None}]
+
+
+def test_a_run_that_may_still_be_working_keeps_its_permit_and_the_alarm_says_why():
+    log, _ = held_retry("semaphore", AttemptOutcome.LOST)
+    assert not next_in_line(log.state, 9)
+    assert long_waits(log.state, log.now, SECOND) == {
+        "the semaphore default/db, held by a run that waits for api:80": 1
+    }
 
 
 def test_only_the_attempt_that_was_begun_then_is_put_off_and_by_the_leader() -> None:
