@@ -120,14 +120,19 @@ class ResumePlanner:
         complete = [node for node in graph.nodes if work.is_complete(node)]
         incomplete = [node for node in graph.nodes if not work.is_complete(node)]
         sub_runs, risks = dict[str, dict[str, Checkpoint]](), list[str]()
+        restarted = graph.behind(restart_from)
         for node in incomplete:
             risks += self._ambiguous_ends(job, node, work.unfinished[node].values())
             runs = records.start.sub_runs.get(node, {})
             runs = runs | {key: end.execution_id for key, end in work.unfinished[node].items()}
             for key, sub_run in runs.items():
-                if key not in work.outputs[node] and (inner := self._sub_plan(job, node, sub_run)):
+                if key in work.outputs[node]:
+                    continue
+                if inner := self._sub_plan(job, node, sub_run):
                     sub_runs.setdefault(node, {})[key] = inner.checkpoint
                     risks += inner.risks
+                elif node not in restarted:
+                    risks += self._deleted_sub_run(job, node, sub_run)
         scheduled_us = from_datetime(datetime.fromisoformat(run["scheduled_time"]))
         done = Checkpoint(
             run=run["id"],
@@ -159,9 +164,23 @@ class ResumePlanner:
         job = self._job_of(workflow, node) if ends else None
         if job is None or job.spec.guarantee is not Guarantee.AT_MOST_ONCE:
             return []
-        if any(end.status in ("unknown", "cancelled") and end.attempts for end in ends):
+        ambiguous = (end for end in ends if end.status in ("unknown", "cancelled"))
+        if any(end.attempts or self._is_deleted(end.execution_id) for end in ambiguous):
             return [f"step {node} is at_most_once and may already have had its effect"]
         return []
+
+    def _deleted_sub_run(self, workflow: Job, node: str, run: ExecutionId) -> list[str]:
+        """A risk if it is no longer known which steps of a sub-workflow succeeded."""
+        job = self._job_of(workflow, node)
+        if job is None or not job.spec.is_workflow or not self._is_deleted(run):
+            return []
+        return [
+            f"the run of step {node} is no longer in the history, "
+            "so its sub-workflow would start again from the beginning"
+        ]
+
+    def _is_deleted(self, run: ExecutionId) -> bool:
+        return bool(run) and self._queries.execution(run) is None
 
     def _sub_plan(self, workflow: Job, node: str, run: ExecutionId) -> ResumePlan | None:
         """The plan for a sub-workflow run, which may have been resumed separately since."""

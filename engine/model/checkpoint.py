@@ -94,7 +94,10 @@ def reusable(
 
 
 def stale_readers(graph: Graph, compensated: Collection[str]) -> set[str]:
-    """The other steps that read the output of a compensated step, directly or through others."""
+    """The other steps that read the output of a compensated step, directly or through others.
+
+    A step with a dynamic reference counts as reading every step that it follows.
+    """
     if not compensated:
         return set()
     readers = defaultdict[str, set[str]](set)
@@ -104,7 +107,9 @@ def stale_readers(graph: Graph, compensated: Collection[str]) -> set[str]:
                 readers[dotted or quoted].add(name)
     found, waiting = set[str](), [*compensated]
     while waiting:
-        new = readers[waiting.pop()] - found
+        source = waiting.pop()
+        dynamic = graph.dynamic_readers and graph.dynamic_readers & graph.behind([source])
+        new = (readers[source] | dynamic) - found
         found |= new
         waiting += new
     return found.difference(compensated)

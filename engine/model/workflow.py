@@ -8,6 +8,7 @@ its steps.
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from enum import StrEnum
@@ -22,6 +23,12 @@ from engine.model.targets import options_of
 from engine.model.targets.workflow import CONFIGS, PASSED, Node, WorkflowSteps, expressions_of
 
 GRAPHS_KEPT: Final = 1_000
+_STRING: Final = re.compile(r""""(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'""")
+_DYNAMIC_REFERENCE: Final = re.compile(
+    r"(?<![\w.])steps\b(?!\s*(?:\.\s*\w+\b(?!\s*\()|\[\s*''\s*\]"
+    r"|\[[^\[\]]*\]\s*\.\s*(?:status|error)\b))"
+)
+"""A use of `steps` that may read any output, in an expression whose strings are emptied."""
 
 
 class StepStatus(StrEnum):
@@ -67,11 +74,21 @@ class Graph:
         before: whom each follows.
         after: who follows each.
         read: the steps whose output others read.
+        dynamic_readers: the steps that compute which output they read, as in `steps[item]`.
         undoing: by a step, the one that undoes it.
         cleanup: the steps that still run after a cancel or timeout, given a `cleanup_timeout`.
     """
 
-    __slots__ = ("after", "before", "cleanup", "nodes", "read", "undoing", "workflow")
+    __slots__ = (
+        "after",
+        "before",
+        "cleanup",
+        "dynamic_readers",
+        "nodes",
+        "read",
+        "undoing",
+        "workflow",
+    )
 
     def __init__(self, workflow: WorkflowSteps):
         self.workflow = workflow
@@ -83,6 +100,7 @@ class Graph:
             after[edge.source_node].append(Beside(edge.target_node, edge.condition))
         self.before, self.after = dict(before), dict(after)
         self.read = _read(workflow.nodes)
+        self.dynamic_readers = {name for name, node in self.nodes.items() if _is_dynamic(node)}
         self.undoing = {
             node.compensates: name for name, node in workflow.nodes.items() if node.compensates
         }
@@ -120,6 +138,10 @@ def _read(nodes: Mapping[str, Node]) -> frozenset[str]:
     """The steps that some expression names: by their ids, wherever in it these stand."""
     said = "\n".join(one for node in nodes.values() for one in expressions_of(node))
     return frozenset(name for name in nodes if name in said) if "steps" in said else frozenset()
+
+
+def _is_dynamic(node: Node) -> bool:
+    return any(_DYNAMIC_REFERENCE.search(_STRING.sub("''", text)) for text in expressions_of(node))
 
 
 _graphs: dict[JobId, tuple[Target, Graph]] = {}

@@ -9,7 +9,7 @@ from engine.core.ids import ExecutionId, Instant
 from engine.model.checkpoint import Checkpoint
 from engine.model.execution import AttemptOutcome, Execution
 from engine.model.job import Job
-from engine.model.workflow import Step, StepStatus
+from engine.model.workflow import Graph, Step, StepStatus
 
 ITEMS_MAX: Final = 50_000
 """The most entries of a list over which a step runs."""
@@ -67,6 +67,7 @@ class Flow:
         sub_runs: where unfinished sub-workflows continue, by step and entry key.
         in_doubt: an `at_most_once` step that may have had its effect. It rules out a retry.
         abort: set while the run only cleans up.
+        keeps_all_outputs: set if a step computes which output it reads.
     """
 
     inputs: dict[str, Any] = field(default_factory=dict)
@@ -84,6 +85,11 @@ class Flow:
     sub_runs: dict[str, dict[str, Checkpoint]] = field(default_factory=dict)
     in_doubt: str = ""
     abort: Abort | None = None
+    keeps_all_outputs: bool = False
+
+    def keeps_output(self, graph: Graph, node: str) -> bool:
+        """Whether another step may read the output of a step."""
+        return self.keeps_all_outputs or node in graph.read
 
     @property
     def failed(self) -> list[str]:

@@ -43,6 +43,7 @@ def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
     graph, at = graph_of(workflow), execution.attempt_started_us
     failed = flow.failed
     if state.level >= 4:
+        flow.keeps_all_outputs = bool(graph.dynamic_readers)
         ended = flow.steps.items()
         succeeded = {name for name, step in ended if step.status is StepStatus.SUCCESS}
         again = follow_ups(graph, failed, succeeded)
@@ -104,7 +105,7 @@ def _kept(flow: Flow, graph: Graph, name: str, step: Step) -> Step:
     """A step with its output, if any other reads that."""
     if not step.output or graph.nodes[name].type == "condition":
         return step
-    if name not in graph.read:
+    if not flow.keeps_output(graph, name):
         return structs.replace(step, output="")
     if step.output == _OVER_RUN_LIMIT:
         return step
@@ -195,7 +196,7 @@ def step_over(state: State, event: ExecutionEnded) -> None:
     items.open.pop(part.item, None)
     if status is not StepStatus.SUCCESS:
         items.failed[part.item] = None
-    elif part.node in graph.read:
+    elif flow.keeps_output(graph, part.node):
         items.outputs[part.item] = output
     if items.left:
         flow.ready[part.node] = None

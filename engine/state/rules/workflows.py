@@ -116,7 +116,7 @@ def _go(state: State, going: Going, context: Context) -> Generator[Event, None, 
     if open_ids and job.spec.concurrency is Concurrency.REPLACE:
         for old in tuple(open_ids):
             yield from stop(state, state.executions[old], f"replaced by {identity}", context)
-    part = Part(run.id, going.node, going.item)
+    part, graph = Part(run.id, going.node, going.item), graph_of(state.sent_by(run))
     checkpoint = sub_run_checkpoint(flow, part, job)
     execution = Execution(
         id=identity,
@@ -131,7 +131,7 @@ def _go(state: State, going: Going, context: Context) -> Generator[Event, None, 
         replay_of=checkpoint.run if checkpoint else "",
         part=part,
         root=(run.root or run.id) if context.level >= 4 else "",
-        captures_output=context.level >= 4 and going.node in graph_of(state.sent_by(run)).read,
+        captures_output=context.level >= 4 and flow.keeps_output(graph, going.node),
     )
     yield StepBegun(part=part, execution=identity, at=context.at)
     yield ExecutionAdded(execution=execution)
@@ -230,7 +230,7 @@ def spread(state: State, event: StepSpread) -> None:
     left = dict.fromkeys(range(len(values)))
     flow.items[node] = Items(values=values, left=left, is_broadcast=event.is_broadcast)
     graph = graph_of(state.sent_by(state.executions[run]))
-    reuse_entries(flow, node, is_read=node in graph.read)
+    reuse_entries(flow, node, is_read=flow.keeps_output(graph, node))
     if values and not flow.items[node].left:
         settle(flow, graph, node, Step(status=StepStatus.SUCCESS, ended_us=state.now))
 

@@ -142,6 +142,61 @@ async def test_steps_that_read_a_compensated_output_run_again(workflows, guarant
     assert workflows.called == ["mk", "use2", "next2", "z"]
 
 
+async def test_a_computed_reference_counts_as_reading_every_earlier_step(workflows):
+    nodes = {
+        "early": call("early${{ size(steps) > 9 }}"),
+        "mk": call("mk"),
+        "undo": call("undo", compensates="mk"),
+        "use": call("use${{ steps[item].output }}", each="['mk']"),
+        "look": call("${{ steps[item].status }}${{ '-steps' }}", each="['mk']"),
+        "z": call("z"),
+    }
+    await workflows.create(nodes, "early -> mk", "mk -> use", "use -> look", "look -> z")
+    workflows.responses["mk"] = "1"
+    run = await workflows.start(broken="z")
+    workflows.responses["mk"] = "2"
+    await workflows.resume(run)
+    assert workflows.called == ["mk", "use2", "z"]
+
+
+async def test_a_step_that_only_an_input_names_keeps_its_output(workflows):
+    nodes = {"mk": call("mk"), "use": call("use${{ steps[inputs.source].output }}")}
+    await workflows.create(nodes, "mk -> use", inputs={"source": "mk"})
+    workflows.responses["mk"] = "1"
+    await workflows.start()
+    assert workflows.called == ["mk", "use1"]
+
+
+def delete_run(door, run):
+    """Remove a run from the history, as a retention rule for its job does."""
+    assert door.history.wait_for(door.store.index, 60)
+    with door.history.cursor() as db:
+        db.execute("DELETE FROM executions WHERE id = $id", {"id": run})
+
+
+@pytest.mark.parametrize("consent", [{"force": True}, {"from": ["sub"]}])
+async def test_a_sub_workflow_whose_run_was_deleted_restarts_only_on_request(
+    workflows, door, consent
+):
+    await workflows.create({"a": call("a"), "b": call("b")}, "a -> b", name="inner")
+    await workflows.create({"sub": {"type": "sub_workflow", "config": {"workflow": "inner"}}})
+    run = await workflows.start(broken="b")
+    delete_run(door, run["node_states"]["sub"]["execution_id"])
+    assert "step sub is no longer in the history" in await workflows.rejection(run)
+    await workflows.resume(run, **consent)
+    assert workflows.called == ["a", "b"]
+
+
+async def test_a_deleted_run_of_an_at_most_once_step_stays_ambiguous(workflows, client, door):
+    await workflows.create({"pay": call("pay", guarantee="at_most_once")})
+    run = await said(client.post(f"{PATH}/trigger"), 202)
+    workflows.advance()
+    (step,) = (step for step in door.store.view.open_executions() if step.part)
+    await said(client.post(f"{PATH}/runs/{run['id']}/cancel"))
+    delete_run(door, step.id)
+    assert "step pay is at_most_once" in await workflows.rejection(run)
+
+
 async def test_own_steps_inherit_at_most_once_and_other_steps_produce_a_warning(workflows, door):
     await workflows.create({"a": call("a")}, name="inner")
     nodes = {
