@@ -13,9 +13,10 @@ from analytics.cost.money import DOLLAR, exact
 from analytics.cost.periods import EPOCH, spans, written
 from analytics.cost.prices import Priced, Rate, Service, priced
 from engine.core.clock import SECOND_US
-from engine.core.ids import Instant, JobId
+from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.costs import Key, PoolDay, Ran, Sums, ran_in, sums_of
 from engine.history.readable import Readable
+from engine.model.workflow import workflow_id
 from engine.timing.local_days import DAY_US
 from engine.timing.zones import find_zone
 
@@ -79,6 +80,7 @@ def ledger(
     services: Mapping[str, Sequence[Service]],
     *,
     jobs: Sequence[JobId] | None = None,
+    executions: Sequence[ExecutionId] | None = None,
     has_idle: bool = True,
 ) -> Ledger:
     """What the runs cost that ended in a window.
@@ -93,12 +95,13 @@ def ledger(
         zone: whose days count.
         rates: all that there are.
         services: what clouds take, as in `priced`.
-        jobs: only these, without sums by day.
+        jobs: only these and their own steps, without sums by day.
+        executions: only these runs.
         has_idle: whether machines that have nothing to do count; not for who sees only some runs.
     """
     found = Ledger(since, until, zone)
     wanted = None if any(one.spec.machine_hour for one in rates) else jobs  # all share machines
-    has_idle = has_idle and jobs is None
+    has_idle = has_idle and jobs is None and executions is None
     for begin, end, shift in _stretches(since, until, zone, rates, services):
         day = written(begin // DAY_US)
         by_key, without, pools = priced(ran_in(history, begin, end, wanted), rates, services, day)
@@ -106,9 +109,9 @@ def ledger(
             found.unpriced[one.job_id] += one.runs
         paid = [*_paid(pools, begin, end, zone)]
         charges = {key: one.charge for key, one in by_key.items()}
-        costs = sums_of(history, begin, end, shift, charges, paid)
+        costs = sums_of(history, begin, end, shift, charges, paid, executions=executions)
         for key, sums in costs.jobs.items():
-            if jobs is not None and key[0] not in jobs:
+            if jobs is not None and key[0] not in jobs and workflow_id(key[0]) not in jobs:
                 continue
             found.jobs[key] = found.jobs.get(key, Sums()).and_also(sums)
             found.ran[key], found.prices[key] = by_key[key].ran, by_key[key]

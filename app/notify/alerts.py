@@ -9,8 +9,9 @@ from __future__ import annotations
 import re
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import cached_property
 from itertools import count
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 
 from app.notify.past_failures import failure_event
 from app.notify.rules import Rule, deadlines
@@ -24,12 +25,16 @@ from engine.model.execution import Execution, Status, Trigger
 from engine.model.finding import FindingState
 from engine.model.incident import AlertKind
 from engine.model.job import Job
+from engine.model.selecting import governing_workflows
 from engine.model.workflow import is_step
 from engine.state.messages import Committed, Event
 from engine.state.messages.canaries import CanaryEnded
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.view import View
 from engine.timing.parse import MANUALLY
+
+if TYPE_CHECKING:
+    from app.notify.failed_steps import FailedStep, FailedSteps
 
 HEARD_MAX: Final = 10_000
 ROUNDED: Final = 1e-6
@@ -88,6 +93,8 @@ class Alert(NamedTuple):
         seen: when it was seen.
         namespace: of the job, for failed and missed runs.
         runs_disabled: the job is disabled, and something other than its schedule starts it.
+        workflows: those that ran the job as a step, and whose alert rules also apply to it.
+        failed_step: for a workflow, the step whose failure ended the run.
     """
 
     kind: AlertKind
@@ -101,6 +108,16 @@ class Alert(NamedTuple):
     namespace: str = ""
     group: Group | None = None
     runs_disabled: bool = False
+    workflows: tuple[JobId, ...] = ()
+    failed_step: FailedStep | None = None
+
+
+class _Failure(NamedTuple):
+    """A failed run, with what is known about its workflows only at the time it ends."""
+
+    event: ExecutionEnded
+    workflows: tuple[JobId, ...]
+    failed_step: FailedStep | None
 
 
 class Heard:
@@ -119,7 +136,7 @@ class Heard:
         self._number = count(1)
         self._next_index = 1
         self.skipped_through = 0
-        self._events: dict[tuple[_MakeAlert, JobId], tuple[int, Instant, Event]] = {}
+        self._events: dict[tuple[_MakeAlert, JobId], tuple[int, Instant, Event | _Failure]] = {}
         self._streaks: dict[JobId, tuple[int, Instant]] = {}
         """The number of runs that a job lost since its last success, and when the first was."""
 
@@ -154,7 +171,9 @@ class Heard:
                 # A paused heartbeat job is under maintenance.
                 is_paused = run.is_reported and self._view.pause_at(job, event.completed_us)
                 if not is_paused and self._is_unattended(run, job):
-                    self._keep(_failed, event, job.id, at)
+                    workflows = _workflows_of(self._view, job, run)
+                    failure = _Failure(event, workflows, self._failed_steps.add(event))
+                    self._keep(_failed, failure, job.id, at)
             case ExecutionEnded(execution=run, job=job, status=status, reason=reason):
                 is_automatic = run.trigger in (Trigger.SCHEDULE, Trigger.EVENT)
                 if is_automatic and (reason.startswith(_UNINTENDED) or self._is_throttled(event)):
@@ -171,6 +190,12 @@ class Heard:
             case CanaryEnded(job=job, is_promoted=False):
                 if any(node.node == actor for node in self._view.nodes()):
                     self._keep(_rolled_back, event, job.id, at)
+
+    @cached_property
+    def _failed_steps(self) -> FailedSteps:
+        from app.notify.failed_steps import FailedSteps
+
+        return FailedSteps()
 
     def _is_unattended(self, run: Execution, job: Job) -> bool:
         """Whether a failure needs an alert.
@@ -206,7 +231,7 @@ class Heard:
             del self._streaks[next(iter(self._streaks))]
         return runs + 1 >= LOST_RUNS_MIN and at - since >= patience_us
 
-    def _keep(self, make: _MakeAlert, event: Event, job_id: JobId, at: Instant) -> None:
+    def _keep(self, make: _MakeAlert, event: Event | _Failure, job_id: JobId, at: Instant) -> None:
         key = (make, job_id)
         with self._lock:
             self._events.pop(key, None)
@@ -238,12 +263,18 @@ def _job_alert(kind: AlertKind, topic: str, job: Job, problem: str, **fields: An
     return Alert(kind, key, title=title, job_id=job.id, namespace=job.namespace, **fields)
 
 
-def _failed(event: ExecutionEnded, seen: Instant) -> Alert:
+def _workflows_of(view: View, job: Job, run: Execution) -> tuple[JobId, ...]:
+    return tuple(workflow.id for workflow in governing_workflows(job, view.enclosing_runs(run)))
+
+
+def _failed(failure: _Failure, seen: Instant) -> Alert:
+    event, workflows, failed_step = failure
     job, run, result = event.job, event.execution, event.result
     is_silent = result is not None and result.status_code in _NO_ANSWER
     cause = (result.error if result else "") or event.reason
     is_down = is_silent and reaches_others(job.spec.protocol)
-    return _run_alert(job, run, cause, seen, is_down=is_down)
+    alert = _run_alert(job, run, cause, seen, is_down=is_down)
+    return alert._replace(workflows=workflows, failed_step=failed_step)
 
 
 def _run_alert(job: Job, run: Execution, cause: str, seen: Instant, *, is_down: bool) -> Alert:
@@ -362,7 +393,8 @@ def _waiting(view: View, now: Instant) -> Iterator[Alert]:
     for one in view.open_executions() if down else ():
         job = view.job(one.job_id) if one.awaits in down else None
         if job is not None and server_reached(job.spec):
-            yield _run_alert(job, one, down[one.awaits], now, is_down=True)
+            alert = _run_alert(job, one, down[one.awaits], now, is_down=True)
+            yield alert._replace(workflows=_workflows_of(view, job, one))
 
 
 def _overdrawn(

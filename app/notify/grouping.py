@@ -26,6 +26,8 @@ SEPARATE_MAX: Final = 5
 """Up to this many jobs with a possible common cause get separate incidents."""
 RESPONSIVE_US: Final = 300_000_000
 """A target is not called down while a job's latest run succeeded there within this time."""
+_FAILED: Final = "failed:"
+"""The prefix of the keys of incidents about failed runs."""
 
 
 def is_shared(incident: Incident) -> bool:
@@ -47,6 +49,42 @@ class Grouper:
 
     def assign(self, alerts: Sequence[Alert]) -> Iterator[Alert]:
         """The alerts, each with the key and title of its incident."""
+        assigned = list(self._assign_jobs([alert for alert in alerts if not alert.failed_step]))
+        yield from assigned
+        if workflows := [alert for alert in alerts if alert.failed_step]:
+            yield from self._assign_workflows(workflows, assigned)
+
+    def _assign_workflows(self, alerts: list[Alert], assigned: list[Alert]) -> Iterator[Alert]:
+        """Add each workflow to the incident of its failed step, if that is open and has room."""
+        homes: dict[JobId, tuple[str, str]] = {}
+        members = defaultdict[str, set[JobId]](set)
+        resolved: dict[JobId, Instant] = {}
+        for key, incident in self._known.items():
+            for job in incident.jobs if key.startswith(_FAILED) else ():
+                if not incident.is_open:
+                    resolved[job] = max(incident.resolved_us, resolved.get(job, 0))
+                    continue
+                members[key].add(job)
+                if not incident.recovered_us(job):
+                    homes[job] = key, incident.title
+        for alert in assigned:
+            known = self._known.get(alert.key)
+            if alert.key.startswith(_FAILED) and (not known or alert.seen > known.resolved_us):
+                homes[alert.job_id] = alert.key, alert.title
+                members[alert.key].add(alert.job_id)
+        for alert in alerts:
+            step = alert.failed_step
+            # A new leader also has the alerts of incidents that are already resolved.
+            if step is None or alert.seen <= resolved.get(alert.job_id, 0):
+                continue
+            key, title = homes.get(step.job_id, ("", ""))
+            if key and (alert.job_id in members[key] or len(members[key]) < JOBS_MAX):
+                members[key].add(alert.job_id)
+                yield alert._replace(key=key, title=title, execution_id=step.execution_id)
+            else:
+                yield alert
+
+    def _assign_jobs(self, alerts: Sequence[Alert]) -> Iterator[Alert]:
         groups: dict[str, list[Alert]] = defaultdict(list)
         for alert in alerts:
             own = self._known.get(alert.key)

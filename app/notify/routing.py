@@ -15,6 +15,7 @@ from engine.core.containment import contained
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant, JobId
 from engine.model.incident import AlertKind, Incident, Message, News
+from engine.model.job import Job
 from engine.model.kinds.channel import EVERYBODYS
 from engine.model.kinds.rota import RotaSpec
 from engine.model.kinds.rule import channel_keys
@@ -156,13 +157,23 @@ def _reported_jobs(view: View, rule: Rule, incident: Incident, now: Instant) -> 
             continue
         if job.namespace != incident.namespace and is_shared(incident):
             continue
-        if kind is AlertKind.FAILED and spec.after > 1:
-            last = view.last_run(workflow_id(job_id))
-            if last is None or last.failures < spec.after:
-                continue
-        if rule.applies_to(job, kind):
+        affected = incident.affected.get(job_id)
+        # A rule without selectors applies to the job itself, unless it yields to another rule.
+        outer = affected.workflows if affected and (spec.jobs or spec.tags) else ()
+        workflows = (found for found in map(view.job, outer) if found)
+        candidates = (job, *(found for found in workflows if found.namespace == job.namespace))
+        if any(_is_reported(view, rule, candidate, kind) for candidate in candidates):
             jobs.append(job_id)
     return jobs or None
+
+
+def _is_reported(view: View, rule: Rule, job: Job, kind: AlertKind) -> bool:
+    """Whether a rule applies to a job, and the job has failed as often as the rule requires."""
+    if kind is AlertKind.FAILED and rule.spec.after > 1:
+        last = view.last_run(workflow_id(job.id))
+        if last is None or last.failures < rule.spec.after:
+            return False
+    return rule.applies_to(job, kind)
 
 
 def _near(view: View, incident: Incident) -> list[str]:

@@ -36,10 +36,17 @@ def with_failures(incident: Incident, alerts: Sequence[Alert], now: Instant) -> 
             cause=alert.cause[:CAUSE_MAX],
             execution_id=alert.execution_id,
             runs_disabled=alert.runs_disabled,
+            workflows=alert.workflows,
         )
+        step = incident.affected.get(alert.failed_step.job_id) if alert.failed_step else None
+        if step is not None and step.joined_us >= alert.at:  # this run's failure was announced
+            job = structs.replace(job, notified=step.notified)
         # A job that flaps is not announced again: the channels still take it to be failing.
         if old is not None and (not old.recovered_us or now - old.recovered_us < BACK_US):
-            job = structs.replace(job, joined_us=old.joined_us, notified=old.notified)
+            workflows = (*dict.fromkeys((*old.workflows, *alert.workflows)),)
+            job = structs.replace(
+                job, joined_us=old.joined_us, notified=old.notified, workflows=workflows
+            )
         changes[alert.job_id] = job
     if not changes:
         return incident
@@ -50,6 +57,8 @@ def with_failures(incident: Incident, alerts: Sequence[Alert], now: Instant) -> 
 def _is_change(job: AffectedJob, alert: Alert) -> bool:
     if job.recovered_us:
         return alert.seen > job.recovered_us
+    if not set(alert.workflows).issubset(job.workflows):
+        return True
     # Whether a step has recovered depends on the exact run in which it failed.
     interval_us = 1 if is_step(alert.job_id) else NOTED_US
     return alert.at - job.fire_us >= interval_us or alert.runs_disabled != job.runs_disabled

@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from analytics.charts.units import dollars
-from analytics.cost.ledger import Ledger
+from analytics.cost.ledger import Ledger, total_of
 from analytics.cost.money import DOLLAR, exact, in_dollars, unit_of
 from analytics.cost.outlook import Outlook, coming_costs, outlook, usual_costs
 from analytics.cost.periods import Period, period_of, written
 from app.notify.alerts import OF_COSTS
-from app.workbench.costs import CURRENCY, Seen, spent, teams_of
+from app.workbench.costs import CURRENCY, Seen, spent, spent_by_steps, teams_of
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.model.job import Document
@@ -116,8 +116,8 @@ def _outlook(seen: Seen, spec: BudgetSpec, period: Period, now: Ledger, past: Le
         for day, begin, end in period.days(now.until):
             coming[day] += machines * (end - begin) // DAY_US
         return outlook(amount, now.days, coming)
-    total = sum(
-        sums.total
+    selected = {
+        key: sums
         for key, sums in now.jobs.items()
         if spec.covers(
             now.ran[key].job_id,
@@ -125,7 +125,9 @@ def _outlook(seen: Seen, spec: BudgetSpec, period: Period, now: Ledger, past: Le
             now.ran[key].tags,
             teams.get(now.ran[key].namespace, ""),
         )
-    )
+    }
+    # A job that the budget selects itself counts with all its runs, and only once.
+    total = total_of((spent_by_steps(seen, jobs, now).jobs | selected).values()).total
     return outlook(amount, {period.day_of(now.until): total}, coming)
 
 

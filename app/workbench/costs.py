@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from datetime import datetime
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
@@ -16,7 +16,7 @@ from app.workbench.price_books import services
 from engine.core.clock import from_datetime, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
-from engine.history.costs import Ran, Sums, ran_in, sums_of
+from engine.history.costs import Ran, Sums, ran_in, step_runs, sums_of
 from engine.history.readable import Readable
 from engine.model.job import Document, Job
 from engine.model.kinds.rate import RateSpec
@@ -59,6 +59,16 @@ class Asked(NamedTuple):
 def spent(seen: Seen, since: Instant, until: Instant, zone: str) -> Ledger:
     """What the runs of a window cost."""
     return ledger(seen.history, since, until, zone, seen.rates, services(), has_idle=seen.is_whole)
+
+
+def spent_by_steps(seen: Seen, jobs: Iterable[Job], window: Ledger) -> Ledger:
+    """What the runs cost that the workflows among `jobs` started, in the period of `window`."""
+    since, until, zone = window.since, window.until, window.zone
+    workflows = [job.id for job in jobs if job.spec.is_workflow]
+    runs = step_runs(seen.history, since, workflows) if workflows else []
+    if not runs:
+        return Ledger(since, until, zone)
+    return ledger(seen.history, since, until, zone, seen.rates, services(), executions=runs)
 
 
 def so_far(seen: Seen, text: str, zone: str, now: Instant) -> tuple[Period, Ledger]:
@@ -146,10 +156,11 @@ def why(asked: Asked, most: int) -> Document:
 
 
 def report_of(seen: Seen, job: Job, text: str, zone: str, now: Instant) -> Document:
-    """What a job cost in a period so far."""
+    """What a job cost in a period so far; for a workflow, with the runs that it started."""
     period = period_of(text, zone, now)
     until = max(period.since, min(period.until, now))
     found = ledger(seen.history, period.since, until, zone, seen.rates, services(), jobs=[job.id])
+    found.jobs = spent_by_steps(seen, [job], found).jobs | found.jobs
     sums, unit = found.runs, unit_of(found.total)
     total = in_dollars([found.total], unit)[0]
     return {
@@ -175,7 +186,7 @@ def cost_of(seen: Seen, run: Document) -> Document:
     found, _, _ = priced(ran, seen.rates, services(), written(at // DAY_US))
     prices = [*found.values()]
     charges = {key: alone(one) for key, one in found.items()}
-    costs = sums_of(seen.history, at, at + 1, 0, charges, execution=run["id"])
+    costs = sums_of(seen.history, at, at + 1, 0, charges, executions=[run["id"]])
     sums = total_of(costs.jobs.values())
     parts, total = _parts(sums), in_dollars([sums.total], FINE)[0]
     return {

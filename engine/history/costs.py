@@ -128,6 +128,13 @@ def ran_in(
     ]
 
 
+def step_runs(history: Readable, since: Instant, workflows: Sequence[JobId]) -> list[ExecutionId]:
+    """The runs that steps of these workflows started; the SQL form of `governing_workflows`."""
+    values = {"since": since, "workflows": workflows}
+    with history.cursor() as db:
+        return [row[0] for row in db.execute(sql("cost_step_runs"), values).fetchall()]
+
+
 def sums_of(
     history: Readable,
     since: Instant,
@@ -136,7 +143,7 @@ def sums_of(
     charges: Mapping[Key, Charge],
     pools: Sequence[PoolDay] = (),
     *,
-    execution: ExecutionId | None = None,
+    executions: Sequence[ExecutionId] | None = None,
 ) -> Costs:
     """What the runs cost that ended in a window; those without a charge are left out.
 
@@ -147,7 +154,7 @@ def sums_of(
         shift: what to add for the wall clock whose days count.
         charges: by version of a job.
         pools: what shared machines cost, by day.
-        execution: only this one.
+        executions: only these.
     """
     if since >= until or not charges:
         return Costs({}, {}, {})
@@ -157,13 +164,17 @@ def sums_of(
         "since_attempts": since - LONGEST_US,
         "until_attempts": until + APART_US,
         "shift": shift,
-        "execution": execution,
         **_charged(charges),
         **_columns(("pools", "days", "paid", "room_ms"), pools),
     }
+    only_some = ""
+    if executions is not None:  # as one string, because DuckDB converts long lists slowly
+        values["executions"] = ",".join(executions)
+        only_some = "AND id IN (SELECT unnest(string_split($executions, ',')))"
+    query = sql("cost_sums").format(only_some=only_some)
     jobs, days, by_pool = {}, {}, {}
     with history.cursor() as db:
-        rows: list[tuple[Any, ...]] = db.execute(sql("cost_sums"), values).fetchall()
+        rows: list[tuple[Any, ...]] = db.execute(query, values).fetchall()
     for job_id, version, day, pool, *numbers in rows:
         found = Sums(*map(int, numbers))
         if job_id is not None:

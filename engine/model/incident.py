@@ -4,6 +4,7 @@ open ──► acknowledged ──► resolved      by a person, or by itself on
   └───────────────────────────▲
 
 Jobs of one namespace share an incident if they have a common cause, such as a target that is down.
+A workflow that fails because of a step shares the incident of that step.
 """
 
 from __future__ import annotations
@@ -71,6 +72,7 @@ class AffectedJob(Value, frozen=True, kw_only=True):
         recovered_us: when its recovery was noticed; 0 while it fails.
         runs_disabled: it failed while it was disabled, so being disabled is not a recovery.
         notified: the keys of the channels that were sent a message about it.
+        workflows: those that ran it as a step when it failed; their alert rules also report it.
     """
 
     fire_us: Instant
@@ -80,6 +82,7 @@ class AffectedJob(Value, frozen=True, kw_only=True):
     recovered_us: Instant = 0
     runs_disabled: bool = False
     notified: tuple[str, ...] = ()
+    workflows: tuple[JobId, ...] = ()
 
 
 class Incident(Record, frozen=True, kw_only=True):

@@ -6,8 +6,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
 
 from engine.core.ids import JobId
+from engine.model.execution import Execution
+from engine.model.job import Job
 from engine.model.tags import has_tag, split_tag
-from engine.model.workflow import owner_name
+from engine.model.workflow import owner_name, workflow_id
 
 
 def matches_name(patterns: Iterable[str], job_id: JobId, name: str) -> bool:
@@ -34,3 +36,13 @@ def selects(
     return matches_name(patterns, job_id, job) or any(
         has_tag(job_tags, split_tag(text)) for text in tags
     )
+
+
+def governing_workflows(job: Job, runs: Iterable[tuple[Execution, Job]]) -> list[Job]:
+    """The workflows of these enclosing runs whose selectors also apply to a run of `job`.
+
+    A selector never follows a step into another namespace. A step's own workflow is left out,
+    because the step already has its name and tags.
+    """
+    owner = workflow_id(job.id)
+    return [outer for _, outer in runs if outer.namespace == job.namespace and outer.id != owner]

@@ -23,6 +23,7 @@ from engine.model.execution import Change
 from engine.model.expression import Faulty, as_text, evaluate
 from engine.model.inputs import resolved, with_values
 from engine.model.job import Concurrency, Job
+from engine.model.selecting import governing_workflows
 from engine.model.targets.workflow import (
     Approval,
     Condition,
@@ -238,7 +239,7 @@ class _Plan:
 
     def _begin(self, name: str, node: Node, items: Items | None, room: int) -> None:
         job = self._job_of(name, node)
-        if self._holds(job):
+        if self._holds(job) or self._is_denied_as_step(job):
             return
         if job.spec.concurrency is not Concurrency.ALLOW:
             # Also if the job is idle: a step of another run in the same entry may start it first.
@@ -324,6 +325,23 @@ class _Plan:
         )
         self.is_held |= is_held
         return is_held
+
+    def _is_denied_as_step(self, job: Job) -> bool:
+        """Whether a policy that selects an enclosing workflow delays a step.
+
+        Raises:
+            Faulty: the denial has no end, so waiting would not help.
+        """
+        if not self._policies:
+            return False
+        run, workflow = self._progress.run, self._progress.workflow
+        workflows = governing_workflows(job, [*self._view.enclosing_runs(run), (run, workflow)])
+        denials = self._policies.inherited_denials(job, workflows, self._now)
+        for denial in denials:
+            if denial.until_us is None:
+                raise Faulty(f"{job.name} is denied by {denial.reason}")
+        self.is_held |= bool(denials)
+        return bool(denials)
 
     def _settle(
         self, name: str, status: StepStatus, *, output: str = "", error: str = "", due_us: int = 0

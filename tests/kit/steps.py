@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from engine.dispatch.dispatcher import Request
+from engine.guard.policy.book import Book
+from engine.guard.policy.runs import RunPolicies
 from engine.scheduler.steps_due import StepsDue
 from engine.state.messages.executions import Begin, StartExecutions
 
@@ -34,13 +36,14 @@ async def create_nightly(client):
 def advance(door):
     """Do the leader's work until only targets are awaited; return their requests by job name."""
     store, view = door.store, door.store.view
+    policies = RunPolicies(Book(view.resources, lambda: view.resource_changes))
     while True:
         due = StepsDue(view)
         due.rebuild()
         if waiting := [run for run in view.open_executions() if run.is_timed]:
             begins = tuple(Begin(run.id, run.attempt) for run in waiting)
             store.apply(StartExecutions(epoch=view.epoch, begins=begins))
-        elif command := due.plan(store.now_us(), epoch=view.epoch, policies=None):
+        elif command := due.plan(store.now_us(), epoch=view.epoch, policies=policies or None):
             store.apply(command)
         else:
             break

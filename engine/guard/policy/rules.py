@@ -26,7 +26,7 @@ VALUE_SHOWN: Final = 500
 class Subject(NamedTuple):
     """A resource that policies check; `document` returns it as the user wrote it.
 
-    `workflow` is the name of the workflow, if the subject is one of its steps.
+    `workflows` are the names of the workflows that the subject is a step of.
     """
 
     type: str
@@ -34,7 +34,7 @@ class Subject(NamedTuple):
     name: str
     document: Callable[[], Mapping[str, Any]]
     tags: Mapping[str, str] = {}
-    workflow: str = ""
+    workflows: tuple[str, ...] = ()
 
 
 def job_subject(spec: JobSpec, enabled: bool) -> Subject:
@@ -50,7 +50,7 @@ def run_subject(spec: JobSpec) -> Subject:
 def step_subjects(spec: JobSpec, enabled: bool = True, type_: str = JOB) -> dict[str, Subject]:
     """The steps of a workflow by node id, each to be judged like a job."""
     return {
-        node: job_subject(step, enabled)._replace(type=type_, workflow=spec.name)
+        node: job_subject(step, enabled)._replace(type=type_, workflows=(spec.name,))
         for node in spec.steps
         if (step := step_spec(spec, node))
     }
@@ -163,7 +163,7 @@ class _Exception(NamedTuple):
     until_us: Instant
 
     def covers(self, policy: str, rule: str, subject: Subject) -> bool:
-        spec, names = self.spec, (subject.name, subject.workflow or subject.name)
+        spec, names = self.spec, (subject.name, *subject.workflows)
         return (
             spec.policy == policy
             and spec.rule in ("", rule)

@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from engine.core.ids import Instant, JobId
 from engine.guard.policy.book import Book
-from engine.guard.policy.rules import Policies, Policy, run_subject, step_subjects
+from engine.guard.policy.rules import Policies, Policy, Subject, run_subject, step_subjects
 from engine.model.job import Job, JobSpec
 from engine.model.kinds.policy import EXECUTION, Action
 from engine.model.pause import Pause, Scope, ScopeKind
+from engine.model.workflow import owner_name
 
 KEPT_MAX: Final = 1 << 21
 
@@ -91,31 +92,30 @@ class RunPolicies:
         """
         if self._passed.get(job.id) is job.spec:
             return []
-        return [
-            _denial(job, verdict, max(start, verdict.excepted_until), end)
-            for verdict in self._verdicts(job)
-            for start, end in (
-                [(0, None)]
-                if verdict.policy.times.is_always
-                else verdict.policy.times.spans(first, last)
-            )
-            if end is None or end > verdict.excepted_until
+        return _denials(job, self._verdicts(job), first, last)
+
+    def inherited_denials(self, job: Job, workflows: Sequence[Job], at: Instant) -> list[Denial]:
+        """The denials of a step's job at an instant by policies that select only its workflows."""
+        names = tuple(workflow.name for workflow in workflows)
+        subjects = [
+            subject._replace(tags=workflow.spec.tags, workflows=(*subject.workflows, *names))
+            for workflow in workflows
+            if workflow.spec.tags
+            for subject in _subjects(job)
         ]
+        verdicts = [
+            verdict
+            for verdict in _judge(self._policies, subjects)
+            if not verdict.policy.covers(job.namespace, job.spec.tags)
+        ]
+        return [denial for denial in _denials(job, verdicts, at, at) if denial.holds(at)]
 
     def _verdicts(self, job: Job) -> list[_Verdict]:
         passed, broke, policies = self._passed, self._broke, self._policies
         known = broke.get(job.id)
         if known is not None and known[0] is job.spec:
             return known[1]
-        found = []
-        if not job.spec.runs_elsewhere:
-            subject = run_subject(job.spec)
-            found = [
-                _Verdict(policy, f"policy {one.policy}: {one.message}", one.excepted_until)
-                for judged in (subject, *step_subjects(job.spec, type_=subject.type).values())
-                for policy, one in policies.broken(judged)
-                if policy.spec.action is Action.DENY
-            ]
+        found = [] if job.spec.runs_elsewhere else _judge(policies, _subjects(job))
         if len(passed) >= KEPT_MAX:  # most are of jobs that are gone
             passed.clear()
         if found:
@@ -123,6 +123,34 @@ class RunPolicies:
         else:
             passed[job.id] = job.spec
         return found
+
+
+def _subjects(job: Job) -> list[Subject]:
+    """A job and, if it is a workflow, its own steps."""
+    subject = run_subject(job.spec)._replace(workflows=(owner_name(job.id, job.name),))
+    return [subject, *step_subjects(job.spec, type_=EXECUTION).values()]
+
+
+def _judge(policies: Policies, subjects: Iterable[Subject]) -> list[_Verdict]:
+    return [
+        _Verdict(policy, f"policy {broken.policy}: {broken.message}", broken.excepted_until)
+        for subject in subjects
+        for policy, broken in policies.broken(subject)
+        if policy.spec.action is Action.DENY
+    ]
+
+
+def _denials(job: Job, verdicts: Iterable[_Verdict], first: Instant, last: Instant) -> list[Denial]:
+    return [
+        _denial(job, verdict, max(start, verdict.excepted_until), end)
+        for verdict in verdicts
+        for start, end in (
+            [(0, None)]
+            if verdict.policy.times.is_always
+            else verdict.policy.times.spans(first, last)
+        )
+        if end is None or end > verdict.excepted_until
+    ]
 
 
 def _denial(job: Job, verdict: _Verdict, start: Instant, end: Instant | None) -> Denial:

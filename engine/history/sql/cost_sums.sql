@@ -26,7 +26,7 @@ once AS (
         sum(greatest(lateness_ms, 0)::BIGINT)::BIGINT AS late_ms
     FROM executions CROSS JOIN meters
     WHERE completed_at >= make_timestamp($since) AND completed_at < make_timestamp($until)
-        AND attempts = 1 AND status <> 'skipped' AND ($execution IS NULL OR id = $execution)
+        AND attempts = 1 AND status <> 'skipped' {only_some}
     GROUP BY ALL
 ),
 retried AS (
@@ -34,7 +34,7 @@ retried AS (
         attempts, greatest(duration_ms, 0) AS lasted_ms, greatest(lateness_ms, 0)::BIGINT AS late_ms
     FROM executions
     WHERE completed_at >= make_timestamp($since) AND completed_at < make_timestamp($until)
-        AND attempts > 1 AND status <> 'skipped' AND ($execution IS NULL OR id = $execution)
+        AND attempts > 1 AND status <> 'skipped' {only_some}
 ),
 tries AS (
     SELECT execution_id AS id, step_ms, least_ms, sum(greatest(duration_ms, 0)) AS took_ms,

@@ -84,6 +84,8 @@ class Isolation(Check):
                 run.job_id in self._failed_jobs,
                 f"isolation: {run.id} waits for {run.waited}, but its job has never failed",
             )
+            was_lost = run.attempt - 1 > run.failures
+            hold(was_lost or not run.permits, f"isolation: {run.id} is held with {run.permits}")
 
     def check_bystander(self, start: Instant, end: Instant) -> None:
         """Check the bystander's fire times in a period without node faults."""
@@ -221,6 +223,10 @@ class Alerting(Check):
         """When each job first failed since its latest success."""
         self._succeeded: dict[str, Instant] = {}
         self._skips = Counter[str]()
+        self._parents: dict[str, list[str]] = {}
+        """The job of each run, followed by those of its enclosing workflow runs."""
+        self._steps = defaultdict[str, set[str]](set)
+        """The jobs that have failed within each workflow."""
         self._incidents: dict[tuple[str, int], Incident] = {}
         self._announced = defaultdict[tuple[str, str], set[tuple[str, int]]](set)
 
@@ -232,6 +238,11 @@ class Alerting(Check):
                 self._failing.pop(job.id, None)
             case ExecutionEnded(status=Status.FAILED | Status.UNKNOWN, execution=run, job=job):
                 self._fail(job, run.scheduled_us, at)
+                for workflow in self._parents[run.part.run] if run.part else ():
+                    self._steps[workflow].add(job.id)
+            case AttemptBegun(execution=run):
+                outer = self._parents[run.part.run] if run.part else []
+                self._parents[run.id] = [run.job_id, *outer]
             case FiresSkipped(job=job, reason=reason) if reason.startswith("missed"):
                 self._fail(job, event.last_us, at)
             case FiresSkipped(job=job, reason=reason):
@@ -241,6 +252,7 @@ class Alerting(Check):
             case IncidentChanged(incident=incident):
                 before = self._incidents.get((incident.id, incident.openings))
                 self._incidents[incident.id, incident.openings] = incident
+                self._note_workflows(incident)
                 if before and before.is_open and not incident.is_open:
                     self._check_resolution(incident)
 
@@ -254,6 +266,14 @@ class Alerting(Check):
             self._skips[job.id] += 1
             if self._skips[job.id] == 3:
                 self._failures[job.id] = job, at
+
+    def _note_workflows(self, incident: Incident) -> None:
+        """A workflow that joins the incident of its failed step needs no message of its own."""
+        key = incident.id, incident.openings
+        for job in filter(self._steps.__contains__, incident.jobs):
+            for namespace in ("default", TEAM):
+                if any(key in self._announced[step, namespace] for step in self._steps[job]):
+                    self._announced[job, namespace].add(key)
 
     def _check_resolution(self, incident: Incident) -> None:
         if incident.kind not in _FAILURES:

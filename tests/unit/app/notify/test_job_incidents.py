@@ -26,6 +26,7 @@ from tests.unit.app.notify.test_planning import HOUR, OPENED, RESOLVED, Story
 MINUTE = 60 * SECOND
 UPDATED, REMINDER = [("ops", "updated")], [("ops", "reminder")]
 SIX = "abcdef"
+STEP = {"type": "http", "config": {"url": "http://127.0.0.1:9/"}}
 
 
 def settle(story):
@@ -261,18 +262,15 @@ def test_deliberate_and_occasional_skips_raise_no_alert():
 class WorkflowStory(Story):
     """A story whose log runs the workflow `nightly`; the steps in `broken` fail."""
 
-    def __init__(self, *edges, **fields):
+    def __init__(self, *edges, pay=STEP, **fields):
         super().__init__()
         self.broken = {"pay"}
         self.log = Flows(lambda name, _run: None if name in self.broken else "ok")
         self.view, self.seen = self.log.view, 0
         self.heard = Heard(self.view)
         self.define("channel", "ops")
-        step = {"type": "http", "config": {"url": "http://127.0.0.1:9/"}}
         document = {"kind": "workflow", "name": "nightly", "edges": [*edges]} | fields
-        workflow = spec(
-            **{"webhook": None} | as_job(document | {"nodes": {"pay": step, "b": step}})
-        )
+        workflow = spec(**{"webhook": None} | as_job(document | {"nodes": {"pay": pay, "b": STEP}}))
         job = NewJob(id="job_nightly", spec=workflow, enabled=False, next_us=None)
         self.log.ok(CreateJobs(jobs=(job,)))
 
@@ -289,14 +287,73 @@ class WorkflowStory(Story):
             self.seen = len(self.log.committed)
 
 
-def test_the_incidents_of_a_workflow_and_its_step_are_resolved_by_a_later_run():
-    story = WorkflowStory("pay -> b")
+def running_job(name, *edges):
+    """A story in which the step `pay` runs the job `name`, given as `namespace/pay`."""
+    story = WorkflowStory(*edges, pay={"type": "job", "config": {"job": name}})
+    namespace, once = name.partition("/")[0], {"max_attempts": 1}
+    story.log.job(name="pay", namespace=namespace, webhook=STEP["config"], retry_policy=once)
+    return story
+
+
+def test_a_failed_step_and_its_enclosing_workflows_share_an_incident():
+    story = WorkflowStory(pay={"type": "sub_workflow", "config": {"workflow": "inner"}})
+    story.log.workflow({"pay": STEP}, name="inner")
     story.start()
-    settle(story)
-    assert set(open_titles(story)) == {"nightly.pay failed", "nightly failed"}
+    assert settle(story) == OPENED
+    assert open_titles(story) == ["inner.pay failed"]
+    assert story.incident.jobs == ("job_inner.pay", "job_inner", "job_nightly")
+    assert story.incident.execution_id == dict(story.log.sent)["pay"]
     story.broken.clear()
     story.start()
-    assert settle(story) == RESOLVED * 2
+    assert settle(story) == RESOLVED
+    story.number = 0  # a new leader reads the same failures again
+    assert settle(story) == []
+
+
+def test_a_workflow_that_fails_long_after_its_step_is_not_announced_again():
+    story = WorkflowStory("pay -> b", retry_policy={"max_attempts": 2, "initial_interval": "1m"})
+    story.start()
+    assert settle(story) == OPENED
+    story.log.now += HOUR
+    story.finish()
+    assert settle(story) == []
+    assert story.incident.jobs == ("job_nightly.pay", "job_nightly")
+
+
+def test_a_workflow_that_fails_for_another_reason_than_its_step_is_announced():
+    story = WorkflowStory("b -> pay: failure", pay=STEP | {"each": "1"})
+    story.broken = {"b"}
+    story.start()
+    assert settle(story) == OPENED * 2
+    assert set(open_titles(story)) == {"nightly.b failed", "nightly failed"}
+
+
+def test_a_workflow_is_announced_if_its_job_was_already_failing_and_must_recover_too():
+    story = running_job("default/pay")
+    story.run("pay", 500)
+    assert settle(story) == OPENED
+    story.start()
+    assert settle(story) == UPDATED
+    story.run("pay")
+    assert (settle(story), open_titles(story)) == ([], ["pay failed"])
+
+
+@pytest.mark.parametrize(
+    ("job", "edge", "titles"),
+    [
+        ("default/pay", "pay -> b", ["pay failed"]),
+        ("default/pay", "pay -> b: failure", ["pay failed"]),
+        ("bank/pay", "pay -> b", ["nightly failed"]),
+        ("bank/pay", "pay -> b: failure", []),
+    ],
+)
+def test_a_rule_for_a_workflow_reaches_the_jobs_it_runs_in_its_namespace(job, edge, titles):
+    story = running_job(job, edge)
+    story.define("rule", "default", enabled=False)
+    story.define("rule", "own", jobs=["default/nightly"])
+    story.start()
+    assert settle(story) == OPENED * len(titles)
+    assert [incident.title for incident in story.view.incidents() if incident.messages] == titles
 
 
 def test_the_incident_of_a_step_is_resolved_when_the_workflow_retries_it():
@@ -379,6 +436,6 @@ def test_a_rule_for_a_workflow_also_takes_its_steps_from_the_default_rule():
     story.define("channel", "team")
     story.define("rule", "default", channels=["ops"])
     story.define("rule", "own", jobs=["nightly"], channels=["team"], after=2)
-    for expected in ([], [("team", "opened")] * 2):
+    for expected in ([], [("team", "opened")]):
         story.start()
         assert settle(story) == expected
