@@ -62,7 +62,7 @@ def spent(seen: Seen, since: Instant, until: Instant, zone: str) -> Ledger:
 
 
 def spent_by_steps(seen: Seen, jobs: Iterable[Job], window: Ledger) -> Ledger:
-    """What the runs cost that the workflows among `jobs` started, in the period of `window`."""
+    """The costs of the runs that the workflows among `jobs` started, in the period of `window`."""
     since, until, zone = window.since, window.until, window.zone
     workflows = [job.id for job in jobs if job.spec.is_workflow]
     runs = step_runs(seen.history, since, workflows) if workflows else []
@@ -156,7 +156,7 @@ def why(asked: Asked, most: int) -> Document:
 
 
 def report_of(seen: Seen, job: Job, text: str, zone: str, now: Instant) -> Document:
-    """What a job cost in a period so far; for a workflow, with the runs that it started."""
+    """The costs of a job in a period so far; for a workflow, with the runs that it started."""
     period = period_of(text, zone, now)
     until = max(period.since, min(period.until, now))
     found = ledger(seen.history, period.since, until, zone, seen.rates, services(), jobs=[job.id])

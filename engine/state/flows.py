@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
-from typing import Any, Final, NamedTuple
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant
 from engine.model.checkpoint import Checkpoint
-from engine.model.execution import AttemptOutcome, Execution
+from engine.model.execution import AttemptOutcome, Execution, Status
 from engine.model.job import Job
 from engine.model.workflow import Graph, Step, StepStatus
+
+if TYPE_CHECKING:
+    from engine.state.state import State
 
 ITEMS_MAX: Final = 50_000
 """The most entries of a list over which a step runs."""
@@ -123,3 +126,24 @@ class Progress(NamedTuple):
     is_over: bool
     scheduled_us: Instant
     abort: Abort | None
+
+
+def progress_of(state: State, run: ExecutionId) -> Progress | None:
+    """A copy of the progress of a workflow run; None if no such run is open."""
+    execution = state.executions.get(run)
+    if execution is None or not (workflow := state.sent_by(execution)).spec.is_workflow:
+        return None
+    flow = state.flows.get(run) or Flow()
+    is_running = execution.status is Status.RUNNING
+    return Progress(
+        run=execution,
+        workflow=workflow,
+        inputs=flow.inputs,
+        steps=flow.steps.copy(),
+        ready=tuple(flow.ready) if is_running else (),
+        waits=flow.waits.copy() if is_running else {},
+        items={name: replace(items) for name, items in flow.items.items()},
+        is_over=is_running and not flow.open,
+        scheduled_us=flow.scheduled_us or execution.scheduled_us,
+        abort=flow.abort if is_running else None,
+    )

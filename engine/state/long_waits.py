@@ -23,7 +23,11 @@ def long_waits(state: State, now: Instant, limit_us: int) -> Counter[str]:
 
     Dependencies are meant for long waits, so those also get half of their own timeout.
     """
-    waits, causes = Counter[str](), _awaited_targets(state)
+    waits = Counter[str]()
+    has_overlap = len(state.executions) > len(state.open_by_job)
+    if not (state.shares.lines or state.awaited.waiting or state.flows or has_overlap):
+        return waits
+    causes = _awaited_targets(state) if state.shares.lines else {}
     for execution in state.executions.values():
         if execution.after:
             waits.update(_late_dependencies(state, execution, now, limit_us))

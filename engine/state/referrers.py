@@ -42,3 +42,8 @@ def starters_of(
     )
     yield from (state.jobs[key] for key in sorted(workflows - {job.id, *ignored}))
     yield from (item for item in state.resources.values() if job_started_by(item) in names)
+
+
+def is_referenced(state: State, job: Job) -> bool:
+    """Whether a dependency, a workflow step or a trigger refers to a job."""
+    return bool(state.awaited.users.get(job.id)) or any(starters_of(state, job))

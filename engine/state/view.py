@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import AbstractContextManager
-from dataclasses import replace
 from heapq import nsmallest
 from itertools import islice
 from operator import itemgetter
@@ -27,7 +26,7 @@ from engine.model.calendar import Calendar
 from engine.model.canary import Canary
 from engine.model.circuit import Circuit
 from engine.model.event_batch import EventBatch
-from engine.model.execution import Execution, Status
+from engine.model.execution import Execution
 from engine.model.finding import Finding
 from engine.model.incident import Incident
 from engine.model.job import AfterLastRun, Job, JobSpec
@@ -45,12 +44,12 @@ from engine.model.workflow import is_step, step_job, workflow_id
 from engine.proof.head import AuditHead
 from engine.state.awaited import next_asked
 from engine.state.deadlocks import Deadlock, find_deadlock
-from engine.state.flows import Flow, Progress
+from engine.state.flows import Progress, progress_of
 from engine.state.long_waits import long_waits
 from engine.state.messages import Result
 from engine.state.messages.cluster import NodeRegistered
 from engine.state.messages.time import TimeSetBack
-from engine.state.referrers import starters_of
+from engine.state.referrers import is_referenced
 from engine.state.replicated import Replicated
 from engine.state.shares import Use, begun_this_minute, next_in_line, use_of, weight_of
 from engine.state.spent import is_spent
@@ -454,12 +453,10 @@ class View:
 
     def enclosing_runs(self, execution: Execution) -> list[tuple[Execution, Job]]:
         """The open workflow runs that an execution is a step of, outermost first."""
-        runs: list[tuple[Execution, Job]] = []
         with self._lock:
-            while execution.part and (run := self._state.executions.get(execution.part.run)):
-                runs.insert(0, (run, self._state.sent_by(run)))
-                execution = run
-        return runs
+            return [
+                (run, self._state.sent_by(run)) for run in self._state.lineage(execution)[:0:-1]
+            ]
 
     def is_busy(self, job_id: JobId) -> bool:
         """Whether a job has any open execution."""
@@ -528,8 +525,7 @@ class View:
     def is_referenced(self, job: Job) -> bool:
         """Whether a dependency, a workflow step or a trigger refers to a job."""
         with self._lock:
-            state = self._state
-            return bool(state.awaited.users.get(job.id)) or any(starters_of(state, job))
+            return is_referenced(self._state, job)
 
     def use_of(self, semaphore: str, most: int) -> Use:
         """Who has a permit of a semaphore, by its key, and who waits for one; `most` of each."""
@@ -603,24 +599,7 @@ class View:
     def flow(self, run: ExecutionId) -> Progress | None:
         """How far a run of a workflow is; None where no such run is open."""
         with self._lock:
-            execution = self._state.executions.get(run)
-            workflow = self._state.sent_by(execution) if execution else None
-            if execution is None or workflow is None or not workflow.spec.is_workflow:
-                return None
-            flow = self._state.flows.get(run) or Flow()
-            is_running = execution.status is Status.RUNNING
-            return Progress(
-                run=execution,
-                workflow=workflow,
-                inputs=flow.inputs,
-                steps=flow.steps.copy(),
-                ready=tuple(flow.ready) if is_running else (),
-                waits=flow.waits.copy() if is_running else {},
-                items={name: replace(one) for name, one in flow.items.items()},
-                is_over=is_running and not flow.open,
-                scheduled_us=flow.scheduled_us or execution.scheduled_us,
-                abort=flow.abort if is_running else None,
-            )
+            return progress_of(self._state, run)
 
     def is_step_blocked(self, job: Job, run: Execution) -> bool:
         """Whether a step of a workflow run has to wait for other open runs of its job."""
@@ -636,11 +615,8 @@ class View:
 
     def long_waits(self, now: Instant, limit_us: int) -> dict[str, int]:
         """How many runs have waited longer than `limit_us`, by what they wait for."""
-        state = self._state
-        if not (state.shares.lines or state.awaited.waiting or state.flows):
-            return {}
         with self._lock:
-            return long_waits(state, now, limit_us)
+            return long_waits(self._state, now, limit_us)
 
     @property
     def has_queued_runs(self) -> bool:

@@ -109,3 +109,12 @@ def test_only_allow_releases_runs_that_are_already_queued() -> None:
 
 def test_a_queue_needs_all_nodes_upgraded() -> None:
     assert needed_by(spec(concurrency="queue")) == (4, "concurrency: queue")
+
+
+def test_a_long_wait_in_the_queue_is_reported_when_nothing_else_waits():
+    leader = Leader()
+    leader.fire(2)
+    view = View(leader.log.state, threading.Lock())
+    assert view.long_waits(leader.log.now + 2 * HOUR, HOUR) == {
+        "another run of default/a to end": 1
+    }
