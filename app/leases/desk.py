@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from typing import Final
 
 import structlog
 
+from app.gate.gathering import Gathering
 from app.gate.proposer import Proposer
 from app.leases.exchange import Claim, Ended, Handed, Held, Report
 from app.live import Follower
-from engine.core.clock import Clock
+from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId
 from engine.dispatch.commands import Order, order_of
@@ -24,6 +25,7 @@ from engine.guard.caller import access_of
 from engine.guard.need import of_target
 from engine.model.change import changed
 from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status
+from engine.model.job import Guarantee
 from engine.state.messages import Committed
 from engine.state.messages.executions import ExecutionAdded, ExecutionEnded, ExecutionQueued
 from engine.state.messages.pings import RunReported
@@ -36,7 +38,7 @@ from engine.state.messages.workers import (
     Said,
 )
 from engine.state.view import View
-from engine.state.workers import Worker
+from engine.state.workers import SILENCE_US, Worker
 
 log = structlog.get_logger(__name__)
 
@@ -73,6 +75,7 @@ class WorkerDesk:
         self._followers: set[Follower] = set()
         self._heard: set[str] = set()
         self._noting: asyncio.Task[None] | None = None
+        self._confirmations = Gathering(self._confirm)
         self._is_over = False
 
     def stop(self) -> None:
@@ -100,7 +103,10 @@ class WorkerDesk:
             ChronosError: there is no leader.
         """
         self._note(name)
-        until_us, turn = self._clock.monotonic_us() + int(asked.wait_s * 1e6), asked.turn
+        arrived_us = self._clock.monotonic_us()
+        if renewed := await self._renew(name, asked):
+            return renewed
+        until_us, turn = arrived_us + int(asked.wait_s * 1e6), asked.turn
         with self._following() as follower:
             while True:
                 if stop := self._to_stop(name, asked):
@@ -110,10 +116,13 @@ class WorkerDesk:
                 if worker is not None and is_it:
                     turn = max(turn, worker.turn)  # another node asked on, and its answer was lost
                 if worker is None or not is_it or self._is_due(worker, turn, asked.most, actor):
+                    lease_s = (self._clock.monotonic_us() - arrived_us + SILENCE_US) / 1e6
                     given, orders = await self._claim(name, asked, turn, actor)
                     turn += bool(given)
                     if orders:
-                        return Handed(self._view.applied_index, turn, orders)
+                        fenced = await self._fence_orders(name, orders)
+                        index = self._view.applied_index
+                        return Handed(index, turn, orders, fenced=fenced, lease_s=lease_s)
                     if given:  # all of it was over, or could not be handed over
                         continue
                 left_us = 0 if self._is_over else until_us - self._clock.monotonic_us()
@@ -247,6 +256,53 @@ class WorkerDesk:
             Refused: it is not there, or another process is it by now.
         """
         await self._proposer.propose(DismissWorker(worker=name, session=session), actor, "")
+
+    # ---- leases ------------------------------------------------------------------------------
+
+    async def _renew(self, name: str, claim: Claim) -> Handed | None:
+        """The response to a claim that renews leases; None for any other claim."""
+        if claim.most or claim.wait_s or not claim.holds or self._view.level() < 4:
+            return None
+        await self._confirmations.take(name)  # which also brings the view up to date
+        worker = self._view.worker(name)
+        if worker is None or worker.session != claim.session:
+            return None
+        return Handed(
+            self._view.applied_index,
+            claim.turn,
+            stop=self._to_stop(name, claim),
+            fenced=self._repeatable(name, claim.holds),
+            lease_s=SILENCE_US / 1e6,
+        )
+
+    async def _fence_orders(self, name: str, orders: Iterable[Order]) -> tuple[Held, ...]:
+        """The orders that need a lease, once the log has a fresh sign of life from the worker."""
+        if self._view.level() < 4:  # an older node would count an expired lease as a failure
+            return ()
+        fenced = self._repeatable(name, (Held(new.execution_id, new.attempt) for new in orders))
+        worker = self._view.worker(name)
+        # A claim that repeats a lost response is no sign of life to the log.
+        if fenced and worker and self._clock.now_us() - worker.heard_us > SECOND_US:
+            await self._confirmations.take(name)
+        return fenced
+
+    def _repeatable(self, name: str, attempts: Iterable[Held]) -> tuple[Held, ...]:
+        """The attempts that another worker could repeat if this one fell silent."""
+        others = {worker.labels for worker in self._view.workers() if worker.name != name}
+        repeatable = []
+        for held in attempts:
+            execution = self._held(name, held)
+            job = execution and (self._view.job(execution.job_id) or self._view.sent_by(execution))
+            if job and job.spec.guarantee is not Guarantee.AT_MOST_ONCE:
+                required = set(job.spec.labels)
+                if any(required.issubset(labels) for labels in others):
+                    repeatable.append(held)
+        return tuple(repeatable)
+
+    async def _confirm(self, names: list[str]) -> list[str]:
+        """Record in the log that these workers are alive."""
+        await self._proposer.propose(NoteWorkers(heard=tuple(sorted(set(names)))), "", "")
+        return names
 
     # ---- who is there ------------------------------------------------------------------------
 

@@ -35,7 +35,8 @@ class Claim(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """A worker asks for up to `most` runs, and waits for so long if there are none.
 
     `turn` numbers its claims; one whose answer was lost is asked again under its number. `holds`
-    is what it runs, as of the entry `index` of the log.
+    is what it runs, as of the entry `index` of the log. A claim that holds attempts, requests none
+    and does not wait renews the leases of those attempts.
     """
 
     session: str
@@ -49,13 +50,17 @@ class Claim(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class Handed(msgspec.Struct, frozen=True):
     """What a worker is to run, and what of that which it runs it is to end.
 
-    `turn` is the number of its next claim.
+    `turn` is the number of its next claim. `fenced` lists the orders, or the attempts of a renewal,
+    that another worker could repeat. The cluster does not reassign them until `lease_s` seconds
+    after the request arrived.
     """
 
     index: int
     turn: int
     orders: tuple[Order, ...] = ()
     stop: tuple[Held, ...] = ()
+    fenced: tuple[Held, ...] = ()
+    lease_s: float = 0.0
 
 
 class Ended(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

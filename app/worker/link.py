@@ -111,7 +111,8 @@ class Link:
             except (httpx.HTTPError, msgspec.DecodeError) as error:
                 reason = str(error) or type(error).__name__
             log.warning("a node is passed over", url=str(client.base_url), reason=reason)
-            self._clients.rotate(-1)
+            if self._clients[0] is client:  # a concurrent call may have moved on already
+                self._clients.rotate(-1)
         raise NoNode(reason)
 
 

@@ -6,7 +6,8 @@ It holds no decisions: who has what stands in the log, and whichever node answer
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
+import math
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
 from typing import Final
@@ -30,8 +31,10 @@ from app.worker.link import Denied, Link, NoNode
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError
 from engine.core.ids import new_request_id
+from engine.core.supervisor import Work, spawn
 from engine.core.version import VERSION
 from engine.dispatch.commands import Order, Ran, RunOrder
+from engine.dispatch.commands.shim import GRACE_S
 
 log = structlog.get_logger(__name__)
 
@@ -43,6 +46,10 @@ FULL_S: Final = 2.0
 """So often a worker without a free place asks what it is to end."""
 SAY_S: Final = 2.0
 """So often the output of a running command is told."""
+RENEW_S: Final = 2.0
+"""How often the leases of running commands are renewed."""
+FENCE_MARGIN_S: Final = GRACE_S + 2.0
+"""A command gets SIGTERM this long before the cluster may reassign it, so SIGKILL comes in time."""
 SAID_MAX: Final = 4_096
 _OF_NAMES: Final = ("session", "name")
 """What a refusal is about where another process has the worker's name."""
@@ -65,6 +72,8 @@ class _Running:
     """The end of all its output."""
     is_ending: bool = False
     """Whether nobody wants it any more; it may take some seconds to end."""
+    lease_end: float = math.inf
+    """When it is terminated unless its lease is renewed, in seconds of the monotonic clock."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -103,7 +112,9 @@ class WorkerProgram:
         self._running: dict[Held, _Running] = {}
         self._turn = 1
         self._index = 0
+        self._is_registered = False
         self._is_leaving = False
+        self._refusal: NameTaken | Denied | None = None
         self._freed = asyncio.Event()
         self._ended = asyncio.Event()
 
@@ -114,27 +125,39 @@ class WorkerProgram:
             NameTaken: another process took the name.
             Denied: the cluster lets no worker in by this key.
         """
-        reporting = asyncio.create_task(self._report_forever())
-        claiming = asyncio.create_task(self._claim_forever())
+        reporting = self._spawn("worker-reports", self._report_forever)
+        claiming = self._spawn("worker-claims", self._claim_forever)
+        renewing = self._spawn("worker-leases", self._renew_forever)
         stopping = asyncio.create_task(stop.wait())
         try:
             await asyncio.wait({claiming, stopping, reporting}, return_when="FIRST_COMPLETED")
-            for task in (claiming, reporting):
-                if task.done():
-                    task.result()  # why it gave up
+            if self._refusal is not None:
+                raise self._refusal
             log.info("the worker stops", worker=self._settings.name, running=len(self._running))
             self._is_leaving = True
             claiming.cancel()
             if self._running:  # to stay known as their worker, and to learn of cancellations
-                claiming = asyncio.create_task(self._claim_forever(is_known=True))
+                claiming = self._spawn("worker-claims", self._claim_forever)
             await self._let_end()
             claiming.cancel()
             await self._dismiss()
         finally:
-            for one in (claiming, stopping, reporting):
-                one.cancel()
+            tasks = claiming, stopping, reporting, renewing
+            for task in tasks:
+                task.cancel()
             self._end_all()
-            await asyncio.gather(claiming, stopping, reporting, return_exceptions=True)
+            await asyncio.gather(*tasks, return_exceptions=True)
+
+    def _spawn(self, name: str, work: Work) -> asyncio.Task[None]:
+        """Start a supervised task, which ends only if the cluster rejects this worker."""
+
+        async def until_rejected() -> None:
+            try:
+                await work()
+            except (NameTaken, Denied) as refusal:
+                self._refusal = refusal
+
+        return spawn(name, until_rejected, may_return=True, is_urgent=True)
 
     async def _let_end(self) -> None:
         """Give what runs its time, and have the cluster take what has ended."""
@@ -165,13 +188,13 @@ class WorkerProgram:
 
     # ---- taking runs -------------------------------------------------------------------------
 
-    async def _claim_forever(self, *, is_known: bool = False) -> None:
+    async def _claim_forever(self) -> None:
         failures = 0
         while True:
             try:
-                if not is_known:
+                if not self._is_registered:
                     await self._register()
-                    is_known = True
+                    self._is_registered = True
                 await self._claim()
                 failures = 0
             except (NoNode, Denied) as error:
@@ -180,7 +203,7 @@ class WorkerProgram:
                         raise NameTaken(str(error)) from error
                     if error.code not in _PASSING:
                         raise
-                    is_known = False  # the cluster forgot it
+                    self._is_registered = False  # the cluster forgot it
                 await self._back_off(failures, str(error))
                 failures += 1
 
@@ -200,25 +223,7 @@ class WorkerProgram:
 
     async def _claim(self) -> None:
         free = 0 if self._is_leaving else self._settings.places - len(self._running)
-        asked = Claim(
-            session=self._session,
-            turn=self._turn,
-            most=max(0, min(free, CLAIM_MAX)),
-            wait_s=WAIT_S if free > 0 else 0.0,
-            index=self._index,
-            holds=tuple(held for held, one in self._running.items() if not one.is_ending),
-        )
-        path = f"{self._path}/claim"
-        handed = await self._link.call("POST", path, asked, Handed, patience_s=asked.wait_s)
-        self._index = max(self._index, handed.index)
-        for held in handed.stop:
-            running = self._running.get(held)
-            if running is not None and running.task is not None and not running.is_ending:
-                log.info("a command is ended, as nobody wants it any more", run=held.execution_id)
-                running.is_ending = True
-                _cancel_once(running.task)
-        for order in handed.orders:
-            self._begin(order)
+        handed = await self._send_claim(max(0, min(free, CLAIM_MAX)))
         self._turn = handed.turn
         if handed.orders:
             await asyncio.sleep(GATHER_S)
@@ -229,6 +234,57 @@ class WorkerProgram:
                     await self._freed.wait()
             except TimeoutError:
                 pass
+
+    async def _send_claim(self, most: int) -> Handed:
+        """Claim up to `most` runs, or renew the leases if that is 0, and act on the response."""
+        asked = Claim(
+            session=self._session,
+            turn=self._turn,
+            most=most,
+            wait_s=WAIT_S if most else 0.0,
+            index=self._index,
+            holds=tuple(held for held, one in self._running.items() if not one.is_ending),
+        )
+        path, sent_s = f"{self._path}/claim", self._clock.monotonic_us() / 1e6
+        handed = await self._link.call("POST", path, asked, Handed, patience_s=asked.wait_s)
+        self._index = max(self._index, handed.index)
+        for held in handed.stop:
+            running = self._running.get(held)
+            if running is not None and running.task is not None and not running.is_ending:
+                log.info("a command is ended, as nobody wants it any more", run=held.execution_id)
+                running.is_ending = True
+                _cancel_once(running.task)
+        for order in handed.orders:
+            self._begin(order)
+        ordered = (Held(order.execution_id, order.attempt) for order in handed.orders)
+        self._set_leases(ordered if most else asked.holds, handed, sent_s)
+        return handed
+
+    # ---- leases ------------------------------------------------------------------------------
+
+    async def _renew_forever(self) -> None:
+        while True:
+            await asyncio.sleep(RENEW_S)
+            if self._running:
+                await self._renew()
+
+    async def _renew(self) -> None:
+        try:
+            await self._send_claim(0)
+        except (NoNode, Denied) as error:  # the claim task handles rejections
+            log.warning("leases of commands could not be renewed", error=str(error))
+
+    def _set_leases(self, attempts: Iterable[Held], handed: Handed, sent_s: float) -> None:
+        """Apply the leases that a response grants. They count from when the request was sent."""
+        fenced, end = set(handed.fenced), sent_s + handed.lease_s - FENCE_MARGIN_S
+        for held in attempts:
+            running = self._running.get(held)
+            if running is None or running.is_ending:
+                continue
+            if held not in fenced:
+                running.lease_end = math.inf
+            elif running.lease_end < end or running.lease_end == math.inf:
+                running.lease_end = end
 
     # ---- running -----------------------------------------------------------------------------
 
@@ -242,7 +298,7 @@ class WorkerProgram:
     async def _carry_out(self, order: Order, held: Held, running: _Running) -> None:
         began_us = self._clock.monotonic_us()
         try:
-            ran = await self._run(order, partial(_add, running))
+            ran = await self._run(order, partial(_add, running), lambda: running.lease_end)
         except asyncio.CancelledError:
             log.info("a command was ended", run=held.execution_id)
             if running.is_ending:  # a cancelled run stays open until this is reported

@@ -14,6 +14,7 @@ from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
 from engine.model.execution import ELSEWHERE, Execution, Lease
 from engine.model.job import Job
+from engine.state.workers import SILENCE_US
 
 NODE_LEASE_US: Final = 10 * SECOND_US
 """How long a node lets a command run after the cluster last confirmed that it may."""
@@ -40,5 +41,6 @@ def left_with_node(execution: Execution, at: Instant) -> Execution:
 def stopping(execution: Execution, reason: str, at: Instant) -> Execution:
     """The attempt while its node or worker terminates the command."""
     lease = execution.lease or Lease(heard_us=at)
-    lease = structs.replace(lease, until_us=at + TAKEOVER_US, stop_reason=reason or "cancelled")
+    wait_us = SILENCE_US if lease.worker else TAKEOVER_US  # until its own lease has expired
+    lease = structs.replace(lease, until_us=at + wait_us, stop_reason=reason or "cancelled")
     return structs.replace(execution, epoch=ELSEWHERE, lease=lease)

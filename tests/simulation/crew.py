@@ -18,9 +18,9 @@ from app.worker.program import Settings, WorkerProgram
 from engine.core.errors import ChronosError
 from engine.dispatch.commands import OnOutput, Order, Ran
 from engine.model.execution import AttemptOutcome
+from tests.simulation.node import SimNode, StrictSupervisor
 
 if TYPE_CHECKING:
-    from tests.simulation.node import SimNode
     from tests.simulation.world import World
 
 LABELS = {"w1": {"host": "db1"}, "w2": {"host": "db1", "disk": "ssd"}, "w3": {"host": "web"}}
@@ -115,6 +115,7 @@ class Crew:
     async def live(self) -> None:
         """Be killed and begin anew in the storm; in the calm, work on."""
         world = self._world
+        StrictSupervisor(world).activate()
         while True:
             program = WorkerProgram(
                 Settings(name=self._name, labels=LABELS[self._name], places=3),
@@ -136,7 +137,7 @@ class Crew:
             world.referee.seen["a worker is killed"] += 1
             await asyncio.sleep(world.random.uniform(0.01, 1.0))
 
-    async def _run(self, order: Order, on_output: OnOutput) -> Ran:
+    async def _run(self, order: Order, on_output: OnOutput, _lease: object) -> Ran:
         """A command that goes as its job's mood says."""
         world = self._world
         world.referee.runs_at(self._name, order.execution_id, order.attempt)

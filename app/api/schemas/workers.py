@@ -84,6 +84,11 @@ class HandedOver(Shape):
     turn: int = Field(description="The number of the next claim.")
     orders: list[dict[str, Any]]
     stop: list[list[Any]]
+    fenced: list[list[Any]] = Field(
+        description="The attempts that another worker could repeat: of `orders`, or of `holds` if "
+        "`most` and `wait_s` are 0. Terminate them before their lease expires."
+    )
+    lease_s: float = Field(description="Seconds from the request until that lease expires.")
 
 
 class WorkerReport(Shape):

@@ -17,6 +17,8 @@ from engine.model.targets.command import Command
 OnOutput: TypeAlias = Callable[[str], None]
 """Takes what a command has written since the last call, without secrets; a few times a second, and
 a bounded part where it writes more. Called on the event loop: it must not block."""
+LeaseEnd: TypeAlias = Callable[[], float]
+"""Returns the value of `time.monotonic()` until which a command may run."""
 
 
 class Order(msgspec.Struct, frozen=True, kw_only=True):
@@ -105,7 +107,7 @@ class CommandSettings(msgspec.Struct, frozen=True, kw_only=True):
     lock_file: str = ""
 
 
-RunOrder: TypeAlias = Callable[[Order, OnOutput], Awaitable[Ran]]
+RunOrder: TypeAlias = Callable[[Order, OnOutput, LeaseEnd], Awaitable[Ran]]
 """Runs an order somewhere, and ends it there when the call is cancelled: `run` with this machine's
 settings, or what carries it to a worker with the order's labels."""
 

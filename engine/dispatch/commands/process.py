@@ -16,12 +16,10 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 from engine.dispatch.commands import shim
 from engine.dispatch.commands.launch import Launch, in_memory
+from engine.dispatch.commands.order import LeaseEnd
 
 RENEW_S: Final = 0.25
 """How often the shim is sent the end of the command's lease."""
-
-LeaseEnd: TypeAlias = Callable[[], float]
-"""Returns the value of `time.monotonic()` until which a command may run."""
 
 
 def no_lease() -> float:
@@ -57,7 +55,7 @@ class Exit(NamedTuple):
         """The error that the exit status does not explain, if there is one."""
         if self.has_survivors:
             return "some of its processes may still be running, as they could not be terminated"
-        return "terminated because its node lost contact with the cluster" * self.is_expired
+        return "terminated because its machine lost contact with the cluster" * self.is_expired
 
 
 class Process:

@@ -11,9 +11,9 @@ from typing import Final
 
 from engine.dispatch.commands.contained import Contained
 from engine.dispatch.commands.launch import Launch, Refused, in_memory, on_host
-from engine.dispatch.commands.order import CommandSettings, OnOutput, Order, Ran
+from engine.dispatch.commands.order import CommandSettings, LeaseEnd, OnOutput, Order, Ran
 from engine.dispatch.commands.output import Output
-from engine.dispatch.commands.process import LeaseEnd, Process, no_lease
+from engine.dispatch.commands.process import Process, no_lease
 from engine.dispatch.commands.stdout import StdoutReader
 from engine.model.references import with_values
 from engine.model.targets.command import Command

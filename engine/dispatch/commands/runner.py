@@ -10,8 +10,8 @@ import asyncio
 import time
 from typing import Final, NamedTuple
 
-from engine.dispatch.commands.order import CommandSettings, OnOutput, Order, Ran
-from engine.dispatch.commands.process import LeaseEnd, no_lease
+from engine.dispatch.commands.order import CommandSettings, LeaseEnd, OnOutput, Order, Ran
+from engine.dispatch.commands.process import no_lease
 from engine.dispatch.commands.run import run
 
 WAIT_S: Final = 10.0

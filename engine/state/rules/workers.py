@@ -12,6 +12,7 @@ from engine.core.ids import Instant
 from engine.guard.places import Places
 from engine.model.execution import (
     ELSEWHERE,
+    AttemptOutcome,
     AttemptResult,
     Execution,
     Lease,
@@ -182,7 +183,10 @@ def report(state: State, command: ReportAttempts, context: Context) -> Decision:
         told = result if command.worker else _at_target(execution, result, context.at)
         # A time may have stamped it that has been set back since.
         told = structs.replace(told, finished_us=min(told.finished_us, context.at))
-        yield from conclude(state, execution, told, context)
+        if told.outcome is AttemptOutcome.LOST and context.level >= 4:
+            yield from lose_attempt(state, execution, context, told.error, reported=told)
+        else:
+            yield from conclude(state, execution, told, context)
     for place, said in enumerate(command.said, len(command.results)):
         execution = _reported(state, command.worker, said.execution_id, said.attempt, context)
         if execution is None:

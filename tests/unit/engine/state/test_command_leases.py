@@ -18,6 +18,7 @@ from engine.state.messages.executions import (
 from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.messages.workers import EndLeases, ReportAttempts
+from engine.state.workers import SILENCE_US
 from tests.kit.jobs import SECOND, Log, new_job
 from tests.unit.engine.state.test_workers import claim, command, fire, join, lead, result, waiting
 
@@ -93,6 +94,30 @@ def test_a_replacing_run_waits_for_the_command_on_any_worker(is_scheduled):
     assert last_status(log) is Status.CANCELLED
     starts(log, new)
     assert claim(log, "w2") == [new]
+
+
+def test_a_cancelled_command_stays_open_until_a_cut_off_worker_has_terminated_it():
+    log, epoch = waiting(command())
+    run = fire(log, epoch)
+    join(log)
+    claim(log)
+    log.ok(CancelExecution(id=run))
+    log.now += SILENCE_US - SECOND
+    log.ok(EndLeases(attempts=(Lost(run, 1),)))
+    assert run in log.state.executions
+    log.now += 2 * SECOND
+    log.ok(EndLeases(attempts=(Lost(run, 1),)))
+    assert last_status(log) is Status.CANCELLED
+
+
+def test_a_command_whose_worker_lease_expired_does_not_use_up_an_attempt():
+    log, epoch = waiting(command(retry_policy={"max_attempts": 1}))
+    run = fire(log, epoch)
+    join(log)
+    claim(log)
+    log.ok(ReportAttempts(worker="w1", results=(result(run, "lost"),)))
+    retry = log.state.executions[run]
+    assert (retry.attempt, retry.failures) == (2, 0)
 
 
 def test_a_job_can_be_deleted_while_its_command_is_being_stopped():
