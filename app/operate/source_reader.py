@@ -45,6 +45,10 @@ NAMES: Final = ("specversion", "id", "source", "type", "time")
 """What is kept of an event that is left out."""
 
 
+class EventStorageError(Exception):
+    """Messages could not be stored as events, for a reason that is not the broker's."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Reading:
     """What all sources are read with.
@@ -82,6 +86,8 @@ class SourceReader:
         while True:
             try:
                 await self._read()
+            except EventStorageError:  # for the supervisor, which logs it and raises an alarm
+                raise
             except TimeoutError:
                 self._fail(ConnectionError("its server does not answer"))
             except Exception as fault:  # whatever a library raises, the source is at fault
@@ -101,7 +107,10 @@ class SourceReader:
                 async with asyncio.timeout(ANSWER_S):
                     came = await source.read()
                 if came:
-                    await self._take(came)
+                    try:
+                        await self._take(came)
+                    except Exception as error:
+                        raise EventStorageError from error
                 async with asyncio.timeout(ANSWER_S):
                     if came:
                         await source.settle()

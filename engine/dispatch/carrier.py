@@ -18,6 +18,7 @@ import structlog
 from msgspec import structs
 
 from engine.core.clock import Clock
+from engine.core.supervisor import Work, spawn
 from engine.dispatch.cloudevents import message_event
 from engine.dispatch.dispatcher import Answered, MaySend, Request, WorkerLimits
 from engine.dispatch.headers import named_identity
@@ -296,6 +297,35 @@ async def first_of(
             async with asyncio.timeout(share_s):
                 return await reach(host, port)
     return await reach(*last)
+
+
+def spawn_connection_task(
+    name: str,
+    work: Work,
+    end: Callable[[Exception], Awaitable[None]],
+    expected: tuple[type[Exception], ...] = (),
+) -> asyncio.Task[None]:
+    """Start a supervised task that reads from or writes to one connection.
+
+    A stream cannot be resumed after an error, so `work` is not repeated. `end` is called instead,
+    to close the connection, which its user then replaces. Errors of the network and those in
+    `expected` are the server's; the supervisor reports any other.
+    """
+    has_started = False
+
+    async def run_once() -> None:
+        nonlocal has_started
+        if has_started:
+            return
+        has_started = True
+        try:
+            await work()
+        except Exception as error:
+            await end(error)
+            if not isinstance(error, (OSError, EOFError, *expected)):
+                raise
+
+    return spawn(name, run_once, may_return=True)
 
 
 def _note(_: asyncio.AbstractEventLoop, about: dict[str, Any]) -> None:

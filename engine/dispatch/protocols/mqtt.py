@@ -18,7 +18,7 @@ from paho.mqtt.packettypes import PacketTypes as Kind
 from paho.mqtt.properties import Properties, VariableByteIntegers
 from paho.mqtt.reasoncodes import ReasonCode
 
-from engine.dispatch.carrier import Carrier, first_of
+from engine.dispatch.carrier import Carrier, first_of, spawn_connection_task
 from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.headers import with_content_type
 from engine.dispatch.replies import NotSent, Refusal, Reply
@@ -67,7 +67,10 @@ class MqttClient:
         self._pings: deque[asyncio.Future[None]] = deque()
         self._unsent = bytearray()
         self._loop = asyncio.get_running_loop()
-        self._tasks = [self._loop.create_task(self._read()), self._loop.create_task(self._stay())]
+        self._tasks = [
+            spawn_connection_task("broker-reader", self._read, self._fail, (ValueError,)),
+            spawn_connection_task("broker-keepalive", self._stay, self._fail, (NotSent,)),
+        ]
 
     @property
     def is_open(self) -> bool:
@@ -144,16 +147,16 @@ class MqttClient:
                 await asyncio.sleep(every_s)
                 async with asyncio.timeout(every_s):
                     await self._ping()
-        except Exception:
+        except TimeoutError:
             self._end(ConnectionResetError("the server has fallen silent"))
 
     async def _read(self) -> None:
-        try:
-            while True:
-                self._take(await _next(self._reader))
-        except Exception as fault:
-            lost = isinstance(fault, asyncio.IncompleteReadError)
-            self._end(ConnectionResetError("the connection was lost") if lost else fault)
+        while True:
+            self._take(await _next(self._reader))
+
+    async def _fail(self, error: Exception) -> None:
+        is_lost = isinstance(error, asyncio.IncompleteReadError)
+        self._end(ConnectionResetError("the connection was lost") if is_lost else error)
 
     def _take(self, packet: Packet) -> None:
         if packet.kind == Kind.PINGRESP:

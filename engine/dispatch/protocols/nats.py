@@ -13,6 +13,7 @@ from nats.aio.msg import Msg
 from nats.errors import ConnectionClosedError, Error, MaxPayloadError, NoServersError
 from nats.js.client import JetStreamContext
 
+from engine.core.supervisor import spawn
 from engine.dispatch.carrier import Carrier
 from engine.dispatch.dispatcher import Request, WorkerLimits, dispatchers
 from engine.dispatch.replies import NOTHING, NotSent, Refusal, Reply
@@ -90,7 +91,7 @@ class NatsClient:
             if not isinstance(error, NoServersError) or not self._faults:
                 raise ConnectionError(_words(error)) from None
             raise self._faults[-1] from None
-        self._watching = asyncio.create_task(self._watch())
+        self._watching = spawn("broker-watcher", self._watch, may_return=True)
         self._inbox = self._client.new_inbox()
         await self._client.subscribe(f"{self._inbox}.*", cb=self._take)
 

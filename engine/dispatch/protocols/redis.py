@@ -13,9 +13,9 @@ from typing import Any, Final
 
 from redis.asyncio import Connection as Plain
 from redis.asyncio import SSLConnection
-from redis.exceptions import NoPermissionError, ResponseError
+from redis.exceptions import NoPermissionError, RedisError, ResponseError
 
-from engine.dispatch.carrier import Carrier, first_of
+from engine.dispatch.carrier import Carrier, first_of, spawn_connection_task
 from engine.dispatch.dispatcher import Request, WorkerLimits, dispatchers
 from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.dispatch.tls import context_by_scheme
@@ -46,13 +46,16 @@ class RedisClient:
         self._wakes = asyncio.Event()
         self._asked: deque[asyncio.Future[Any]] = deque()
         """What waits for an answer, in the order of the commands."""
-        self._reading = self._loop.create_task(self._read())
-        self._writing = self._loop.create_task(self._write())
+        self._is_open = True
+        self._tasks = [
+            spawn_connection_task("broker-reader", self._read, self._end, (RedisError,)),
+            spawn_connection_task("broker-writer", self._write, self._end, (RedisError,)),
+        ]
 
     @property
     def is_open(self) -> bool:
         """Whether it has its server."""
-        return not self._reading.done()
+        return self._is_open
 
     async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
         """Add or publish, and wait for the server's answer."""
@@ -80,6 +83,8 @@ class RedisClient:
         """Write all that waits at once; no attempt whose time is over cuts off a command."""
         while True:
             await self._wakes.wait()
+            if not self._is_open:  # the library would reconnect
+                return
             self._wakes.clear()
             waiting = [one for one in self._waiting if not one[0].done()]
             self._waiting.clear()
@@ -88,28 +93,31 @@ class RedisClient:
             await self._connection.send_packed_command(pieces, check_health=False)
 
     async def _read(self) -> None:
-        end: Exception = ConnectionResetError("the connection was lost")
-        try:
-            while True:
-                said: Any
-                try:
-                    said = await self._connection.read_response()
-                except ResponseError as no:
-                    said = no
-                _tell(self._asked.popleft(), said)
-        except Exception as fault:
-            end = fault
-            await self._connection.disconnect(nowait=True)
-        finally:
-            self._writing.cancel()
-            for answer in self._asked:
-                _tell(answer, end)
-            for answer, _ in self._waiting:
-                _tell(answer, NotSent(LOST))
+        while self._is_open:
+            said: Any
+            try:
+                said = await self._connection.read_response()
+            except ResponseError as no:
+                said = no
+            _tell(self._asked.popleft(), said)
+
+    async def _end(self, error: Exception) -> None:
+        self._fail_commands(error)
+        await self._connection.disconnect(nowait=True)
+
+    def _fail_commands(self, error: Exception) -> None:
+        self._is_open = False
+        self._wakes.set()
+        for answer in self._asked:
+            _tell(answer, error)
+        for answer, _ in self._waiting:
+            _tell(answer, NotSent(LOST))
 
     async def close(self) -> None:
         """Leave the server."""
-        self._reading.cancel()
+        for task in self._tasks:
+            task.cancel()
+        self._fail_commands(ConnectionResetError("the connection was lost"))
         await self._connection.disconnect()
 
 

@@ -15,12 +15,14 @@ from httpx import ASGITransport, AsyncClient
 from app.observe.sources import GRACE_US, SourceStates
 from app.operate.source_reader import LONG, Reading
 from app.operate.sources import Sources
+from engine.core.supervisor import Supervisor
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.source import Came, Wanted, sources
 from engine.history.events import latest_events
 from engine.model.connection import Connection
 from tests.kit.clocks import SetClock
 from tests.kit.door import Door, open_door
+from tests.kit.injection import InjectedError
 
 
 class Kept:
@@ -125,6 +127,23 @@ async def test_a_message_that_comes_twice_starts_a_job_once(
         assert len(server.readers) == 3
         assert len({*server.readers}) == 1
         assert not states.read
+
+
+async def test_an_error_while_storing_a_message_restarts_the_reader(tmp_path, monkeypatch):
+    supervisor = Supervisor()
+    supervisor.activate()
+    async with reading(tmp_path) as (door, server, read, _):
+
+        async def fail_once(*_, **__):
+            monkeypatch.undo()
+            raise InjectedError
+
+        monkeypatch.setattr(type(door.gate.events), "take", fail_once)
+        server.messages.append(Came("1", b"{}"))
+        async with running(read):
+            await until(lambda: not server.messages)
+        assert [event["id"] for event in taken(door)] == ["1"]
+        assert supervisor.restarts()["source-reader"] == 1
 
 
 async def test_a_source_that_cannot_be_read_is_an_alarm_without_secrets(tmp_path: Path) -> None:
