@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 from engine.dispatch.commands.order import CommandSettings, Order
 from engine.model.references import with_values
 from engine.model.targets.command import Command
+from engine.model.targets.line import Line
 
 SHELL: Final = "/bin/sh"
 PATH: Final = "/usr/bin:/bin"
@@ -108,15 +109,18 @@ def on_host(order: Order, command: Command, settings: CommandSettings) -> Launch
 
 
 def program_of(command: Command) -> tuple[list[str], tuple[int, ...]]:
-    """The arguments that run a command, and the descriptors they name, which the caller closes.
-
-    A script with a shebang line is run by that interpreter, unless the job names another shell.
-    """
-    shebang = _SHEBANG.match(command.run) if command.shell == SHELL else None
-    if shebang is None:
+    """The arguments that run a command, and the descriptors they name, which the caller closes."""
+    interpreter = interpreter_of(command)
+    if not interpreter:
         return [command.shell, "-c", command.run], ()
     script = in_memory(command.run.encode())
-    return [*filter(None, shebang.groups()), f"/dev/fd/{script}"], (script,)
+    return [*interpreter, f"/dev/fd/{script}"], (script,)
+
+
+def interpreter_of(command: Line) -> list[str]:
+    """The program and argument of a script's shebang line, unless the job names another shell."""
+    shebang = _SHEBANG.match(command.run) if command.shell == SHELL else None
+    return [*filter(None, shebang.groups())] if shebang else []
 
 
 def variables(order: Order, command: Command, account: Account) -> dict[str, str]:

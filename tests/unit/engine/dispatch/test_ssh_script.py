@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import signal
 import subprocess
+import sys
 from pathlib import Path
 from typing import IO, Any
 
@@ -12,6 +13,7 @@ import pytest
 
 from engine.dispatch.protocols.ssh.script import START, script_of
 from engine.model.targets.ssh import Ssh
+from tests.kit.cluster import wait_for
 
 ODD = 'it\'s "$HOME" `id` \\n 100%\n\n\ttwo ü\n'
 
@@ -61,6 +63,50 @@ def test_a_command_ends_with_all_that_it_started_once_its_connection_does(
         host.stdin.close()
         assert host.stdout.read() == b"told\n"
         assert host.wait() == 3
+
+
+def is_running(pid):
+    try:
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
+@pytest.mark.parametrize(
+    "launch",
+    [
+        "setsid {} & wait",
+        "(setsid {} &); sleep 60",  # only its environment links it to the command
+        "env -i setsid {} & wait",  # only its parent does
+    ],
+)
+def test_a_process_that_left_the_group_ends_before_the_session(shell, launch):
+    child = """sh -c 'trap "sleep 0.2; exit" TERM; sleep 20 & echo $$; wait'"""
+    with Host(shell, run=launch.format(child), env={"IFS": "1"}) as host:
+        pid = int(host.stdout.readline())
+        host.stdin.close()
+        host.wait()
+        assert not is_running(pid)
+
+
+@pytest.mark.slow
+def test_a_process_that_left_the_group_and_ignores_sigterm_is_killed(shell):
+    run = """env -i setsid sh -c 'trap "" TERM; echo $$; exec sleep 600' & wait"""
+    with Host(shell, run=run) as host:
+        pid = int(host.stdout.readline())
+        host.stdin.close()
+        try:
+            wait_for(lambda: not is_running(pid), 60)
+        finally:
+            if is_running(pid):
+                os.kill(pid, signal.SIGKILL)
+
+
+def test_a_shebang_line_selects_the_interpreter(shell, tmp_path):
+    run = f"#!{sys.executable} -S\nimport sys\nprint(sys.flags.no_site, input())\nsys.exit(4)"
+    with Host(shell, run=run, input="it's\n", env={"TMPDIR": str(tmp_path)}) as host:
+        assert (host.stdout.read(), host.wait()) == (b"1 it's\n", 4)
+    assert not list(tmp_path.iterdir())
 
 
 def test_a_script_that_was_cut_off_does_nothing(shell: str) -> None:
