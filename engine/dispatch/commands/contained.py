@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
-import re
 from functools import lru_cache
 from pathlib import Path
 from typing import Final
@@ -25,10 +24,6 @@ log = structlog.get_logger(__name__)
 
 LOOK_S: Final = 0.2
 REASON_MAX: Final = 500
-_EXHAUSTED: Final = re.compile(
-    r"memory|alloc|fork|thread|no space left|temporarily unavailable", re.IGNORECASE
-)
-"""Words in the messages of programs that are refused memory, processes or disk space."""
 
 
 class Contained:
@@ -95,7 +90,7 @@ class Contained:
         if status is None and not (ran.signal or ran.timed_out or ran.error or self._reason):
             return Ran(began=False, error=self._setup_error(ran), is_final=True, limits=limits)
         error = ran.error or self._reason
-        return structs.replace(ran, exit_status=status, error=error, hint=self._limit_hint(ran))
+        return structs.replace(ran, exit_status=status, error=error, hint=self._limit_hint())
 
     def _setup_error(self, ran: Ran) -> str:
         if "Can't chdir to" in ran.output:
@@ -105,10 +100,8 @@ class Contained:
             )
         return f"there is no sandbox: {ran.output.strip()[:REASON_MAX]}"
 
-    def _limit_hint(self, ran: Ran) -> str:
-        """The limits, if the output suggests that the command ran into any of them."""
-        if not _EXHAUSTED.search(ran.output):
-            return ""
+    def _limit_hint(self) -> str:
+        """The limits. Any failure may be due to them, as the kernel only fails a system call."""
         memory, processes = self._command.memory, self._command.processes
         return (
             f"the sandbox is limited to {memory} MiB of memory, {processes} processes "

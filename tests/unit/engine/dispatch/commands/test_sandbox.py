@@ -273,6 +273,20 @@ async def test_a_sandbox_is_bounded(line: str, options: dict[str, Any], word: st
     assert result.error or "the sandbox is limited to" in error_of(result, (0,), 0)
 
 
+@pytest.mark.parametrize(
+    "line",
+    [
+        f"{PYTHON} -c 'bytearray(300 << 20)'",
+        "for i in $(seq 50); do sleep 5 & done",
+        "head -c 100M /dev/zero > /tmp/a",
+    ],
+)
+async def test_the_error_names_the_limits_whatever_the_command_prints(line):
+    result = await boxed(f"exec 2>/dev/null; {line}", memory=64, processes=20)
+    limits = "64 MiB of memory, 20 processes and 32 MiB in /tmp"
+    assert result.error or limits in error_of(result, (0,), 0)
+
+
 async def test_a_directory_that_the_sandbox_cannot_see_must_be_listed(place: Place) -> None:
     result = await boxed("true", directory=str(place.folder / "other"))
     assert (result.began, result.is_final) == (False, True)
