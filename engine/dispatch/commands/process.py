@@ -20,6 +20,11 @@ from engine.dispatch.commands.order import LeaseEnd
 
 RENEW_S: Final = 0.25
 """How often the shim is sent the end of the command's lease."""
+_IMPORT_SHIM: Final = (
+    "import sys; sys.path.append(sys.argv[1]); import shim; shim.main(*map(int, sys.argv[2:]))"
+)
+"""Unlike a script, an imported module is not compiled again for every command."""
+_SHIM_ARGUMENTS: Final = ("-I", "-S", "-B", "-c", _IMPORT_SHIM, os.path.dirname(shim.__file__))
 
 
 def no_lease() -> float:
@@ -119,7 +124,7 @@ class Process:
             spec = in_memory(marshal.dumps(_spec(launch) | limits | {"readers": readers}))
             always.callback(os.close, spec)
             self._shim = subprocess.Popen(
-                [sys.executable, "-I", "-S", shim.__file__, str(remote.fileno()), str(spec)],
+                [sys.executable, *_SHIM_ARGUMENTS, str(remote.fileno()), str(spec)],
                 stdin=stdin,
                 stdout=stdout,
                 stderr=stderr,

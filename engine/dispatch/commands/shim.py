@@ -7,7 +7,7 @@ reaches only the command's process group.
 The shim outlives the node or worker that started it, and terminates the command when that parent
 dies, asks for it, or lets the command's lease expire. `process.py` is the parent's side.
 
-It is run as a script for every command, so it imports only what loads quickly.
+It runs in a new interpreter for every command, so it imports only what loads quickly.
 """
 
 from __future__ import annotations
@@ -268,7 +268,3 @@ def main(control: int, spec_file: int) -> None:
         os.write(control, marshal.dumps(result))
     finally:
         os._exit(0)  # also if the parent is gone
-
-
-if __name__ == "__main__":
-    main(int(sys.argv[1]), int(sys.argv[2]))
