@@ -15,6 +15,10 @@ def directives(unit):
     return dict(re.findall(r"^(\w+)=(.*)$", text, re.MULTILINE))
 
 
+def postrotate_commands():
+    return re.findall(r"postrotate\s+(.*)", (ROOT / "docs/how-to/monitor.md").read_text())
+
+
 @pytest.mark.parametrize("unit", ["chronos.service", "chronos-worker.service"])
 def test_a_stop_signals_only_the_main_process(unit):
     assert directives(unit).get("KillMode") == "mixed"
@@ -26,6 +30,5 @@ def test_systemd_waits_longer_than_the_node_drains():
 
 
 def test_log_rotation_signals_only_the_main_process():
-    manual = (ROOT / "docs/how-to/monitor.md").read_text()
-    assert re.findall(r"postrotate\s+(.*)", manual) == ["systemctl reload chronos"]
+    assert postrotate_commands() == ["systemctl reload chronos"]
     assert directives("chronos.service")["ExecReload"] == "/bin/kill -HUP $MAINPID"

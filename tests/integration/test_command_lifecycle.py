@@ -2,9 +2,12 @@
 
 import os
 import signal
+import subprocess
 
 import pytest
 
+from engine.dispatch.commands.shim import descendants, send
+from tests.docs.test_systemd import directives, postrotate_commands
 from tests.kit.cluster import cluster, wait_for
 from tests.kit.command_jobs import RecordedCommand, ended
 from tests.kit.workers import WorkerProcess
@@ -85,10 +88,35 @@ def test_a_killed_worker_repeats_a_command_only_after_it_has_ended(node, tmp_pat
         worker.stop()
 
 
+def systemctl(node, verb):
+    """Signal a node and its descendants as systemd does for the shipped unit."""
+    unit = directives("chronos.service")
+    if verb == "reload":
+        line = unit["ExecReload"].removeprefix("/bin/")  # the shell has its own `kill`
+        subprocess.run(["/bin/sh", "-c", line], env={"MAINPID": str(node.pid)}, check=True)
+        return
+    number = {"kill": signal.SIGHUP, "stop": signal.SIGTERM}[verb]
+    if verb == "kill" or unit.get("KillMode", "control-group") == "control-group":
+        send(descendants(node.pid), number)
+    os.kill(node.pid, number)
+
+
+def test_log_rotation_does_not_disturb_a_running_command(node, tmp_path):
+    command = RecordedCommand(node, tmp_path)
+    run = command.start(node)
+    (line,) = postrotate_commands()
+    systemctl(node, line.split()[1])
+    wait_for(lambda: "log opened anew" in node.log())
+    command.finish()
+    execution = ended(node, run)
+    assert (execution["status"], execution["attempts"]) == ("success", 1)
+    assert command.events == ["start", "finished"]
+
+
 def test_a_stopping_node_waits_for_its_commands(node, tmp_path):
     command = RecordedCommand(node, tmp_path, guarantee="at_most_once")
     run = command.start(node)
-    node.process.terminate()
+    systemctl(node, "stop")
     wait_for(lambda: "waiting for running commands" in node.log())
     command.finish()
     assert node.stop() == 0
@@ -143,4 +171,21 @@ def test_the_command_of_a_frozen_leader_ends_before_it_is_repeated(three_nodes, 
         command.wait_for_starts(2)
     finally:
         os.kill(leader.pid, signal.SIGCONT)
+    assert command.events == IN_TURN
+
+
+@pytest.mark.cluster
+def test_a_leader_without_a_majority_terminates_its_command(three_nodes, tmp_path):
+    wait_for(three_nodes.settled)
+    leader, followers = three_nodes.leader(), three_nodes.followers()
+    command = RecordedCommand(leader, tmp_path)
+    command.start(leader)
+    for follower in followers:
+        os.kill(follower.pid, signal.SIGSTOP)
+    try:
+        wait_for(lambda: "terminated" in command.events)
+    finally:
+        for follower in followers:
+            os.kill(follower.pid, signal.SIGCONT)
+    command.wait_for_starts(2)
     assert command.events == IN_TURN
