@@ -28,7 +28,7 @@ TREE_ID: Final = "CHRONOS_TREE_ID"
 """A variable with a random value, which marks the descendants of a command."""
 _PROCESSES: Final = (
     "if [ -r /proc/$$/stat ]; then "
-    f'grep -lF "{TREE_ID}=$tree" /proc/[0-9]*/environ | cut -d/ -f3; '
+    f'grep -l "{TREE_ID}=$tree" /proc/[0-9]*/environ | cut -d/ -f3; '
     r"cat /proc/[0-9]*/stat | sed -n 's/ (.*) [^Z] \([0-9]* [0-9]*\) .*/ \1/p'; "
     "else ps -A -o pid= -o ppid= -o pgid=; fi"
 )
