@@ -24,7 +24,7 @@ from app.current_jobs import CurrentJobs
 from app.descriptors import raise_limit, shared
 from app.notify.fallback import FallbackNotifier
 from app.observe.pulse import LoopBeat, Pulse
-from app.operate.registration import keep_registered
+from app.operate.registration import keep_registered, report_start
 from app.operate.task_monitor import TaskMonitor
 from app.room_settings import registration
 from engine.core.clock import Clock
@@ -103,6 +103,7 @@ class Node:
             {"dispatch": lambda: sending.worker.turns, "scheduler": LoopBeat(self._loop)}
         )
         self._registration = registration(config)
+        self._created_us = clock.monotonic_us()
 
     @contextlib.asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
@@ -174,10 +175,20 @@ class Node:
         fallback = FallbackNotifier(
             base.view, base.clock, self._monitor.alarms, sending.sender.send
         )
+        joined = asyncio.Event()
+        report = partial(
+            report_start,
+            base.store,
+            base.id,
+            node_count=len(base.members),
+            uptime_us=lambda: base.clock.monotonic_us() - self._created_us,
+            joined=joined,
+        )
         tasks = [
             spawn("leadership", self._leadership.run, is_urgent=True),
             spawn("outbox", partial(sending.outbox.run, self._is_busy), is_urgent=True),
-            spawn("registration", partial(keep_registered, base.store, self._reached)),
+            spawn("registration", partial(keep_registered, base.store, self._reached, joined.set)),
+            spawn("start-report", report, may_return=True),
             spawn("keyring", partial(base.keyring.keep_up, self._sealed, serving.sessions.unread)),
             spawn("api-key-usage", partial(key_usage.run, base.id, base.store, base.level)),
             spawn("access-attempts", base.attempts.run),

@@ -14,7 +14,7 @@ from engine.model.job import Concurrency, Job
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect, canonical
 from engine.timing.fields import DESCRIPTORS
-from engine.timing.parse import Timing, schedule_of
+from engine.timing.parse import REBOOT, Timing, is_reboot, schedule_of
 from engine.timing.schedule import Every, Never, Once, Within
 from engine.timing.union import CronUnion
 
@@ -43,6 +43,11 @@ def times_of(job: Job, dialect: Dialect, dst: DstPolicy, now: Instant) -> Times:
     spec = job.spec
     if spec.concurrency is Concurrency.QUEUE:
         raise Unwritable("concurrency: queue has no equivalent there")
+    if is_reboot(spec.schedule):
+        if dialect is not Dialect.DEBIAN:
+            raise Unwritable(f"{REBOOT} has no equivalent there")
+        differs = ("runs when the machine boots, not when Chronos starts", *_unsupported(job))
+        return Times(REBOOT, spec.timezone, differs)
     schedule = schedule_of(spec.timing, job.id)
     inner = schedule.schedule if isinstance(schedule, Within) else schedule
     if isinstance(inner, CronUnion):
@@ -58,6 +63,12 @@ def times_of(job: Job, dialect: Dialect, dst: DstPolicy, now: Instant) -> Times:
     except InvalidDocument as error:
         raise Unwritable(f"{spec.schedule}: {error.problems[0].reason}") from None
     how = compared(schedule, fires_of(there), spec.timezone, now).how
+    return Times(cron, timezone, (*([f"the job {how}"] if how else []), *_unsupported(job)))
+
+
+def _unsupported(job: Job) -> list[str]:
+    """A note for each field of the job that cron does not have."""
+    spec = job.spec
     beside = {
         "window": spec.window_us,
         "calendar": spec.calendar,
@@ -65,8 +76,7 @@ def times_of(job: Job, dialect: Dialect, dst: DstPolicy, now: Instant) -> Times:
         "semaphores": spec.semaphores,
         "region_config": spec.region_config,
     }
-    said = [f"{name} is not known there" for name, value in beside.items() if value]
-    return Times(cron, timezone, (*([f"the job {how}"] if how else []), *said))
+    return [f"{name} is not known there" for name, value in beside.items() if value]
 
 
 def _by_fields(job: Job) -> str:

@@ -19,7 +19,7 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, JobId
 from engine.model.document import Defaults, job_document, parse_job
 from engine.model.job import Document, Job
-from engine.timing.parse import MANUALLY
+from engine.timing.parse import MANUALLY, is_reboot
 
 ITEMS_MAX: Final = 5_000
 """All become jobs in one entry of the log."""
@@ -245,7 +245,7 @@ def _judged(
     except InvalidDocument as error:
         return Item(found=found, outcome=REFUSED).refused(error.problems[0])
     times = compared(schedule, found.fires, spec.timezone, now)
-    if not times.here and spec.schedule != MANUALLY:
+    if not times.here and spec.schedule != MANUALLY and not is_reboot(spec.schedule):
         over = Problem("", "is over: it does not start any more", "nothing is to be done")
         return Item(found=found, outcome=REFUSED).refused(over)
     if job is not None:

@@ -1,4 +1,4 @@
-"""A node tells the cluster how it is reached and what it understands."""
+"""A node reports its addresses, its log level and its start to the cluster."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import structlog
 from engine.core.errors import ChronosError
 from engine.core.ids import new_request_id
 from engine.raft.store import Store
-from engine.state.messages.cluster import RegisterNode
+from engine.state.messages.cluster import RegisterNode, ReportNodeStart
 
 log = structlog.get_logger(__name__)
 
@@ -18,12 +18,15 @@ RETRY_S = 1.0
 LOOK_S = 2.0
 
 
-async def keep_registered(store: Store, node: Callable[[], RegisterNode]) -> None:
+async def keep_registered(
+    store: Store, node: Callable[[], RegisterNode], on_registered: Callable[[], None] = lambda: None
+) -> None:
     """Have the cluster hear it at the start, and whenever it has changed; until cancelled.
 
     Args:
         store: of the log.
         node: looks, in a thread, how this node is reached now.
+        on_registered: called after each registration, when this node's state is up to date.
     """
     heard: RegisterNode | None = None
     while True:
@@ -38,3 +41,26 @@ async def keep_registered(store: Store, node: Callable[[], RegisterNode]) -> Non
             await asyncio.sleep(RETRY_S)
         else:
             heard = now
+            on_registered()
+
+
+async def report_start(
+    store: Store, node: str, *, node_count: int, uptime_us: Callable[[], int], joined: asyncio.Event
+) -> None:
+    """Report this node's start once it has joined the cluster, if there are `@reboot` jobs."""
+    await joined.wait()
+    jobs = await asyncio.to_thread(store.view.reboot_jobs)
+    if not jobs:
+        return
+    # From the uptime, because the wall clock is often corrected soon after a machine boots.
+    started_us = store.now_us() - uptime_us()
+    quorum = node_count // 2 + 1
+    command = ReportNodeStart(node=node, started_us=started_us, quorum=quorum, jobs=jobs)
+    while True:
+        try:
+            await store.propose(command, actor=node, request_id=new_request_id())
+        except ChronosError as error:
+            log.info("node start not reported yet", reason=str(error))
+            await asyncio.sleep(RETRY_S)
+        else:
+            return

@@ -47,7 +47,7 @@ from engine.timing.closures import ClosedRule
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
 from engine.timing.interval import shortest_interval
-from engine.timing.parse import Timing, schedule_of
+from engine.timing.parse import Timing, is_reboot, schedule_of
 from engine.timing.schedule import Schedule
 
 WINDOW_US_MAX = 24 * 3600 * 1_000_000
@@ -227,7 +227,9 @@ def _timing(reader: Reader) -> Timing:
 
 
 def _timed(reader: Reader, key: str) -> JobSpec:
-    timing = _timing(reader)
+    timing, calendar = _timing(reader), _calendar(reader)
+    if calendar and is_reboot(timing.text):
+        reader.fault("calendar", "cannot be combined with @reboot", "remove the calendar")
     return JobSpec(
         name="-",
         schedule=timing.text,
@@ -236,7 +238,7 @@ def _timed(reader: Reader, key: str) -> JobSpec:
         dst=timing.dst,
         starts_us=timing.starts_us,
         ends_us=timing.ends_us,
-        calendar=_calendar(reader),
+        calendar=calendar,
         on_closed=reader.choice("on_closed", ClosedRule, ClosedRule.SKIP),
         window_us=_window(reader, _parsed(timing, key, reader)),
         window_start=reader.choice("window_start", WindowStart, WindowStart.DRAWN),

@@ -26,6 +26,7 @@ from engine.state.messages.executions import Begin, Fire, Skip, StartExecutions
 from engine.state.view import View
 from engine.timing.interval import shortest_interval
 from engine.timing.misfire import split_missed
+from engine.timing.parse import is_reboot
 from engine.timing.schedule import Schedule
 
 GRACE_US = 10_000_000
@@ -307,7 +308,8 @@ def _plan_job(
 ) -> _Decided:
     """Decide the fire times from `first` to `until`."""
     following = schedule.next_after(first)
-    is_late = first >= since - GRACE_US
+    # The start of the cluster is never missed, however long it takes to elect a leader.
+    is_late = first >= since - GRACE_US or is_reboot(job.spec.schedule)
     if is_late and (following is None or following > until):
         return [], [Fire(job.id, job.generation, first, following)]
     if schedule.next_after(first - 1) != first:

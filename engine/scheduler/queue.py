@@ -19,6 +19,7 @@ from engine.model.resource import NAMESPACE
 from engine.scheduler.ahead import AHEAD_US
 from engine.state.messages import Committed
 from engine.state.messages.calendars import CalendarSaved
+from engine.state.messages.cluster import ClusterStarted
 from engine.state.messages.executions import (
     AttemptBegun,
     AttemptEnded,
@@ -101,6 +102,9 @@ class DueQueue:
                 if isinstance(event, ExecutionAdded) and event.next_us is not None:
                     self._push(event.next_us, event.execution.job_id)
                 self._ask_again([event.execution])
+            elif isinstance(event, ClusterStarted):
+                for job_id in event.jobs:
+                    self._push(event.at, job_id)
 
     def _ask_again(self, executions: Iterable[Execution]) -> None:
         """Have those begin that wait for their moment, and not for places, workers or a target.

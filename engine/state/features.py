@@ -13,7 +13,7 @@ from typing import Final
 
 from engine.model.job import CALL_TIMEOUT_US_MAX, Concurrency, JobSpec, Target
 from engine.timing.dialects import Dialect, goes_around
-from engine.timing.parse import MANUALLY
+from engine.timing.parse import MANUALLY, REBOOT, is_reboot
 from engine.timing.union import SEPARATOR
 
 _FIELDS: Final = {
@@ -76,6 +76,8 @@ def needed_by(spec: JobSpec) -> tuple[int, str]:
         found.append((4, "a SQL parameter that is null or a boolean"))
     if spec.concurrency is Concurrency.QUEUE:
         found.append((4, "concurrency: queue"))
+    if is_reboot(spec.schedule):
+        found.append((4, f"the schedule {REBOOT}"))
     if SEPARATOR in spec.schedule:
         found.append((4, "several schedules for one job"))
     return max(found, default=(0, ""))

@@ -36,7 +36,7 @@ from engine.state.awaited import Awaited
 from engine.state.event_batches import EventBatches
 from engine.state.flows import Flow
 from engine.state.messages import Accepted, Rejected, Result
-from engine.state.messages.cluster import NodeRegistered
+from engine.state.messages.cluster import NodeRegistered, NodeStarted
 from engine.state.messages.time import TimeSetBack
 from engine.state.replicas import Replicas
 from engine.state.shares import Shares
@@ -117,7 +117,8 @@ class State:
     latest one, and 0 below level 4. Rules that have no `Context` read it. `resumed` maps recently
     resumed workflow runs to the runs that resumed them.
     `run_by` indexes workflows by the `namespace/name` of each job that their steps run. Like
-    `by_name`, it is rebuilt when a snapshot is read.
+    `by_name`, it is rebuilt when a snapshot is read. `node_starts` and `cluster_started_us` hold
+    the latest starts, and are updated only while there are `@reboot` jobs.
     """
 
     format: int = 2
@@ -175,6 +176,8 @@ class State:
     replicas: Replicas = field(default_factory=Replicas)
     resumed: dict[ExecutionId, ExecutionId] = field(default_factory=dict)
     level: int = 0
+    node_starts: dict[str, NodeStarted] = field(default_factory=dict)
+    cluster_started_us: Instant = 0
 
     def long_ago(self, age_us: int) -> Instant:
         """Before when things are so old; never, while the time may be wrong.

@@ -58,6 +58,7 @@ from engine.state.step_overlap import blockers
 from engine.state.subscriptions import Delivered
 from engine.state.workers import Missed, Worker, lines_for, missed, next_for, silent
 from engine.timing.closures import Closures
+from engine.timing.parse import is_reboot
 from engine.timing.schedule import Schedule, without
 
 HELD_MAX: Final = 14
@@ -500,6 +501,11 @@ class View:
             run = self._state.executions.get(execution_id)
         is_step = run is not None and run.part is not None and run.part.item < 0
         return is_step or (run is not None and run.job_id in waiting)
+
+    def reboot_jobs(self) -> tuple[JobId, ...]:
+        """The enabled jobs with the schedule `@reboot`; reads all jobs."""
+        jobs = list(self._state.jobs.values())
+        return tuple(job.id for job in jobs if job.enabled and is_reboot(job.spec.schedule))
 
     def spent_jobs(self) -> list[Job]:
         """The jobs that are to be deleted after their last run, where that is over."""

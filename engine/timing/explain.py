@@ -31,7 +31,7 @@ from engine.timing.fields import (
     parse_set,
     values_of,
 )
-from engine.timing.parse import Timing, schedule_of
+from engine.timing.parse import Timing, is_reboot, schedule_of
 from engine.timing.schedule import Every, Never, Once, Within
 from engine.timing.spread import has_spread
 from engine.timing.union import expressions_of
@@ -75,6 +75,8 @@ def explain(timing: Timing, key: str = "") -> str:
     'Every weekday at 02:25, Europe/Berlin'
     """
     schedule = schedule_of(timing, key)
+    if is_reboot(timing.text):
+        return f"Each time Chronos starts{_bounds(timing)}"
     if isinstance(schedule, Never):
         return "Only when it is asked to run"
     if timing.starts_us is not None or timing.ends_us is not None:

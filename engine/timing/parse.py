@@ -25,6 +25,8 @@ from engine.timing.zones import Zone, find_zone
 TEXT_LENGTH_MAX: Final = 1_000
 MANUALLY: Final = "@manually"
 """The schedule of what runs only when it is asked to."""
+REBOOT: Final = "@reboot"
+"""The schedule of a job that runs when the cluster starts. It has no fire times of its own."""
 CACHE_SIZE: Final = 65_536
 _EVERY_US_MIN: Final = SECOND_US
 _EVER: Final = 1 << 62
@@ -40,8 +42,8 @@ class Timing:
 
     Attributes:
         text: the schedule: a cron expression of the dialect; a descriptor such as `@daily`;
-            `@every 90s`; `@at 2027-01-01T09:00:00Z`; `@manually`. Several cron expressions and
-            descriptors are separated by semicolons.
+            `@every 90s`; `@at 2027-01-01T09:00:00Z`; `@manually`; `@reboot`. Several cron
+            expressions and descriptors are separated by semicolons.
         timezone: an IANA name; cron expressions and descriptors follow its wall clock.
         dialect: whose cron the expression is written for.
         dst: what becomes of fires where the zone's clocks change.
@@ -74,6 +76,11 @@ def schedule_of(timing: Timing, key: str = "") -> Schedule:
             "ends_at" at fault.
     """
     return _parse(timing, key if is_drawn(timing.text) else "")
+
+
+def is_reboot(text: str) -> bool:
+    """Whether a schedule is `@reboot`."""
+    return text.strip().lower() == REBOOT
 
 
 @lru_cache(CACHE_SIZE)
@@ -143,15 +150,12 @@ def _read(timing: Timing, zone: Zone, key: str) -> Schedule:
             return _every(rest, key)
         if word == "@at":
             return _once(rest)
-        if word == MANUALLY and not rest:
+        if word in (MANUALLY, REBOOT) and not rest:
             return Never()
-        if word == "@reboot":
-            reason = "@reboot has no meaning here: a cluster starts node by node, and never as one"
-            raise _refusal(reason, "a trigger, or @every with a short period")
         known = list(DESCRIPTORS) if GRAMMARS[timing.dialect].has_descriptors else []
         if word not in known or rest:
             where = "" if timing.dialect is Dialect.DEBIAN else f" in the dialect {timing.dialect}"
-            examples = [*known, "@every 90s", "@at 2027-01-01T09:00:00Z", MANUALLY]
+            examples = [*known, "@every 90s", "@at 2027-01-01T09:00:00Z", MANUALLY, REBOOT]
             raise _refusal(f"{text!r} is unknown{where}", " ".join(examples))
     return _cron(text, timing, zone, key)
 

@@ -59,7 +59,7 @@ def test_crontabs_are_imported_and_their_fires_are_seen_at_every_door(
     system.write_text((DATA / "crontab-debian").read_text() + DUE_SOON, encoding="utf-8")
     with target() as sink:
         jobs = imported(node, sink, system, "debian", "--system", "--timezone", "Europe/Berlin")
-        assert len(jobs) == 19
+        assert len(jobs) == 20
         assert len(imported(node, sink, DATA / "crontab-user", "user")) > 5
         assert len(imported(node, sink, DATA / "crontab-systemd-less", "plain")) > 3
         total = node.request("GET", "/api/v1/jobs?limit=1&namespace=debian")["total"]

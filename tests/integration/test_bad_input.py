@@ -62,7 +62,7 @@ DOCUMENTS: list[tuple[str, dict[str, Any]]] = [
     ("schedule", {"schedule": "0 0 30 2 *"}),
     ("schedule", {"schedule": "@every 0s"}),
     ("schedule", {"schedule": "@every tuesday"}),
-    ("schedule", {"schedule": "@reboot"}),
+    ("schedule", {"schedule": "@reboot now"}),
     ("schedule", {"schedule": "@at yesterday"}),
     ("schedule", {"schedule": 5}),
     ("schedule", {"schedule": "* " * 5000}),

@@ -29,7 +29,7 @@ from engine.model.document import parse_timing
 from engine.model.job import Document, unsaved
 from engine.model.reader import Reader
 from engine.timing.explain import explain
-from engine.timing.parse import Timing
+from engine.timing.parse import Timing, is_reboot
 
 router = ApiRouter(prefix="/api/v1/assistant", needs="", tags=["assistant"])
 
@@ -65,7 +65,7 @@ async def validate_schedule(request: Request) -> Response:
     except InvalidDocument as error:
         why = "; ".join(map(str, error.problems))
         return answer({"schedule": said.text, "valid": False, "explanation": why, "preview": None})
-    is_dead = not found["preview"]["next"]
+    is_dead = not found["preview"]["next"] and not is_reboot(said.text)
     why = "it never fires again" if is_dead else found["explanation"]
     return answer({**found, "valid": not is_dead, "explanation": why})
 

@@ -33,7 +33,7 @@ from app.importers.crontab.lines import (
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.document import parse_job
 from engine.model.redaction import redacted_url
-from engine.timing.parse import parse_schedule
+from engine.timing.parse import is_reboot, parse_schedule
 
 PLACEHOLDERS: Final = ("command", "name", "user", "line")
 _SETTING: Final = re.compile(
@@ -311,9 +311,6 @@ def _entry(
     fields = 1 if line.startswith("@") else 5
     has_user = bool(options.is_system)
     parts = re.split(f"[{_BLANKS}]+", line, maxsplit=fields + has_user)
-    if parts[0].lower() == "@reboot":
-        reason = "@reboot: a cluster starts node by node, and never as one"
-        return refused(reason, "start it with the machine's init, or use a schedule")
     if sign := stray_sign(" ".join(parts[: fields + has_user])):
         return refused(f"has {sign} where cron reads its fields", "type it anew")
     if len(parts) <= fields + has_user or not parts[-1]:
@@ -342,6 +339,8 @@ def _entry(
     except InvalidDocument as error:
         fault = error.problems[0]
         return refused(f"{fault.field}: {fault.reason}", fault.hint)
+    if is_reboot(schedule):
+        notes.append("runs when Chronos starts, not when a machine boots, and ends at its timeout")
     command, rest = split_percent(parts[-1])
     if rest is not None and options.commands is None:
         reason = "an unescaped % ends the command; cron feeds the rest to its standard input"

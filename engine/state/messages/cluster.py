@@ -1,9 +1,10 @@
-"""The cluster: who leads, and how each node is reached."""
+"""The cluster: its leader, its starts, and how each node is reached."""
 
 from __future__ import annotations
 
 from typing import Final
 
+from engine.core.ids import Instant, JobId
 from engine.model.job import Document
 from engine.state.messages import Command, Event
 from engine.state.reading import Reading, summary
@@ -37,6 +38,23 @@ class RegisterNode(Command, frozen=True, kw_only=True):
     version: str
     level: int = 0
     certificate: str = ""
+
+
+class ReportNodeStart(Command, frozen=True, kw_only=True):
+    """A node that started at `started_us` has joined the cluster; sent only if `jobs` has any.
+
+    `jobs` are the `@reboot` jobs, and `quorum` is the size of a majority of the nodes.
+    """
+
+    ABOUT = "node"
+    LEVEL = 4
+    FEATURE = "the schedule @reboot"
+    IS_AUTOMATIC = True
+
+    node: str
+    started_us: Instant
+    quorum: int
+    jobs: tuple[JobId, ...]
 
 
 class Barrier(Command, frozen=True, kw_only=True):
@@ -75,3 +93,21 @@ class NodeRegistered(Event, frozen=True, kw_only=True):
         """As in `Event`."""
         said = f"{self.node} is reached at {self.http_address}, version {self.version}"
         return summary("node", said) | {"node_id": self.node}
+
+
+class NodeStarted(Event, frozen=True, kw_only=True):
+    """`node` was starting, and not yet serving, from `started_us` to `joined_us`."""
+
+    node: str
+    started_us: Instant
+    joined_us: Instant
+
+
+class ClusterStarted(Event, frozen=True, kw_only=True):
+    """The cluster has started, and `at` is the next fire time of the `@reboot` jobs in `jobs`."""
+
+    LISTS_JOBS = True
+    RESCHEDULES = True
+
+    at: Instant
+    jobs: tuple[JobId, ...]

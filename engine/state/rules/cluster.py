@@ -1,17 +1,25 @@
-"""Leadership as a committed claim, and the address book."""
+"""Leadership as a committed claim, the address book, and starts of the cluster."""
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
+from engine.core.ids import Instant
+from engine.model.job import Job
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.cluster import (
     Barrier,
     ClaimLeadership,
+    ClusterStarted,
     LeadershipClaimed,
     NodeRegistered,
+    NodeStarted,
     RegisterNode,
+    ReportNodeStart,
 )
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
+from engine.timing.parse import is_reboot
 
 
 @decides(ClaimLeadership)
@@ -53,6 +61,58 @@ def register(state: State, command: RegisterNode, context: Context) -> Decision:
 def registered(state: State, event: NodeRegistered) -> None:
     """Write the address book."""
     state.nodes[event.node] = event
+
+
+@decides(ReportNodeStart)
+def report_start(state: State, command: ReportNodeStart, context: Context) -> Decision:
+    """The cluster has started if a majority of its nodes were starting at the same time.
+
+    That never happens in a failover or a rolling restart, and does not depend on the leader.
+    """
+    known, started_us = state.node_starts.get(command.node), command.started_us
+    if known is not None and known.started_us == started_us:  # a repeated proposal
+        return Accepted()
+    yield NodeStarted(node=command.node, started_us=started_us, joined_us=context.at)
+    starts = [start for start in state.node_starts.values() if start.joined_us >= started_us]
+    # A single node compares no times, because its clock may be behind after a boot.
+    is_new = command.quorum == 1 or started_us > state.cluster_started_us
+    if is_new and _most_at_once(starts) >= command.quorum:
+        jobs = (state.jobs.get(key) for key in command.jobs if key not in state.next_us)
+        due = tuple(job.id for job in jobs if job and _runs_at_start(job, started_us, context.at))
+        yield ClusterStarted(at=context.at, jobs=due)
+    return Accepted()
+
+
+def _most_at_once(starts: Collection[NodeStarted]) -> int:
+    """The largest number of nodes that were starting at the same time."""
+    moments = (start.joined_us for start in starts)
+    counts = (sum(start.started_us <= at <= start.joined_us for start in starts) for at in moments)
+    return max(counts, default=0)
+
+
+def _runs_at_start(job: Job, started_us: Instant, now: Instant) -> bool:
+    spec = job.spec
+    return (
+        job.enabled
+        and is_reboot(spec.schedule)
+        and not spec.runs_elsewhere
+        and job.created_at < started_us
+        and (spec.starts_us is None or spec.starts_us <= now)
+        and (spec.ends_us is None or now < spec.ends_us)
+    )
+
+
+@evolves(NodeStarted)
+def node_started(state: State, event: NodeStarted) -> None:
+    """Only a node's latest start counts."""
+    state.node_starts[event.node] = event
+
+
+@evolves(ClusterStarted)
+def cluster_started(state: State, event: ClusterStarted) -> None:
+    """The jobs are due, and the scheduler decides that fire time like any other."""
+    state.cluster_started_us = event.at
+    state.next_us.update(dict.fromkeys(event.jobs, event.at))
 
 
 @decides(Barrier)

@@ -66,6 +66,8 @@ def time_set_back(state: State, event: TimeSetBack) -> None:
         if (at := next_us(job.id)) is None or at > event.to_us
     }
     state.shares.minutes.clear()
+    state.node_starts.clear()
+    state.cluster_started_us = min(state.cluster_started_us, event.to_us)
     for worker in state.workers.known.values():
         heard_us = min(worker.heard_us, event.to_us)
         state.workers.known[worker.name] = structs.replace(worker, heard_us=heard_us)

@@ -79,7 +79,7 @@ CRONTAB: list[tuple[str, str]] = [
     ("* * * * *", "command"),
     ("@daily", "command"),
     ("@fortnightly /bin/x", "@fortnightly"),
-    ("@reboot /bin/x", "@reboot"),
+    ("@reboot", "command"),
     ("five past noon /bin/x", "five fields"),
     ("? * * * * /bin/x", "minute"),
 ]

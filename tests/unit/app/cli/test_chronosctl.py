@@ -226,18 +226,18 @@ def test_a_crontab_is_reported_and_imported_line_by_line(run: Run) -> None:
         *("--url-template", "http://127.0.0.1:9/run?cmd={command}"),
     )
     dry = run(*given, "--dry-run")
-    assert dry.exit_code == 1
+    assert dry.exit_code == 0
     assert "@reboot" in dry.stdout
     assert "nothing was created" in dry.output
     assert printed(run("job", "list", "-o", "json")) == []
-    assert run(*given).exit_code == 1
+    assert run(*given).exit_code == 0
     jobs = printed(run("job", "list", "-o", "json"))
-    assert len(jobs) == 17
+    assert len(jobs) == 18
     assert not any(job["enabled"] for job in jobs)
     again = run(*given, "-o", "json")
     lines = json.loads(again.stdout)
-    assert {line["outcome"] for line in lines} == {"refused", "noted", "known"}
-    assert len(printed(run("job", "list", "-o", "json"))) == 17
+    assert {line["outcome"] for line in lines} == {"noted", "known"}
+    assert len(printed(run("job", "list", "-o", "json"))) == 18
 
 
 def test_a_folder_of_crontabs_becomes_jobs_that_run_its_lines(run: Run, tmp_path: Path) -> None:

@@ -54,9 +54,10 @@ def test_every_line_of_debians_packages_is_accounted_for() -> None:
         if line.strip() and not line.startswith("#")
     ]
     assert [row.number for row in rows] == written
-    assert outcomes(rows) == {IMPORTED: 17, REFUSED: 1, NOTED: 4}
-    (refused,) = [row for row in rows if row.outcome == REFUSED]
-    assert "@reboot" in refused.reason
+    assert outcomes(rows) == {IMPORTED: 18, REFUSED: 0, NOTED: 4}
+    (reboot,) = [row for row in rows if row.text.startswith("@reboot")]
+    assert reboot.document["schedule"] == "@reboot"
+    assert "when Chronos starts" in reboot.notes[0]
     for row in rows:
         if row.document is not None:
             parse_job(row.document)
@@ -76,12 +77,12 @@ def test_a_command_reaches_the_url_byte_for_byte() -> None:
 
 def test_a_users_crontab_is_read_line_by_line() -> None:
     rows = read((DATA / "crontab-user").read_bytes())
-    assert outcomes(rows) == {IMPORTED: 8, REFUSED: 10, NOTED: 4}
+    assert outcomes(rows) == {IMPORTED: 9, REFUSED: 9, NOTED: 4}
     refused = {row.text.split("  ")[0]: row for row in rows if row.outcome == REFUSED}
     for row in refused.values():
         assert row.reason
     reasons = " ".join(row.reason for row in refused.values())
-    for word in ("standard input", "@reboot", "61", "never fires", "@fortnightly", "25"):
+    for word in ("standard input", "61", "never fires", "@fortnightly", "25"):
         assert word in reasons, word
 
 
@@ -414,7 +415,7 @@ def commands(text: str | bytes, **options: Any) -> list[dict[str, Any]]:
 def test_lines_run_as_they_stand_with_what_is_set_above_them() -> None:
     data = (DATA / "crontab-debian").read_bytes()
     rows = read(data, is_system=True, **HERE)
-    assert outcomes(rows) == {IMPORTED: 17, REFUSED: 1, NOTED: 4}
+    assert outcomes(rows) == {IMPORTED: 18, REFUSED: 0, NOTED: 4}
     found = commands(data, is_system=True)
     lines = data.decode().replace(r"\%", "%").splitlines()
     for row in rows:

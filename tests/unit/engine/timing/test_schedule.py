@@ -262,7 +262,7 @@ def test_a_moment_fires_once() -> None:
         ("0 0 * * 1#6", "fifth"),
         ("0 0 L-31 * *", "before every month"),
         ("0 0 * * L", "not a value"),
-        ("@reboot", "cluster"),
+        ("@reboot; @daily", "cannot be combined"),
         ("@fortnightly", "unknown"),
         ("@daily now", "unknown"),
         ("@every 250ms", "too often"),
