@@ -21,6 +21,7 @@ from engine.dispatch.notes import Notes, asked_wait_us
 from engine.dispatch.redirects import SEE_OTHER, next_webhook
 from engine.model.execution import AttemptOutcome, AttemptResult, Lease
 
+CREATED: Final = 201
 ACCEPTED: Final = 202
 URL_HEADER: Final = "X-Chronos-Callback"
 TOKEN_HEADER: Final = "X-Chronos-Token"  # noqa: S105  # a name
@@ -31,6 +32,10 @@ QUESTION_US_MAX: Final = 30 * SECOND_US
 URL_MAX: Final = 8_000
 UNREADABLE: Final = (
     f"the status response cannot be read: it is not valid JSON, or is over {READ_BYTES_MAX:,} bytes"
+)
+NO_STATE: Final = (
+    "the status response has no state, so the outcome is unknown; check the work at the target, "
+    'and have its status URL end with a state such as {"status": "succeeded"} or a 303 redirect'
 )
 
 
@@ -144,10 +149,11 @@ def judged(
         is_lasting: whether the same question would get the same answer.
         now_us: when it came.
     """
-    is_success, is_first = ended[0] is AttemptOutcome.SUCCESS, request.execution.lease is None
-    if status == ACCEPTED or (is_first and is_success and notes.operation):
-        return _running(request, notes, now_us, notes.operation or notes.location)
-    if is_first:
+    is_success, lease = ended[0] is AttemptOutcome.SUCCESS, request.execution.lease
+    if status == ACCEPTED or (lease is None and is_success and notes.operation):
+        url = notes.operation or notes.location
+        return _running(request, notes, now_us, url, expects_state=bool(notes.operation))
+    if lease is None:
         return Verdict(*ended)
     if not is_success and status not in SEE_OTHER:
         if is_lasting:
@@ -158,16 +164,25 @@ def judged(
 
     state, word = operation_state(body, notes)
     if state is OperationState.RUNNING:  # a `Location` here is that of the future result
-        return _running(request, notes, now_us, notes.operation)
+        return _running(request, notes, now_us, notes.operation, expects_state=True)
     if state is OperationState.FAILED:
         return Verdict(AttemptOutcome.FAILED, f"its target says: {word}")
     if state is OperationState.UNREADABLE:
         return Verdict(AttemptOutcome.FAILED, UNREADABLE, is_ambiguous=True)
+    is_result = status == CREATED or status in SEE_OTHER or not lease.expects_state
+    if state is OperationState.ABSENT and not is_result:
+        return Verdict(AttemptOutcome.FAILED, NO_STATE, is_ambiguous=True)
     return Verdict(AttemptOutcome.SUCCESS)
 
 
 def _running(
-    request: Request, notes: Notes, now_us: Instant, status_url: str, *, is_heard: bool = True
+    request: Request,
+    notes: Notes,
+    now_us: Instant,
+    status_url: str,
+    *,
+    is_heard: bool = True,
+    expects_state: bool = False,
 ) -> Verdict:
     """The verdict that the target is still working; `status_url` is what to poll next, if new."""
     execution, webhook = request.execution, request.job.spec.webhook
@@ -175,6 +190,8 @@ def _running(
     location = urljoin(webhook.url, status_url) if status_url else ""
     if execution.lease is not None and not location:
         location = webhook.url  # where it was asked
+    if execution.lease is not None and location == webhook.url:
+        expects_state = expects_state or execution.lease.expects_state
     if urlsplit(location).scheme not in ("http", "https") or len(location) > URL_MAX:
         location = ""
     wait_us = asked_wait_us(notes, now_us) or ASK_US
@@ -184,6 +201,7 @@ def _running(
         heard_us=now_us if is_heard else 0,
         status_url=location,
         ask_us=now_us + min(max(wait_us, ASK_US_MIN), ASK_US_MAX) if location else 0,
+        expects_state=expects_state,
     )
     return Verdict(AttemptOutcome.SUCCESS, lease=lease)
 

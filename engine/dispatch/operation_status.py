@@ -37,23 +37,23 @@ class OperationState(Enum):
     SUCCEEDED = auto()
     FAILED = auto()
     UNREADABLE = auto()
+    ABSENT = auto()
 
 
 def operation_state(body: bytes, notes: Notes) -> tuple[OperationState, str]:
-    """The state in a successful response, and for a failed operation the service's word for it.
-
-    A response that names no state is the operation's result, so the operation has succeeded.
-    """
+    """The state in a successful response, and for a failed operation the service's word for it."""
     plain = unpacked(body, notes.coding, READ_BYTES_MAX) if notes.coding and body else body
     if plain is None:
         return OperationState.UNREADABLE, ""
     text = decoded(plain, notes.charset)
     if not text.lstrip().startswith("{"):
-        return OperationState.SUCCEEDED, ""
+        return OperationState.ABSENT, ""
     try:
         states = list(_states(msgspec.json.decode(text)))
     except (msgspec.DecodeError, RecursionError):
         return OperationState.UNREADABLE, ""
+    if not states:
+        return OperationState.ABSENT, ""
     for state in states:
         if _normalized(state) in FAILURE_WORDS:
             return OperationState.FAILED, state

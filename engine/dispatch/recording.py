@@ -124,7 +124,8 @@ def attempt_result(
             now_us=finished_us,
         )
         is_ambiguous = is_ambiguous or is_unknown
-        if error == later.UNREADABLE:  # a retry would start the work again, with the same result
+        # A retry would start the work again, with the same result.
+        if error in (later.UNREADABLE, later.NO_STATE):
             again_us = None
     execution = request.execution
     result = AttemptResult(

@@ -80,6 +80,7 @@ class Lease(Record, frozen=True, kw_only=True):
     target works on: `status_url` says where that tells how far it is, sealed, and `ask_us` when it
     is asked next. `steps` are those of the attempt so far. A command on a node can have a lease,
     too. `stop_reason` is set while a command is being terminated; its run then ends as cancelled.
+    `expects_state` is set if the status URL is known to report a state in its response body.
     """
 
     until_us: Instant = 0
@@ -90,6 +91,7 @@ class Lease(Record, frozen=True, kw_only=True):
     ask_us: Instant = 0
     steps: str = ""
     stop_reason: str = ""
+    expects_state: bool = False
 
 
 class Part(NamedTuple):

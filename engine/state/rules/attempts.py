@@ -56,7 +56,7 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
             late += 1
             continue
         if result.lease is not UNSET and context.level >= 3:
-            yield AttemptLeased(execution=_leased(execution, result, context.at))
+            yield AttemptLeased(execution=_leased(execution, result, context))
             continue
         if execution.lease is not None:
             trace = steps_together(execution, result.trace, result.started_us)
@@ -68,16 +68,17 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
     return Accepted(value=len(command.results) - late)
 
 
-def _leased(execution: Execution, result: AttemptResult, at: Instant) -> Execution:
+def _leased(execution: Execution, result: AttemptResult, context: Context) -> Execution:
     """The attempt as it goes on at its target, or as that says again that it does."""
     known = execution.lease
     assert result.lease is not UNSET
     lease = structs.replace(
         result.lease,
-        heard_us=at,
+        heard_us=context.at,
         until_us=known.until_us if known else result.lease.until_us,
         steps=known.steps if known else steps_so_far(result.trace),
         stop_reason=execution.stop_reason,
+        expects_state=result.lease.expects_state and context.level >= 4,
     )
     said = result.response or execution.said
     return structs.replace(execution, epoch=ELSEWHERE, lease=lease, said=said)

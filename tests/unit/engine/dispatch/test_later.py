@@ -150,5 +150,23 @@ def test_the_location_of_a_result_is_not_taken_for_a_status() -> None:
     assert judge(request, 200, b'{"status": "Running"}', Location="/result")[2].status_url == URL
 
 
+@pytest.mark.parametrize("body", [b"<html>Maintenance</html>", b'{"rows": 7}', b"[1]", b""])
+def test_a_response_without_a_state_is_the_result_only_if_the_url_reports_no_states(body):
+    def poll(lease, *response, **headers):
+        return judge(asked(lease, **_status()), *response, **headers)
+
+    running = b'{"status": "Running"}'
+    pending = poll(Lease(status_url="sealed"), 202, running)[2]
+    reporting = poll(pending, 200, running)[2]
+    moved = poll(reporting, 202, Location="/result")[2]
+    for lease, status in ((pending, 200), (moved, 200), (reporting, 201), (reporting, 303)):
+        assert poll(lease, status, body) == (GOOD, "", UNSET)
+    operation = judge(asked(), 202, Operation_Location="/s")[2]
+    for lease in (reporting, poll(reporting, 503)[2], poll(reporting, 202)[2], operation):
+        outcome, error, _ = poll(lease, 200, body)
+        assert outcome is FAILED
+        assert "has no state" in error
+
+
 def _status() -> dict[str, Any]:
     return {"url": "http://a.example/s", "accepted": {"timeout": "1m"}}
