@@ -109,18 +109,22 @@ class Keeper(Looped, Generic[K]):
             Exception: any: it cannot be reached, or refuses to be logged in to.
         """
 
-    def check(self, server: Connection) -> None:
+    def check(self, server: Connection) -> str:
         """Connect to a server, log in and leave it; blocks, and is for any thread but the worker's.
+
+        Returns:
+            A warning if the login could not be checked, else an empty string.
 
         Raises:
             NotSent: why that cannot be.
         """
-        asyncio.run_coroutine_threadsafe(self._looked_at(server), self._loop).result()
+        return asyncio.run_coroutine_threadsafe(self._looked_at(server), self._loop).result()
 
-    async def _looked_at(self, server: Connection) -> None:
+    async def _looked_at(self, server: Connection) -> str:
         client = await self._connected(server)
         with contextlib.suppress(Exception):  # it was logged in to, and that is the question
             await client.close()
+        return ""
 
     def target(self, request: Request) -> str:
         """The server."""

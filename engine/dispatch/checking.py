@@ -18,14 +18,17 @@ from engine.model.targets.server import WEB, hosts_of, protocol_of
 
 CONNECT_US_MAX: Final = 10_000_000
 """Somebody waits for it."""
+_WEB_LOGIN_UNCHECKED: Final = (
+    "the login was not checked, because the test sends no HTTP request; run a job to check it"
+)
 
 
 @runtime_checkable
 class Checks(Protocol):
     """A dispatcher that can look at a server; every `Carrier` does."""
 
-    def check(self, server: Connection) -> None:
-        """Connect, log in and leave; raises `NotSent` with the reason why that cannot be."""
+    def check(self, server: Connection) -> str | None:
+        """Connect, log in and leave, or raise `NotSent`; returns a warning if there is one."""
 
 
 class Tried(NamedTuple):
@@ -33,24 +36,26 @@ class Tried(NamedTuple):
 
     took_us: int
     fault: str
+    warning: str = ""
 
 
 def try_server(server: Connection, limits: WorkerLimits, clock: Clock) -> Tried:
     """Connect to a server, log in and leave it; blocks, for about ten seconds at most."""
     limits = replace(limits, connect_us_max=min(CONNECT_US_MAX, limits.connect_us_max))
-    begun_us, fault = clock.monotonic_us(), ""
+    begun_us, fault, warning = clock.monotonic_us(), "", ""
     try:
         if server.scheme in WEB:
             _reach(server, limits)
+            warning = _WEB_LOGIN_UNCHECKED if server.password else ""
         else:
-            _log_in(server, limits, clock)
+            warning = _log_in(server, limits, clock)
     except (ChronosError, NotSent, OSError, ValueError) as error:
         fault = str(error) or type(error).__name__
     secrets = (server.password, server.private_key)
-    return Tried(clock.monotonic_us() - begun_us, without_values(fault, secrets))
+    return Tried(clock.monotonic_us() - begun_us, without_values(fault, secrets), warning)
 
 
-def _log_in(server: Connection, limits: WorkerLimits, clock: Clock) -> None:
+def _log_in(server: Connection, limits: WorkerLimits, clock: Clock) -> str:
     protocol = protocol_of(server.scheme)
     if not protocol:
         raise ValueError(f"no protocol of this node reaches {server.scheme}://")
@@ -61,7 +66,7 @@ def _log_in(server: Connection, limits: WorkerLimits, clock: Clock) -> None:
     try:
         if not isinstance(dispatcher, Checks):
             raise NotSent(f"{protocol} is tried by running a job")
-        dispatcher.check(server)
+        return dispatcher.check(server) or ""
     finally:
         dispatcher.close()
         reactor.close()

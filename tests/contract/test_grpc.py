@@ -150,8 +150,18 @@ def test_reflection_and_the_connection_test_send_the_credentials(bench, tmp_path
         options = {"connection": "jobs", "method": "jobs.Jobs/Run"}
         job = {"webhook": None, "dispatch": {"type": "grpc", "grpc": options}}
         assert bench.one(job).error == ""
-        assert try_server(bench.connection, WorkerLimits(), SystemClock()).fault == ""
+        tried = try_server(bench.connection, WorkerLimits(), SystemClock())
+        assert (tried.fault, tried.warning) == ("", "")
         wrong = bench.connection._replace(password="expired")
         assert "UNAUTHENTICATED" in try_server(wrong, WorkerLimits(), SystemClock()).fault
     finally:
         server.stop()
+
+
+@pytest.mark.parametrize("scheme", ["grpc", "http"])
+def test_the_connection_test_warns_if_it_cannot_check_the_login(bench, scheme):
+    url = bench.connection.url.replace("grpc", scheme, 1)
+    tried = try_server(Connection(url, password="expired"), WorkerLimits(), SystemClock())
+    assert tried.fault == ""
+    assert tried.warning.startswith("the login was not checked")
+    assert try_server(Connection(url), WorkerLimits(), SystemClock()).warning == ""

@@ -30,7 +30,7 @@ router = ApiRouter(prefix="/api/v1", needs="connection:use", tags=["connections"
 async def test_connection(request: Request, ref: str) -> Response:
     """Connect to a server from this node and log in there; a conflict says what is wrong.
 
-    Only the server that the connection names is reached, and nothing is sent to it.
+    Only the server that the connection names is reached, and no job is sent to it.
     """
     services = services_of(request)
     found = find_resource(services, KINDS[CONNECTION], ref)
@@ -46,4 +46,5 @@ async def test_connection(request: Request, ref: str) -> Response:
     node = services.config.cluster.node_id
     if tried.fault:
         raise Refusal("CONFLICT", f"{name} does not work from {node}: {tried.fault}")
-    return answer({"connection": name, "node": node, "took_ms": tried.took_us / 1000})
+    took_ms = tried.took_us / 1000
+    return answer({"connection": name, "node": node, "took_ms": took_ms, "warning": tried.warning})

@@ -33,3 +33,4 @@ class WorkingConnection(Shape):
     connection: str
     node: str
     took_ms: float
+    warning: str = Field("", description="Set if the login could not be checked.")

@@ -37,3 +37,5 @@ def test_connection(context: typer.Context, ref: Ref) -> None:
     with connected(context) as client:
         tried = client.test_connection(ref)
     write(f"{tried['connection']} works from {tried['node']}, in {tried['took_ms']:.0f} ms")
+    if tried.get("warning"):
+        write(f"warning: {tried['warning']}")

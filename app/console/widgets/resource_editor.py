@@ -220,6 +220,9 @@ def _test(console: Console, kind: str, ref: str) -> None:
             tried = console.attempt(lambda: client.test_connection(ref))
     if tried is not None and tried.get("fault"):
         st.error(f"**It does not work.** {plain(tried['fault'])}", icon=":material/error:")
+    elif tried is not None and tried.get("warning"):
+        text = f"**The server is reachable,** but {plain(tried['warning'])}."
+        st.warning(text, icon=":material/warning:")
     elif tried is not None:
         said = f"It works from {plain(tried['node'])}: logged in within {tried['took_ms']:.0f} ms"
         st.toast(said, icon=":material/check:")

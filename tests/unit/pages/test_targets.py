@@ -135,6 +135,9 @@ def test_a_connection_is_tried_and_its_key_has_lines(pages: Any, client: Recordi
     press(at, "Test")
     assert client.called("test_connection") == [(("default/broker",), {})]
     assert "works from chronos" in at.toast[0].value
+    unchecked = {"warning": "the login was not checked"}
+    client.answers["test_connection"] = client.answers["test_connection"] | unchecked
+    assert "login was not checked" in press(at, "Test").warning[0].value
     refused = ApiError("CONFLICT", "default/broker does not work: Authorization Violation", [], 409)
     client.refuse("test_connection", refused)
     assert "Authorization Violation" in press(at, "Test").error[0].value

@@ -48,6 +48,12 @@ LOOKUP_S: Final = 5.0
 _TOO_LARGE: Final = "message larger than max"
 """How gRPC describes a message over a size limit. It shares its status code with rate limits."""
 _HEALTH: Final = "/grpc.health.v1.Health/Check"
+_PASSED_LOGIN: Final = (StatusCode.OK, StatusCode.UNIMPLEMENTED)
+_DENIED: Final = (StatusCode.UNAUTHENTICATED, StatusCode.PERMISSION_DENIED)
+_LOGIN_UNCHECKED: Final = (
+    "the login was not checked, because the server's health and reflection services do not "
+    "confirm credentials; run a job to check it"
+)
 
 _OPTIONS: Final = (
     ("grpc.primary_user_agent", USER_AGENT),
@@ -93,8 +99,11 @@ class GrpcClient:
         captures_output = request.execution.captures_output
         return await method.reply(answer, reflection, captures_output=captures_output)
 
-    async def check_login(self) -> None:
+    async def check_login(self) -> bool:
         """Call the standard services with the credentials, because connecting does not send them.
+
+        Returns:
+            Whether the login is proven: a service accepts the credentials and also requires them.
 
         Raises:
             NotSent: the server rejects the credentials.
@@ -104,13 +113,19 @@ class GrpcClient:
             f"/grpc.reflection.{version}.ServerReflection/ServerReflectionInfo": listing
             for version in VERSIONS
         }
-        for path, message in calls.items():
+
+        async def probe(path: str, login: dict[str, str]) -> StatusCode:
             call = self._channel.unary_unary(path)
             try:
-                await call(message, metadata=_metadata(self._login), timeout=LOOKUP_S / len(calls))
+                await call(calls[path], metadata=_metadata(login), timeout=LOOKUP_S / len(calls))
             except grpc.aio.AioRpcError as error:
-                if error.code() is StatusCode.UNAUTHENTICATED:
+                if login and error.code() is StatusCode.UNAUTHENTICATED:
                     raise NotSent(f"the login failed: {_refusal(error)}") from None
+                return error.code()
+            return StatusCode.OK
+
+        passed = [path for path in calls if await probe(path, self._login) in _PASSED_LOGIN]
+        return any([await probe(path, {}) in _DENIED for path in passed])
 
     async def _packed(self, options: Options, reflection: Reflection) -> tuple[Method, bytes]:
         """The method, and its message in bytes."""
@@ -159,13 +174,12 @@ class GrpcDispatcher(Carrier[Options]):
             raise
         return GrpcClient(channel, server)
 
-    async def _looked_at(self, server: Connection) -> None:
+    async def _looked_at(self, server: Connection) -> str:
         client = await self._connected(server)
         assert isinstance(client, GrpcClient)
         try:
             # Without a password here, the jobs may bring their own credentials as metadata.
-            if server.password:
-                await client.check_login()
+            return _LOGIN_UNCHECKED if server.password and not await client.check_login() else ""
         finally:
             await client.close()
 
