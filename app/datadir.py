@@ -46,6 +46,7 @@ OWN: Final = (
     "plugins",
     "copying",
     "drafts",
+    "file-triggers",
     "retention.json",
     "captures",
     "*.log",

@@ -8,7 +8,10 @@ import struct
 from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import Enum, auto
+from pathlib import Path
 from typing import Final, NamedTuple
+
+import msgspec
 
 REMOVED_MAX: Final = 10_000
 """This many reported files are remembered after their removal, to recognize a redelivery."""
@@ -16,6 +19,7 @@ _AT_FDCWD: Final = -100
 _STATX_BTIME: Final = 0x800
 _STATX: Final = struct.Struct("=I76xqI164x")
 """`stx_mask` and `stx_btime` in the `struct statx` of Linux."""
+_SavedFile = tuple[bytes, int, int, int, int]
 
 
 class File(NamedTuple):
@@ -53,18 +57,56 @@ class TrackedFile:
     seen_s: float
     is_redelivery: bool = False
 
-    def mark_reported(self) -> None:
-        """Record that the file's event was accepted."""
-        self.status = _Status.REPORTED
+
+class _Checkpoint(msgspec.Struct):
+    """What a tracker saves. Paths are bytes, because they need not be valid UTF-8."""
+
+    since_ns: int
+    preexisting: list[_SavedFile]
+    reported: list[_SavedFile]
+    removed: list[_SavedFile]
 
 
 class FileTracker:
-    """The files of one trigger. Those last changed before `since_ns` are not new."""
+    """The files of one trigger. Those last changed before `since_ns` are not new.
+
+    Attributes:
+        is_saved: whether the checkpoint on disk is up to date.
+    """
 
     def __init__(self, since_ns: int):
         self.since_ns = since_ns
         self.present: dict[str, TrackedFile] = {}
         self._removed: dict[tuple[str, int, int], File] = {}
+        self.is_saved = True
+
+    def load(self, path: Path) -> None:
+        """Continue from a checkpoint, unless it is of an earlier trigger with the same name."""
+        saved = msgspec.msgpack.decode(path.read_bytes(), type=_Checkpoint)
+        if saved.since_ns != self.since_ns:
+            return
+        known = {_Status.PREEXISTING: saved.preexisting, _Status.REPORTED: saved.reported}
+        for status, files in known.items():
+            self.present |= {file.path: TrackedFile(file, status, 0) for file in _decoded(files)}
+        self._removed = {file.version: file for file in _decoded(saved.removed)}
+
+    def save(self, path: Path) -> None:
+        """Write a checkpoint. Pending files are left out, because the next scan finds them."""
+        preexisting, reported = (
+            _encoded(tracked.file for tracked in self.present.values() if tracked.status is status)
+            for status in (_Status.PREEXISTING, _Status.REPORTED)
+        )
+        saved = _Checkpoint(self.since_ns, preexisting, reported, _encoded(self._removed.values()))
+        path.parent.mkdir(exist_ok=True)
+        partial = path.with_suffix(".partial")
+        partial.write_bytes(msgspec.msgpack.encode(saved))
+        partial.replace(path)
+        self.is_saved = True
+
+    def mark_reported(self, files: Iterable[TrackedFile]) -> None:
+        """Record that the events of these files were accepted."""
+        for tracked in files:
+            tracked.status, self.is_saved = _Status.REPORTED, False
 
     def update(self, files: Iterable[File], now_s: float, settle_s: float) -> list[TrackedFile]:
         """Process a scan, and return the new files that have not changed for `settle_s`."""
@@ -79,6 +121,7 @@ class FileTracker:
                 if tracked is not None:
                     self._remember(tracked)
                 tracked = self._track(file, now_s)
+                self.is_saved &= tracked.status is _Status.PENDING
             present[file.path] = tracked
         for tracked in previous.values():
             self._remember(tracked)
@@ -95,10 +138,19 @@ class FileTracker:
         return TrackedFile(file, _Status.PENDING, now_s, is_redelivery=removed is not None)
 
     def _remember(self, tracked: TrackedFile) -> None:
+        self.is_saved &= tracked.status is _Status.PENDING
         if tracked.status is _Status.REPORTED:
             self._removed[tracked.file.version] = tracked.file
             if len(self._removed) > REMOVED_MAX:
                 del self._removed[next(iter(self._removed))]
+
+
+def _encoded(files: Iterable[File]) -> list[_SavedFile]:
+    return [(os.fsencode(file.path), *file[1:]) for file in files]
+
+
+def _decoded(files: Iterable[_SavedFile]) -> list[File]:
+    return [File(os.fsdecode(file[0]), *file[1:]) for file in files]
 
 
 def _is_same(before: File, after: File) -> bool:

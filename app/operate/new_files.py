@@ -14,10 +14,12 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
 from glob import has_magic, iglob
+from hashlib import sha256
 from itertools import islice, takewhile
 from pathlib import Path
 from typing import Final
 
+import msgspec
 import structlog
 
 from app.gate.events import Events
@@ -72,6 +74,7 @@ class NewFiles:
         view: has the triggers.
         events: give them to triggers.
         now: returns monotonic seconds.
+        checkpoints: the folder in which the known files are saved across restarts.
     """
 
     def __init__(
@@ -81,12 +84,15 @@ class NewFiles:
         view: View,
         events: Events,
         now: Callable[[], float] = time.monotonic,
+        *,
+        checkpoints: Path,
     ):
         self._node = node
         self._folders = [_real_path(folder) for folder in folders]
         self._view = view
         self._events = events
         self._now = now
+        self._checkpoints = checkpoints
         self._trackers: dict[str, FileTracker] = {}
         """By the key of the trigger."""
         self._rejected: set[str] = set()
@@ -107,6 +113,7 @@ class NewFiles:
         triggers = [one for one in self._view.resources("trigger") if one.body.get("files")]
         for key in self._trackers.keys() - {trigger.key for trigger in triggers}:
             del self._trackers[key]
+            self._checkpoint(key).unlink(missing_ok=True)
         for trigger in triggers:
             with contained("trigger", f"{trigger.namespace}/{trigger.name}"):
                 try:
@@ -123,16 +130,32 @@ class NewFiles:
         since_ns, tracker = trigger.created_us * 1_000, self._trackers.get(trigger.key)
         if tracker is None or tracker.since_ns != since_ns:
             tracker = self._trackers[trigger.key] = FileTracker(since_ns)
+            await asyncio.to_thread(self._load, tracker, trigger.key)
         settle_s = parse_duration(trigger.body.get("settle") or "0s") / SECOND_US
         found = await asyncio.to_thread(self._find, trigger)
         ready = await asyncio.to_thread(tracker.update, found, self._now(), settle_s)
         for start in range(0, len(ready), AT_ONCE):
-            await self._report(trigger, ready[start : start + AT_ONCE])
+            files = ready[start : start + AT_ONCE]
+            await self._report(trigger, files)
+            tracker.mark_reported(files)
+        if not tracker.is_saved:
+            await asyncio.to_thread(tracker.save, self._checkpoint(trigger.key))
         if len(found) > FILES_MAX:
             raise OverflowError(
                 f"{trigger.body['files']} matches more than {FILES_MAX:,} files, so new files can "
                 "be missed; move processed files away or narrow the pattern"
             )
+
+    def _checkpoint(self, key: str) -> Path:
+        return self._checkpoints / sha256(key.encode()).hexdigest()
+
+    def _load(self, tracker: FileTracker, key: str) -> None:
+        try:
+            tracker.load(self._checkpoint(key))
+        except FileNotFoundError:
+            pass
+        except (OSError, msgspec.DecodeError) as error:  # events are still deduplicated by id
+            log.warning("file trigger checkpoint ignored", trigger=key, error=str(error))
 
     async def _report(self, trigger: Resource, files: Sequence[TrackedFile]) -> None:
         events = []
@@ -142,8 +165,6 @@ class NewFiles:
             except Exception as error:
                 await self._reject(trigger, tracked.file, error)
         await self._events.take(events, actor="", only=trigger.key)
-        for tracked in files:
-            tracked.mark_reported()
 
     async def _reject(self, trigger: Resource, file: File, error: Exception) -> None:
         """Report a file that cannot become an event, and list it among the trigger's events."""

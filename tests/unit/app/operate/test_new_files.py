@@ -30,7 +30,7 @@ async def watching(door: Door, client: Any, pattern: Path) -> NewFiles:
 
 def again(door: Door, folder: Path) -> NewFiles:
     """As after a start of the node, or on another one."""
-    return NewFiles("n", [folder], door.store.view, door.gate.events)
+    return NewFiles("n", [folder], door.store.view, door.gate.events, checkpoints=folder / "seen")
 
 
 def taken(door: Door) -> list[str]:
@@ -56,6 +56,7 @@ async def test_a_file_is_reported_once_when_it_grows_no_more(tmp_path: Path) -> 
         assert str(file) in taken(door)[0]
         for _ in range(2):
             await looking.look()
+        shutil.rmtree(folder / "seen")
         other = again(door, folder)
         for _ in range(2):
             await other.look()
@@ -213,7 +214,7 @@ async def test_a_file_is_complete_after_its_settle_time(tmp_path):
         await watching(door, client, tmp_path / "*.csv")
         assert (await client.patch("/api/v1/triggers/t", json={"settle": "5s"})).is_success
         wait_for_a_later_ctime(tmp_path)
-        watcher = NewFiles("n", [tmp_path], door.store.view, door.gate.events, lambda: now)
+        watcher = NewFiles("n", [tmp_path], door.store.view, door.gate.events, lambda: now, checkpoints=tmp_path / "seen")
         for text in ("1", "1,2", "1,2,3"):
             (tmp_path / "a.csv").write_text(text)
             await watcher.look()
@@ -247,12 +248,39 @@ async def test_chmod_is_not_a_delivery_but_copying_a_file_back_is(tmp_path):
         assert len(taken(door)) == 3
 
 
+async def test_chmod_and_redelivery_are_recognized_across_a_restart(tmp_path):
+    file, original = tmp_path / "a.csv", tmp_path / "original"
+    original.write_text("1")
+    shutil.copy2(original, file)
+    async with open_door(tmp_path / "node") as (door, client):
+        await scan(await watching(door, client, tmp_path / "*.csv"))
+        for deliveries in range(2):
+            wait_for_a_later_ctime(tmp_path)
+            file.chmod(0o600)
+            await scan(again(door, tmp_path))
+            assert len(taken(door)) == deliveries
+            file.rename(tmp_path / f"processed-{deliveries}")
+            shutil.copy2(original, file)
+            await scan(again(door, tmp_path))
+            assert len(taken(door)) == deliveries + 1
+
+        (checkpoint,) = (tmp_path / "seen").iterdir()
+        checkpoint.write_text("damaged")
+        watcher = again(door, tmp_path)
+        (tmp_path / "b.csv").touch()
+        await scan(watcher)
+        assert len(taken(door)) == 3
+        assert (await client.delete("/api/v1/triggers/t")).is_success
+        await watcher.look()
+        assert not checkpoint.exists()
+
+
 def test_a_file_that_is_replaced_between_two_scans_is_a_redelivery(tmp_path):
     path = tmp_path / "a.csv"
     path.touch()
     tracker, first = FileTracker(0), File(str(path), 1, 1, changed_ns=1, inode=1)
     tracker.update([first], 0, 0)
-    tracker.update([first], 0, 0)[0].mark_reported()
+    tracker.mark_reported(tracker.update([first], 0, 0))
     for files in ([], [first], [first]):  # an unmounted disk comes back
         assert not tracker.update(files, 0, 0)
     # The inode number may be reused wherever birth times are available to tell the files apart.
