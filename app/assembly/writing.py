@@ -53,7 +53,13 @@ class Writing:
         )
         # Not those of the gate: they are for the loop of the API.
         events = Events(self.gate.proposer, view, base.clock, find_taken, base.history.written_upto)
-        self.new_files = NewFiles(base.id, config.scheduler.watched_folders, view, events, checkpoints=config.cluster.data_dir / "file-triggers")
+        self.new_files = NewFiles(
+            base.id,
+            config.scheduler.watched_folders,
+            view,
+            events,
+            checkpoints=config.cluster.data_dir / "file-triggers",
+        )
         self.sources = SourceStates(base.clock)
         reading = Reading(
             view=view,

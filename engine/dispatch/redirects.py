@@ -61,11 +61,7 @@ def next_request(redirected: Redirected) -> Request:
         raise Unsendable(str(error)) from error
     job = structs.replace(request.job, spec=structs.replace(spec, webhook=webhook))
     server = request.server if is_trusted(spec.webhook.url, webhook.url) else None
-    execution = request.execution
-    if execution.lease is not None and redirected.status in SEE_OTHER:  # a poll gets its result
-        lease = structs.replace(execution.lease, expects_state=False)
-        execution = structs.replace(execution, lease=lease)
-    return structs.replace(request, execution=execution, job=job, server=server, lines="")
+    return structs.replace(request, job=job, server=server, lines="")
 
 
 def next_webhook(webhook: Webhook, status: int, location: str) -> Webhook:

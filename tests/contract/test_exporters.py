@@ -57,10 +57,11 @@ JOBS: list[dict[str, Any]] = [
         "webhook": {"url": "https://example.org/2"},
     },
     {"name": "by-hand", "schedule": "@manually", "webhook": {"url": "https://example.org/x"}},
+    {"name": "boot", "schedule": "@reboot", **command("/srv/warm-cache.sh")},
 ]
 LEFT_OUT = {
     "crontab": {"last", "by-hand", "queued", "two", "pod"},
-    "kubernetes": {"last", "by-hand", "queued", "two", "dump", "lines"},
+    "kubernetes": {"last", "by-hand", "queued", "two", "dump", "lines", "boot"},
 }
 READ_WITH = {"crontab": {"here": "true"}, "kubernetes": {"connection": "default/cluster"}}
 

@@ -159,8 +159,8 @@ def test_reflection_and_the_connection_test_send_the_credentials(bench, tmp_path
 
 
 @pytest.mark.parametrize("scheme", ["grpc", "http"])
-def test_the_connection_test_warns_if_it_cannot_check_the_login(bench, scheme):
-    url = bench.connection.url.replace("grpc", scheme, 1)
+def test_the_connection_test_warns_if_it_cannot_check_the_login(server, scheme):
+    url = f"{scheme}://127.0.0.1:{server.server.port}"
     tried = try_server(Connection(url, password="expired"), WorkerLimits(), SystemClock())
     assert tried.fault == ""
     assert tried.warning.startswith("the login was not checked")

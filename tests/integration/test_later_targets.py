@@ -98,11 +98,12 @@ def send() -> Iterator[Callable[[Request], AttemptResult]]:
     worker.stop(SECOND)
 
 
-def poll(send, response: bytes, **webhook: Any) -> AttemptResult:
+def poll(send, response: bytes, *, expects_state=False, **webhook: Any) -> AttemptResult:
     """The result of one request for the status of an accepted attempt."""
     with speaking(response) as (url, _):
         first = request("exe_1", webhook={"url": url, "accepted": {"timeout": "1h"}, **webhook})
-        execution = structs.replace(first.execution, lease=Lease(status_url=f"{url}/7"[::-1]))
+        lease = Lease(status_url=f"{url}/7"[::-1], expects_state=expects_state)
+        execution = structs.replace(first.execution, lease=lease)
         return send(structs.replace(first, execution=execution))
 
 
@@ -131,6 +132,16 @@ def test_a_status_document_over_the_limit_fails_and_is_not_retried(send) -> None
     assert (result.outcome, result.retry_after_us) == (AttemptOutcome.FAILED, None)
     assert result.error.startswith("the status response cannot be read")
     assert result.is_doubtful
+
+
+def test_a_missing_state_is_in_doubt_but_a_redirect_is_the_result(send):
+    page = answer("200 OK", body=b"<html></html>")
+    result = poll(send, page, expects_state=True)
+    assert (result.outcome, result.retry_after_us) == (AttemptOutcome.FAILED, None)
+    assert result.is_doubtful
+    redirect = answer("303 See Other", "Location: /result")
+    result = poll(send, redirect, expects_state=True, follow_redirects=True)
+    assert (result.outcome, result.lease) == (AttemptOutcome.SUCCESS, UNSET)
 
 
 def test_work_whose_status_has_disappeared_is_in_doubt(send) -> None:

@@ -112,7 +112,7 @@ async def running_node(folder, name, raft_port, peer_ports=(), **sections):
         "cluster": {"node_id": name, "data_dir": str(folder / name), "raft": raft},
         "server": {"http": {"address": http}},
     }
-    (folder / name).mkdir()
+    (folder / name).mkdir(exist_ok=True)
     node = Node(load_config(None, settings | sections), SystemClock())
     async with node.running(), httpx.AsyncClient(base_url=f"http://{http}", timeout=60) as client:
         yield node, client

@@ -128,7 +128,9 @@ async def test_a_failing_file_trigger_does_not_stop_others(node, injector, tmp_p
         await made(client, "triggers", {"name": name, "job": "invoice", "files": f"{tmp_path}/*.a"})
     injector.fail(NewFiles, "_find", lambda _, trigger: trigger.name == "bad")
     (tmp_path / "new.a").write_text("1")
-    watcher = NewFiles("n1", [tmp_path], door.store.view, door.gate.events, checkpoints=tmp_path / "seen")
+    watcher = NewFiles(
+        "n1", [tmp_path], door.store.view, door.gate.events, checkpoints=tmp_path / "seen"
+    )
     for _ in range(2):
         await watcher.look()
     assert len(door.store.view.event_batches()) == 1

@@ -214,7 +214,14 @@ async def test_a_file_is_complete_after_its_settle_time(tmp_path):
         await watching(door, client, tmp_path / "*.csv")
         assert (await client.patch("/api/v1/triggers/t", json={"settle": "5s"})).is_success
         wait_for_a_later_ctime(tmp_path)
-        watcher = NewFiles("n", [tmp_path], door.store.view, door.gate.events, lambda: now, checkpoints=tmp_path / "seen")
+        watcher = NewFiles(
+            "n",
+            [tmp_path],
+            door.store.view,
+            door.gate.events,
+            lambda: now,
+            checkpoints=tmp_path / "seen",
+        )
         for text in ("1", "1,2", "1,2,3"):
             (tmp_path / "a.csv").write_text(text)
             await watcher.look()

@@ -258,7 +258,12 @@ ANSWERS: dict[str, Any] = {
     "kinds": KINDS_SHOWN,
     "protocols": {"protocols": known_protocols()},
     "vault_answers": [{"vault": "aws", "node": "chronos-1", "took_ms": 3.2, "fault": ""}],
-    "test_connection": {"connection": "default/broker", "node": "chronos-1", "took_ms": 3.2, "warning": ""},
+    "test_connection": {
+        "connection": "default/broker",
+        "node": "chronos-1",
+        "took_ms": 3.2,
+        "warning": "",
+    },
     "resource": {
         "secrets": SECRET,
         "channels": CHANNEL,
