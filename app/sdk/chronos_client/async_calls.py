@@ -813,7 +813,7 @@ class AsyncConnections(
     ) -> types.WorkingConnection:
         """Connect to a server from this node and log in there; a conflict says what is wrong.
 
-        Only the server that the connection names is reached, and nothing is sent to it.
+        Only the server that the connection names is reached, and no job is sent to it.
         """
         found: types.WorkingConnection = await self._asks(
             "POST", f"/api/v1/connections/{ref}/-/test", key=idempotency_key

@@ -797,7 +797,7 @@ class Connections(
     def test(self, ref: str, *, idempotency_key: str | None = None) -> types.WorkingConnection:
         """Connect to a server from this node and log in there; a conflict says what is wrong.
 
-        Only the server that the connection names is reached, and nothing is sent to it.
+        Only the server that the connection names is reached, and no job is sent to it.
         """
         found: types.WorkingConnection = self._asks(
             "POST", f"/api/v1/connections/{ref}/-/test", key=idempotency_key

@@ -8844,6 +8844,8 @@ class WorkingConnection(TypedDict):
     connection: str
     node: str
     took_ms: float
+    warning: NotRequired[str]
+    """Set if the login could not be checked."""
 
 
 class WrittenReports(TypedDict):
