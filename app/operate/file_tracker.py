@@ -59,7 +59,7 @@ class TrackedFile:
 
 
 class _Checkpoint(msgspec.Struct):
-    """What a tracker saves. Paths are bytes, because they need not be valid UTF-8."""
+    """The saved state of a tracker. Paths are bytes, because they need not be valid UTF-8."""
 
     since_ns: int
     preexisting: list[_SavedFile]
