@@ -223,11 +223,14 @@ async def test_every_task_is_logged_alarmed_and_restarted(tmp_path, monkeypatch,
         }
         assert restarted == names
 
+        # An error between sending a message and recording it repeats that message, so only the
+        # messages from here on must be unique.
+        earlier = len(webhook.messages)
         titles = set(map(title, names))
         await until(lambda: titles <= {*webhook.titles("opened")}, lambda: webhook.messages)
         monkeypatch.setattr(supervisor, "STABLE_S", 0)
         await until(lambda: titles <= {*webhook.titles("resolved")}, lambda: webhook.messages)
-        assert max(Counter(sent["message_id"] for sent in webhook.messages).values()) == 1
+        assert max(Counter(sent["message_id"] for sent in webhook.messages[earlier:]).values()) == 1
         assert (await get(client, "/health"))["degraded"] is False
         assert (await get(client, "/api/v1/cluster/status"))["epoch"] == epoch
 
