@@ -160,7 +160,8 @@ def _verify(connection: duckdb.DuckDBPyConnection, file: Path) -> None:
     if file.stat().st_size > VERIFIED_BYTES_MAX:
         return
     names = connection.execute(
-        "SELECT schema_name, table_name FROM duckdb_tables() WHERE database_name = 'h'"
+        "SELECT schema_name, table_name FROM duckdb_tables() "
+        "WHERE database_name = 'h' AND estimated_size > 0"  # an empty table has no blocks
     ).fetchall()
     for schema, name in names:
         connection.execute(f'SELECT max(hash(row_)) FROM h."{schema}"."{name}" row_')  # noqa: S608  # our own names

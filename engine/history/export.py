@@ -93,7 +93,8 @@ class Exporter:
         if upto > self._index:
             with self._history.cursor() as cursor:
                 for table in STORED:
-                    self._export(cursor, table, self._index, upto)
+                    if self._history.may_have_rows_after(table.name, self._index):
+                        self._export(cursor, table, self._index, upto)
             self._index = upto
         if self._index >= upto:
             self._note_progress(as_of)

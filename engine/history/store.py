@@ -127,6 +127,7 @@ class History:
         self._stopping = False
         self._waiters = 0
         self._watermark = 0
+        self._last_written: dict[str, int] = {}
         self._taken = 0
         self._rows = 0
         self._job_changes = 0
@@ -236,6 +237,10 @@ class History:
         """Index of the last entry whose rows are durable."""
         return self._watermark
 
+    def may_have_rows_after(self, table: str, index: int) -> bool:
+        """False if it is certain that `table` has no durable row of an entry above `index`."""
+        return self._last_written[table] > index
+
     @property
     def rows(self) -> int:
         """Rows of all tables that are durable."""
@@ -327,7 +332,9 @@ class History:
 
     def _count(self, cursor: duckdb.DuckDBPyConnection) -> None:
         """Ask the file up to where it is written, and how much that is."""
-        self._watermark = _number(cursor, "SELECT coalesce(max(idx), 0) FROM applied")
+        watermark = _number(cursor, "SELECT coalesce(max(idx), 0) FROM applied")
+        self._last_written = {table.name: watermark for table in STORED}
+        self._watermark = watermark
         self._rows = sum(
             _number(cursor, f"SELECT count(*) FROM {table.name}")  # noqa: S608  # our own names
             for table in STORED
@@ -394,6 +401,8 @@ class History:
                     cursor.execute("ROLLBACK")
                 raise
         with self._changed:
+            # Before the watermark, which the exporter reads first and without the lock.
+            self._last_written |= dict.fromkeys(batches, upto)
             self._watermark = max(self._watermark, upto)
             self._taken = max(self._taken, upto)
             self._rows += sum(batch.num_rows for batch in batches.values())
