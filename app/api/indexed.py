@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import Final
 
 from fastapi import APIRouter
+from starlette.routing import BaseRoute
 from starlette.types import Receive, Scope, Send
 
 API: Final = "/api/"
@@ -22,17 +23,16 @@ class Indexed:
 
     def __init__(self, router: APIRouter):
         self._whole = router.app
-        places = [place_of(getattr(route, "path", "")) for route in router.routes]
+        groups: dict[str, list[BaseRoute]] = {"": []}
+        for route in router.routes:
+            if prefix := place_of(getattr(route, "path", "")):
+                groups.setdefault(prefix, [*groups[""]]).append(route)
+            else:  # it can match a path with any prefix
+                for group in groups.values():
+                    group.append(route)
         self._by_place = {
-            place: APIRouter(
-                redirect_slashes=False,
-                routes=[
-                    route
-                    for route, known in zip(router.routes, places, strict=True)
-                    if known in (place, "")
-                ],
-            )
-            for place in {"", *places}
+            prefix: APIRouter(redirect_slashes=False, routes=routes)
+            for prefix, routes in groups.items()
         }
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:

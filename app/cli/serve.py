@@ -6,6 +6,7 @@ Flags alone (`python -m app.cli.serve --data-dir D`) mean `serve`.
 from __future__ import annotations
 
 import contextlib
+import gc
 import json
 import os
 import sys
@@ -89,9 +90,14 @@ def serve(
         cluster["held"] = True
         cluster.setdefault("raft", {})["peers"] = []
     settings = _load(config, flags)
-    # The node pulls in everything; checking settings should not.
+    # The node pulls in everything; checking settings should not. These objects live as long as the
+    # process, and looking for garbage among them would take a quarter of the start-up time.
+    gc.disable()
     from app.observe.logs import set_up_logging
     from app.process import serve as run_node
+
+    gc.freeze()
+    gc.enable()
 
     with refusals():
         set_up_logging(settings.logging, settings.cluster.data_dir)

@@ -7,6 +7,7 @@ that broke. `worker_process.py` is the other end.
 
 from __future__ import annotations
 
+import gc
 import os
 import select
 import sys
@@ -25,7 +26,10 @@ def main() -> None:
     Thread(target=end_with_the_node, daemon=True).start()
     name, folder, nice = sys.argv[1:]
     try:
+        gc.disable()  # imported objects live as long as the process, so collecting only costs time
         function = resolve_name(name)
+        gc.freeze()
+        gc.enable()
         os.nice(int(nice))  # not before: someone waits, and loading takes most of a short task
         _, wanted, _ = get_type_hints(function).values()  # folder, what is asked, answers
         for line in sys.stdin.buffer:
