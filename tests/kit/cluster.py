@@ -26,6 +26,8 @@ import httpx
 from tests.kit.forks import Forked, Forks
 
 SERVE = ("app.cli.serve",)
+FORKABLE = frozenset({*SERVE, "tests.kit.future_node", "tests.cluster.faulty_node"})
+"""Node programs that behave the same if the node's modules are imported before they start."""
 ROOT = Path(__file__).resolve().parents[2]
 
 PATIENCE_S = 240.0
@@ -180,7 +182,7 @@ class Node:
             config.write_text(json.dumps({"cluster": {"raft": self.settings}}))
             command += ["--config", str(config)]
         with (self.data_dir / "node.log").open("ab") as log:
-            if self.forks and self.program == SERVE:
+            if self.forks and module in FORKABLE:
                 self.process = self.forks.start(module, command, log, **self.environment)
             else:
                 command = [sys.executable, "-m", module, *command]

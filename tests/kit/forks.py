@@ -7,6 +7,7 @@ log, signals and exit code. Variables that Python reads as it begins, `PYTHON...
 
 from __future__ import annotations
 
+import atexit
 import gc
 import importlib
 import itertools
@@ -25,8 +26,8 @@ from typing import IO, Any
 ROOT = Path(__file__).resolve().parents[2]
 ONE_THREAD = {"OPENBLAS_NUM_THREADS": "1", "JE_ARROW_MALLOC_CONF": "background_thread:false"}
 """Else NumPy and Arrow begin threads when they are imported, and a fork would lose them."""
-NODE_MODULES = ("app.process", "app.observe.logs", "app.cli.cluster", "app.cli.console")
-"""What `chronos serve` imports."""
+NODE_MODULES = ("app.process", "app.observe.logs", "app.cli.cluster", "app.cli.console", "pandas")
+"""What `chronos serve` imports. Arrow imports pandas when the history writes its first row."""
 
 
 class Forked:
@@ -164,13 +165,29 @@ def _become(asked: dict[str, Any]) -> None:
     module, arguments = asked["module"], asked["arguments"]
     sys.argv = [module, *arguments]
     sys.orig_argv = [sys.executable, "-m", module, *arguments]  # with it a node begins anew
-    runpy.run_module(module, run_name="__main__", alter_sys=True)
+    try:
+        runpy.run_module(module, run_name="__main__", alter_sys=True)
+    except SystemExit as ended:
+        if isinstance(ended.code, int):
+            _exit_without_teardown(ended.code)
+        raise
+
+
+def _exit_without_teardown(code: int) -> None:
+    """Exit like Python, but without freeing every object, which copies the server's memory."""
+    threading._shutdown()  # waits for threads that are not daemons
+    atexit._run_exitfuncs()
+    sys.stdout.flush()
+    sys.stderr.flush()
+    os._exit(code)
 
 
 if __name__ == "__main__":
+    gc.disable()  # a quarter of the time of these imports would go to collections
     for name in sys.argv[1:]:
         importlib.import_module(name)
     gc.freeze()  # so that the children's collections do not copy the shared pages
+    gc.enable()
     threads = len(os.listdir("/proc/self/task"))
     assert threads == 1, f"one of {sys.argv[1:]} begins threads: {threads}"
     if wanted := _serve():
