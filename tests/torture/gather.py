@@ -30,9 +30,9 @@ def history_of(node: Node) -> History:
     _wait_for_an_export(node)
     _wait_for_an_export(node)
     return History(
-        runs=[Run(*row) for row in _rows(node, EXECUTIONS)],
-        attempts=[Attempt(*row) for row in _rows(node, ATTEMPTS)],
-        changes=[Change(*[*row[:-1], _config(row[-1])]) for row in _rows(node, CHANGES)],
+        runs=[Run(*row) for row in read_rows(node, EXECUTIONS)],
+        attempts=[Attempt(*row) for row in read_rows(node, ATTEMPTS)],
+        changes=[Change(*[*row[:-1], _config(row[-1])]) for row in read_rows(node, CHANGES)],
     )
 
 
@@ -45,7 +45,8 @@ def _as_of(node: Node) -> str:
     return str(node.ask("POST", "/api/v1/sql", json={"sql": "SELECT 1"}, seconds=60)["as_of"])
 
 
-def _rows(node: Node, select: str) -> Iterator[list[Any]]:
+def read_rows(node: Node, select: str) -> Iterator[list[Any]]:
+    """All rows of a query whose first columns are `raft_index` and `raft_pos`, in log order."""
     place = (-1, -1)
     while True:
         where = f"WHERE (raft_index, raft_pos) > {place} ORDER BY raft_index, raft_pos"

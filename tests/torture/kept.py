@@ -29,22 +29,22 @@ OPERATIONS = "operations.jsonl"
 def keep_history(folder: Path, node: str, history: History) -> None:
     """Write the three tables of a node."""
     for table in ("runs", "attempts", "changes"):
-        _write(folder / f"{table}-{node}.jsonl", map(asdict, getattr(history, table)))
+        write_lines(folder / f"{table}-{node}.jsonl", map(asdict, getattr(history, table)))
 
 
 def keep_writes(folder: Path, writes: list[Write]) -> None:
     """Write what was acknowledged."""
-    _write(folder / "writes.jsonl", map(asdict, writes))
+    write_lines(folder / "writes.jsonl", map(asdict, writes))
 
 
 def keep_operations(folder: Path, operations: list[Operation]) -> None:
     """Write what the clients of the registers were answered."""
-    _write(folder / OPERATIONS, map(written, operations))
+    write_lines(folder / OPERATIONS, map(written, operations))
 
 
 def operations_of(folder: Path) -> list[Operation]:
     """What `keep_operations` wrote."""
-    return [read_back(row) for row in _read(folder / OPERATIONS)]
+    return [read_back(row) for row in read_lines(folder / OPERATIONS)]
 
 
 def keep_facts(folder: Path, facts: dict[str, Any]) -> None:
@@ -62,16 +62,16 @@ def evidence_of(folder: Path) -> Evidence:
     """All that was gathered."""
     facts = facts_of(folder)
     return Evidence(
-        arrivals=arrivals_of(_read(folder / ARRIVALS)),
+        arrivals=arrivals_of(read_lines(folder / ARRIVALS)),
         histories={
             node: History(
-                runs=[Run(**row) for row in _read(folder / f"runs-{node}.jsonl")],
-                attempts=[Attempt(**row) for row in _read(folder / f"attempts-{node}.jsonl")],
-                changes=[Change(**row) for row in _read(folder / f"changes-{node}.jsonl")],
+                runs=[Run(**row) for row in read_lines(folder / f"runs-{node}.jsonl")],
+                attempts=[Attempt(**row) for row in read_lines(folder / f"attempts-{node}.jsonl")],
+                changes=[Change(**row) for row in read_lines(folder / f"changes-{node}.jsonl")],
             )
             for node in facts["nodes"]
         },
-        writes=[Write(**row) for row in _read(folder / "writes.jsonl")],
+        writes=[Write(**row) for row in read_lines(folder / "writes.jsonl")],
         end_us=facts["end_us"],
         end_index=facts["end_index"],
         skew_us=facts["skew_us"],
@@ -81,7 +81,7 @@ def evidence_of(folder: Path) -> Evidence:
 
 def faults_of(folder: Path) -> list[dict[str, Any]]:
     """What was done to the nodes, in order."""
-    return _read(folder / FAULTS)
+    return read_lines(folder / FAULTS)
 
 
 def findings_of(folder: Path) -> list[Finding]:
@@ -89,11 +89,11 @@ def findings_of(folder: Path) -> list[Finding]:
     return [Finding(**row) for row in facts_of(folder)["findings"]]
 
 
-def _write(file: Path, rows: Iterable[dict[str, Any]]) -> None:
+def write_lines(file: Path, rows: Iterable[dict[str, Any]]) -> None:
     with file.open("w") as kept:
         kept.writelines(f"{json.dumps(row)}\n" for row in rows)
 
 
-def _read(file: Path) -> list[dict[str, Any]]:
+def read_lines(file: Path) -> list[dict[str, Any]]:
     with file.open() as kept:
         return [json.loads(line) for line in kept]

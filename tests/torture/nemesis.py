@@ -23,6 +23,7 @@ class Nemesis:
         note: told of each event: kind, what happened (begins, heals, ends), one line.
         abilities: of network, clock, disk; faults that need others are left out.
         without: kinds that are left out, too.
+        quiet_s: the shortest and the longest pause between two faults, in seconds.
     """
 
     def __init__(
@@ -32,7 +33,9 @@ class Nemesis:
         abilities: set[str],
         seed: int,
         without: frozenset[str] = frozenset(),
+        quiet_s: tuple[float, float] = QUIET_S,
     ):
+        self._quiet_s = quiet_s
         self._field, self._note = field, note
         self._random = random.Random(seed)
         able = [kind for kind, cls in REGISTRY.items() if set(cls.needs) <= abilities]
@@ -44,7 +47,7 @@ class Nemesis:
     def run(self, until: float) -> None:
         """Go on until the monotonic moment; what was begun is healed when this returns."""
         while time.monotonic() < until:
-            self._sleep(QUIET_S, until)
+            self._sleep(self._quiet_s, until)
             if time.monotonic() >= until:
                 return
             first = self._drawn()

@@ -54,6 +54,7 @@ class Node:
         libfaketime: with it the node's clock can be stepped while it runs.
         small_disk: whether its data lies on a small disk that can be filled.
         forks: starts the node faster, in a new session; only for nodes on loopback.
+        settings: further top-level sections of its configuration.
     """
 
     def __init__(
@@ -66,6 +67,7 @@ class Node:
         libfaketime: Path | None = None,
         small_disk: bool = False,
         forks: Forks | None = None,
+        settings: dict[str, Any] | None = None,
     ):
         self._forks = forks
         self.number, self.name = number, f"n{number + 1}"
@@ -77,14 +79,14 @@ class Node:
         self.http, raft = ground.addresses(number)
         self.data.mkdir(parents=True)
         peers = [ground.addresses(k)[1] for k in range(count) if k != number]
-        self._write_settings(raft, peers)
+        self._write_settings(raft, peers, settings or {})
         if libfaketime is not None:
             self.step_clock(0)
         if small_disk:
             size = f"size={DISK_MEGABYTES}m"
             subprocess.run(["mount", "-t", "tmpfs", "-o", size, "tmpfs", self.data], check=True)
 
-    def _write_settings(self, raft: str, peers: list[str]) -> None:
+    def _write_settings(self, raft: str, peers: list[str], extra: dict[str, Any]) -> None:
         # Small logs and many snapshots: their hand-overs are where a crash could hurt.
         agreed: dict[str, Any] = {"address": raft, "peers": peers, "secret": SECRET}
         agreed |= {"snapshot_interval": "10s", "snapshot_threshold": 400}
@@ -94,7 +96,7 @@ class Node:
             "analytics": {"enabled": False},
             "auth": {"type": "api_key", "keys": [{"name": "torture", "key": KEY}]},
         }
-        (self.folder / "node.yaml").write_text(yaml.safe_dump(settings))
+        (self.folder / "node.yaml").write_text(yaml.safe_dump(settings | extra))
 
     @property
     def has_own_clock(self) -> bool:

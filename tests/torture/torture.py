@@ -88,7 +88,7 @@ def torture(options: Options) -> Verdict:
     diary = Diary(options.keep / FAULTS)
     diary.say(f"{options.repeat} --keep {options.keep}")
     (options.keep / "repeat.txt").write_text(f"{options.repeat}\n")
-    with _ground(options, diary) as ground, _sink(options, ground) as url:
+    with open_ground(options, diary) as ground, _sink(options, ground) as url:
         group, abilities = _group(options, ground, diary)
         field = Field(group, ground, _random(options, 1))
         try:
@@ -112,7 +112,8 @@ def _random(options: Options, part: int) -> random.Random:
 
 
 @contextlib.contextmanager
-def _ground(options: Options, diary: Diary) -> Iterator[Ground]:
+def open_ground(options: Options, diary: Diary) -> Iterator[Ground]:
+    """Network namespaces for the nodes if this machine allows them, otherwise loopback."""
     reason = why_no_network()
     if reason:
         diary.say(f"no faults of links: {reason}")
