@@ -15,7 +15,7 @@ from tests.torture.features.workload import WORKER_LABELS
 from tests.torture.nodes import KEY, PATIENCE_S, Node
 
 ABILITY = "commands"
-"""What these faults need. It keeps them out of the torture that runs no commands."""
+"""The ability that these faults need, so that a torture without commands leaves them out."""
 
 
 class Worker:
@@ -45,7 +45,7 @@ class Worker:
         if process is None:
             return
         if (code := process.poll()) is not None:
-            self.crashes.append(f"the worker exited by itself with {code}")
+            self.crashes.append(f"the worker exited unexpectedly with {code}")
         process.send_signal(signal_number)
         try:
             process.wait(PATIENCE_S)

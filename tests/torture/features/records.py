@@ -115,12 +115,15 @@ class Records:
         return self.jobs.get(name, {}).get("dispatch") or {}
 
 
-def save_tables(folder: Path, node: Node) -> None:
+def save_tables(folder: Path, node: Node, last_index: int) -> None:
+    """Save a node's rows up to a log index, because open incidents keep adding rows."""
     for table, columns in _TABLES.items():
         quoted = ", ".join(f'"{column}"' for column in columns)
         select = quoted.replace('"happened_us"', "epoch_us(happened_at)")
         rows = read_rows(node, f"SELECT raft_index, raft_pos, {select} FROM {table}")
-        documents = (dict(zip(columns, row[2:], strict=True)) for row in rows)
+        documents = (
+            dict(zip(columns, row[2:], strict=True)) for row in rows if row[0] <= last_index
+        )
         write_lines(folder / f"{table}-{node.name}.jsonl", documents)
 
 

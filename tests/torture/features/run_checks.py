@@ -111,8 +111,7 @@ def _withheld_bystander_runs(records: Records) -> Iterator[Finding]:
         if attempt.execution_id in runs and attempt.outcome in ("failed", "timeout"):
             return
     for run in runs.values():
-        # At the end of the torture, all jobs are paused and then disabled.
-        if run.reason and not run.reason.startswith(("paused", "superseded")):
+        if run.reason and run.index <= records.evidence.end_index:
             yield Finding("lost", f"{_name(run)} is {run.status}: {run.reason}")
 
 

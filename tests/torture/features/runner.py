@@ -5,13 +5,15 @@ from __future__ import annotations
 import random
 import time
 from dataclasses import asdict
+from typing import Any
 
 from tests.kit.cluster import wait_for
+from tests.torture.features.client import request
 from tests.torture.features.faults import ABILITY, FieldWithWorker, Worker
 from tests.torture.features.records import COMMAND_LOG, MESSAGES, save_tables
 from tests.torture.features.targets import serve_target
 from tests.torture.features.user import User
-from tests.torture.features.workload import SCHEDULED_TAG, Workload
+from tests.torture.features.workload import Workload
 from tests.torture.gather import history_of
 from tests.torture.kept import ARRIVALS, FAULTS, keep_facts, keep_history, keep_writes
 from tests.torture.nemesis import Nemesis
@@ -22,7 +24,7 @@ from tests.torture.torture import Diary, Options, open_ground
 QUIET_S = (3.0, 12.0)
 """The pause between faults. It is long enough for workflows and incidents to make progress."""
 DRAIN_S = 180.0
-"""Once the faults are healed and the schedules are paused, every run must end within this time."""
+"""Once the faults are healed, every open run must end within this time."""
 BATCH_S = 12.0
 """Longer than a trigger collects events, and than the notifier needs to send what is due."""
 _NODE_SETTINGS = {"dispatcher": {"commands": {"modes": ["host"]}}}
@@ -50,7 +52,7 @@ def run_torture(options: Options) -> None:
         try:
             group.start()
             worker.start()
-            wait_for(lambda: _has_worker(field.leader()), PATIENCE_S, "the worker to register")
+            wait_for(lambda: request(group, "GET", "workers")["workers"], PATIENCE_S, "the worker")
             start = int(time.time())
             end = start + int(options.seconds)
             workload = Workload(url=url, shared_url=shared_url, folder=folder, start=start, end=end)
@@ -66,15 +68,11 @@ def _command_line(options: Options) -> str:
     )
 
 
-def _has_worker(node: Node) -> bool:
-    return bool(node.ask("GET", "/api/v1/workers")["workers"])
-
-
 def _run_workload(
     options: Options, diary: Diary, field: FieldWithWorker, workload: Workload
 ) -> None:
     group, folder = field.group, options.keep
-    writes = _create(field.leader(), workload)
+    writes = _create(group, workload)
     abilities = {ABILITY, "network"} if field.ground.networked else {ABILITY}
     nemesis = Nemesis(field, diary, abilities, options.seed, options.without, QUIET_S)
     user = User(group, workload, random.Random(options.seed))
@@ -91,16 +89,18 @@ def _run_workload(
         user.stop()
     seconds = time.time() - workload.start
     diary("torture", "ends", "all faults are healed; waiting for the open runs")
-    findings += _drain(field)
-    end_us, end_index = _disable_jobs(field.leader(), workload)
-    field.worker.stop()
+    findings += _finish_runs(group)
+    end_us, end_index = _disable_jobs(group, workload)
+    findings += _settle(group)
+    last_index = _applied_index(group)
     for node in group.nodes:
         keep_history(folder, node.name, history_of(node))
-        save_tables(folder, node)
+        save_tables(folder, node, last_index)
+    field.worker.stop()
     keep_writes(folder, writes + user.writes)
     findings += user.findings
     findings += [Finding("process ended", line) for line in nemesis.ended + field.worker.crashes]
-    pauses = field.leader().ask("GET", "/api/v1/pauses?past=true", seconds=30)["pauses"]
+    pauses = request(group, "GET", "pauses?past=true")["pauses"]
     facts = {
         "repeat": _command_line(options),
         "seconds": seconds,
@@ -115,44 +115,53 @@ def _run_workload(
     keep_facts(folder, facts)
 
 
-def _create(leader: Node, workload: Workload) -> list[Write]:
+def _create(group: Group, workload: Workload) -> list[Write]:
     for collection, document in workload.resources():
-        leader.ask("POST", f"/api/v1/{collection}", json=document, seconds=30)
+        request(group, "POST", collection, json=document, seconds=30)
     jobs, sent = workload.jobs(), time.time()
-    leader.ask("POST", "/api/v1/jobs/batch", json={"jobs": jobs}, seconds=60)
+    request(group, "POST", "jobs/batch", json={"jobs": jobs}, seconds=60)
     writes = [Write(sent, time.time(), "create", job["name"]) for job in jobs]
     for collection, document in workload.job_resources():
-        leader.ask("POST", f"/api/v1/{collection}", json=document, seconds=30)
+        request(group, "POST", collection, json=document, seconds=30)
     return writes
 
 
-def _drain(field: FieldWithWorker) -> list[Finding]:
-    """Wait for all runs to end. The jobs are only paused: disabling would cancel stuck runs."""
-    pause = {"scope": f"tag:{':'.join(SCHEDULED_TAG)}", "for": "1h"}
-    field.leader().ask("POST", "/api/v1/pauses", json=pause, seconds=30)
+def _finish_runs(group: Group) -> list[Finding]:
+    """Wait for the runs that are open now. The jobs stay enabled: disabling cancels stuck runs."""
     time.sleep(BATCH_S)
-    try:
-        field.group.settle(DRAIN_S)
-    except AssertionError as error:
-        runs = [
-            run
-            for status in ("pending", "running")
-            for run in field.leader().ask("GET", f"/api/v1/executions?status={status}")[
-                "executions"
-            ]
-        ]
-        stuck = [Finding("stuck", f"{run['job_name']}: still open: {run}") for run in runs]
-        return stuck or [Finding("no recovery", str(error))]
-    return []
+    remaining, deadline = _open_runs(group), time.monotonic() + DRAIN_S
+    while remaining and time.monotonic() < deadline:
+        time.sleep(1)
+        remaining = {key: run for key, run in _open_runs(group).items() if key in remaining}
+    return [Finding("stuck", f"{run['job_name']}: still open: {run}") for run in remaining.values()]
 
 
-def _disable_jobs(leader: Node, workload: Workload) -> tuple[int, int]:
+def _open_runs(group: Group) -> dict[str, dict[str, Any]]:
+    paths = (f"executions?status={status}&limit=500" for status in ("pending", "running"))
+    return {run["id"]: run for path in paths for run in request(group, "GET", path)["executions"]}
+
+
+def _applied_index(group: Group) -> int:
+    return int(request(group, "GET", "cluster/status")["applied_index"])
+
+
+def _disable_jobs(group: Group, workload: Workload) -> tuple[int, int]:
     """Disable all jobs, and return the time and the log index before that.
 
-    This writes the pending skips to the history, and sends the incident updates that are batched.
+    This also sends the incident updates that are batched.
     """
-    end = int(time.time() * 1e6), leader.ask("GET", "/api/v1/cluster/status")["applied_index"]
+    end = int(time.time() * 1e6), _applied_index(group)
     for job in workload.jobs():
-        leader.ask("POST", f"/api/v1/jobs/{job['namespace']}/{job['name']}/disable", seconds=30)
-    time.sleep(BATCH_S)
+        request(group, "POST", f"jobs/{job['namespace']}/{job['name']}/disable")
     return end
+
+
+def _settle(group: Group) -> list[Finding]:
+    """Wait until no run is open, the notifications are sent, and all histories are complete."""
+    try:
+        group.settle(DRAIN_S)
+        time.sleep(BATCH_S)
+        group.settle()
+    except AssertionError as error:
+        return [Finding("stuck", f"{error}; open runs: {[*_open_runs(group).values()]}")]
+    return []

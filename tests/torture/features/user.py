@@ -12,6 +12,7 @@ from typing import Any
 
 import httpx
 
+from tests.torture.features.client import request
 from tests.torture.features.targets import is_outage
 from tests.torture.features.workload import (
     CANARY,
@@ -20,9 +21,8 @@ from tests.torture.features.workload import (
     RESUMED,
     Workload,
 )
-from tests.torture.nodes import Group, Refused
+from tests.torture.nodes import Group
 from tests.torture.records import PAUSE_S, Finding, Write
-from tests.torture.workload import TRIES_S
 
 _PAUSED = ("default/queued", "team/order", "team/extract", "team/invoice", "shell/locked")
 _STARTED = ("default/queued", "team/nested", "team/extract", "team/payment", "shell/locked-once")
@@ -74,21 +74,12 @@ class User:
                 self.findings.append(Finding("request failed", f"{action.__name__}: {error!r}"))
 
     def _request(self, action: str, method: str, path: str, **options: Any) -> Any:
-        """The response, or None for a 4xx. Retries on any node, with the same idempotency key."""
-        headers = {"Idempotency-Key": secrets.token_hex(8)}
-        deadline = time.monotonic() + TRIES_S
-        while time.monotonic() < deadline:
-            node = self._random.choice(self._group.nodes)
-            try:
-                return node.ask(method, f"/api/v1/{path}", headers=headers, **options)
-            except httpx.HTTPStatusError as error:
-                if (status := error.response.status_code) < 500:
-                    self.rejections[f"{action} {status}"] += 1
-                    return None
-            except Refused:
-                pass
-            time.sleep(0.3)
-        raise TimeoutError(f"no node responded to {method} {path}")
+        """The response, or None if the request is rejected."""
+        try:
+            return request(self._group, method, path, **options)
+        except httpx.HTTPStatusError as error:
+            self.rejections[f"{action} {error.response.status_code}"] += 1
+            return None
 
     def _write(
         self, kind: str, job: str, path: str, proof: str = "", method: str = "POST", **options: Any
@@ -157,6 +148,6 @@ class User:
             self._write(action, CANARY, f"{path}/{action}")
         else:
             behavior = self._random.choice(("fast", "flaky", "down"))
-            request = self._workload.http(behavior, CANARY, f"?until={time.time() + 30}")
-            self._write("canary", CANARY, path, json={"changes": request, "steps": [50]})
+            changes = self._workload.http(behavior, CANARY, f"?until={time.time() + 30}")
+            self._write("canary", CANARY, path, json={"changes": changes, "steps": [50]})
         self._has_canary = not self._has_canary

@@ -16,7 +16,6 @@ Document = dict[str, Any]
 NAMESPACES = ("default", "team", "shell", "probes")
 """Each has a channel of its own name. That of `default` receives all alerts."""
 WORKER_LABELS = {"pool": "torture"}
-SCHEDULED_TAG = "started-by", "schedule"
 HEARTBEATS, HEARTBEAT_PERIOD_S = ("beat-0", "beat-1"), 10
 RESUMED = ("order", "nested", "payment", "broadcast")
 """The workflows whose runs the user resumes."""
@@ -34,7 +33,7 @@ def _job(name: str, period_s: int, *parts: Document, **fields: Any) -> Document:
     """A job document made of `parts` and `fields`. With a period of 0 it has no schedule."""
     job: Document = {"name": name, "enabled": True, "schedule": "@manually"} | _retries(1)
     if period_s:
-        job |= {"schedule": f"*/{period_s} * * * * *", "tags": dict([SCHEDULED_TAG])}
+        job["schedule"] = f"*/{period_s} * * * * *"
     for part in (*parts, fields):
         job |= part
     return as_job(job) if "nodes" in job else job
