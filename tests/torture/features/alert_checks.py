@@ -82,6 +82,20 @@ def _openings(records: Records) -> list[Opening]:
     return [opening for openings in by_incident.values() for opening in openings]
 
 
+def _failed_steps(records: Records) -> dict[str, set[str]]:
+    """The names of the failed steps of each workflow run, including those in sub-workflows.
+
+    A workflow joins the incident of its failed step, so the message may name only that step.
+    """
+    parents = {row["execution_id"]: row["run_id"] for row in records.rows("workflow_steps")}
+    names = defaultdict[str, set[str]](set)
+    for run in records.runs:
+        run_id = run.id
+        while _alert_kind(run) and (run_id := parents.get(run_id, "")):
+            names[run_id].add(run.job_name)
+    return names
+
+
 def _unreported_failures(records: Records, openings: list[Opening]) -> Iterator[Finding]:
     """The operators and the job's team learn of an incident that lasts until the failure."""
     namespaces = {row["id"]: row["namespace"] for row in records.rows("executions")}
@@ -90,12 +104,14 @@ def _unreported_failures(records: Records, openings: list[Opening]) -> Iterator[
         for message in opening.messages:
             for job in opening.jobs if message.is_abridged else message.jobs:
                 reports[job, opening.kind, message.channel].append((message.at, opening.end))
+    failed_steps = _failed_steps(records)
     for run, kind in failures(records):
         at = run.recorded_us / SECOND_US
         for channel in sorted({"default", namespaces[run.id]}):
             if not any(
                 received <= at + REPORTED_WITHIN_S and resolved >= at
-                for received, resolved in reports[run.job_name, kind, channel]
+                for job in (run.job_name, *failed_steps[run.id])
+                for received, resolved in reports[job, kind, channel]
             ):
                 text = f"{run.job_name}: {run.id} is {run.status} at {at:.1f} ({run.reason})"
                 yield Finding("unreported", f"{text}, but the channel {channel} was not notified")

@@ -276,6 +276,13 @@ def test_a_message_also_reports_the_jobs_that_it_only_counts(recorder):
     assert recorder.findings(check_alerts) == []
 
 
+@pytest.mark.parametrize(("job", "unreported"), [("order.ship", 0), ("order.reserve", 4)])
+def test_a_message_about_the_failed_step_reports_its_workflow(recorder, job, unreported):
+    partly_shipped(recorder)
+    recorder.announce(3, job)
+    assert recorder.findings(check_alerts) == ["unreported"] * unreported
+
+
 def test_a_missed_ping_must_be_reported(recorder):
     recorder.run("plain", "skipped", seen=(), reason="missed: no ping")
     assert recorder.findings(check_alerts) == ["unreported"] * 2
