@@ -8,10 +8,29 @@ from tests.simulation.mutations import MUTANTS, SEEDS_MAX, Mutant, notice
 
 pytestmark = [pytest.mark.simulation, pytest.mark.slow]
 
+KNOWN_SEEDS = {
+    "blank": 47,
+    "decided": 18,
+    "disabled": 21,
+    "in-line": 9,
+    "laid-down": 50,
+    "superseded": 22,
+    "watchdog": 55,
+    "watermark": 14,
+    "worker": 10,
+    "wrong-time": 29,
+}
+"""Seeds that detected these mutants, which are tried first. An outdated seed only costs time.
+
+`python -m tests.simulation.mutations NAME` prints a current one.
+"""
+
 
 @pytest.mark.parametrize("mutant", [one for one in MUTANTS if not one.costly], ids=lambda m: m.name)
 def test_the_worlds_miss_what_is_taken_out(mutant: Mutant) -> None:
-    assert notice(mutant), f"{mutant.what}, and none of {SEEDS_MAX} worlds minds"
+    seed = KNOWN_SEEDS.get(mutant.name)
+    is_detected = (seed is not None and notice(mutant, range(seed, seed + 1))) or notice(mutant)
+    assert is_detected, f"{mutant.what}, and none of {SEEDS_MAX} worlds minds"
 
 
 def test_a_mutant_is_gone_afterwards() -> None:
