@@ -22,12 +22,17 @@ RACE_S = 2.0
 
 @dataclass
 class Opening:
-    """A period in which an incident about failed or missed runs was open."""
+    """A period in which an incident about failed or missed runs was open.
+
+    `end` is when the notifier began the round that resolved it. It may also have seen later runs,
+    up to the log entry `end_index` of the resolution.
+    """
 
     incident: str
     kind: str
     start: float
     end: float = inf
+    end_index: float = inf
     jobs: set[str] = field(default_factory=set)
     messages: list[Message] = field(default_factory=list)
 
@@ -70,7 +75,7 @@ def _openings(records: Records) -> list[Opening]:
         if row["change"] in ("opened", "reopened"):
             openings.append(Opening(row["id"], row["kind"], at))
         elif row["change"] == "resolved":
-            openings[-1].end = at
+            openings[-1].end, openings[-1].end_index = at, row["raft_index"]
         openings[-1].jobs.update(job_names(row["jobs"]))
     for message in records.messages:
         begun = [
@@ -138,13 +143,12 @@ def _unrecovered_failure(records: Records, job: str, opening: Opening) -> Run | 
     """A failure that no success has followed. A step recovers when its workflow succeeds."""
     failure, succeeded_us = None, 0
     for run in records.runs:
-        at = run.recorded_us / SECOND_US
-        if at > opening.end:
+        if run.index > opening.end_index:
             break
         if run.status == "success" and run.job_name == job.partition(".")[0]:
             failure, succeeded_us = None, max(succeeded_us, run.scheduled_us)
         elif run.job_name == job and _alert_kind(run) == opening.kind:
             is_superseded = run.last_us <= succeeded_us
-            if not is_superseded and at < opening.end - RACE_S:
+            if not is_superseded and run.recorded_us / SECOND_US < opening.end - RACE_S:
                 failure = failure or run
     return failure

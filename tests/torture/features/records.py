@@ -34,7 +34,7 @@ _TABLES = {
     "workflow_steps": ("run_id", "step", "item", "execution_id"),
     "executions": ("id", "namespace", "replay_of"),
     "events": ("trigger", "event_id", "execution_id"),
-    "incidents": ("id", "kind", "change", "jobs", "happened_us"),
+    "incidents": ("id", "kind", "change", "jobs", "happened_us", "raft_index"),
 }
 """The columns that are read in addition to those of `tests.torture.gather`."""
 

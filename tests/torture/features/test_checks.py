@@ -77,7 +77,8 @@ class Recorder:
 
     def incident(self, change, at, *jobs, incident="a"):
         row = {"id": incident, "kind": "failed", "change": change, "jobs": list(jobs)}
-        self.tables["incidents"].append(row | {"happened_us": microseconds(at)})
+        row |= {"happened_us": microseconds(at), "raft_index": len(self.history.runs)}
+        self.tables["incidents"].append(row)
 
     def announce(self, at, *jobs, incident="a", channels=("default", "team")):
         self.incident("opened", at, *jobs, incident=incident)
@@ -298,4 +299,17 @@ def test_an_incident_is_resolved_only_when_all_jobs_have_recovered(recorder, rec
     for job in recovered:
         recorder.run(job, at=20)
     recorder.incident("resolved", 21)
+    assert recorder.findings(check_alerts) == expected
+
+
+@pytest.mark.parametrize(
+    ("is_first", "expected"), [(True, []), (False, ["resolved while failing"])]
+)
+def test_the_log_decides_whether_a_success_came_before_the_resolution(recorder, is_first, expected):
+    recorder.run("plain", "failed", at=10)
+    recorder.announce(12, "plain")
+    if is_first:
+        recorder.run("plain", at=21)
+    recorder.incident("resolved", 20)
+    recorder.run("plain", at=22)
     assert recorder.findings(check_alerts) == expected
