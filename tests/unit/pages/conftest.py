@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
+from streamlit.components.v2.component_manager import BidiComponentManager
 from streamlit.testing.v1 import AppTest
 
 from app.client.errors import ApiError, Unreachable
@@ -99,6 +100,17 @@ def _script(name, part, args, client, went):  # type: ignore[no-untyped-def]  # 
         console.choose_zone()
     console.show_flash()
     getattr(importlib.import_module(f"pages.{name}"), part)(console, *args)
+
+
+@pytest.fixture(autouse=True)
+def no_component_discovery(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep each AppTest from searching all installed packages for Streamlit components.
+
+    The search takes longer than most pages, and the console defines its components itself.
+    """
+    monkeypatch.setattr(
+        BidiComponentManager, "discover_and_register_components", lambda *_, **__: None
+    )
 
 
 @pytest.fixture
