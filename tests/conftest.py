@@ -11,13 +11,10 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from tests.kit.cluster import Node
-from tests.kit.console import Console
+from tests.kit.console import CONSOLE_MODULES, Console
 from tests.kit.forks import NODE_MODULES, Forks
 
 pytest_plugins = ["tests.kit.suites"]
-
-CONSOLE = ("streamlit.web.cli", "uvicorn", "httpx", "pandas", "pyarrow", "plotly.graph_objects")
-"""The libraries that take most of a console's start-up."""
 
 # Property tests draw the same examples in every run, unless `--hypothesis-profile=random` is given.
 settings.register_profile("random", deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -61,7 +58,7 @@ def pytest_xdist_auto_num_workers() -> int:
 @pytest.fixture(scope="session", autouse=True)
 def forks() -> Iterator[None]:
     """Start nodes and consoles as forks of a process that has already imported their modules."""
-    Node.forks, Console.forks = Forks(*NODE_MODULES), Forks(*CONSOLE, servers=1)
+    Node.forks, Console.forks = Forks(*NODE_MODULES), Forks(*CONSOLE_MODULES, servers=1)
     yield
     Node.forks.close()
     Console.forks.close()

@@ -69,15 +69,27 @@ def chromium() -> Iterator[Browser]:
         browser.close()
 
 
-@pytest.fixture
-def page(chromium: Browser) -> Iterator[Page]:
+@pytest.fixture(scope="module")
+def tab(chromium: Browser) -> Iterator[Page]:
+    """One tab for a module, so that the console's scripts are downloaded and compiled once."""
     with opened(chromium) as page:
         yield page
 
 
-@pytest.fixture(scope="module")
-def looked_at(chromium: Browser) -> Iterator[Page]:
-    """One page for all that only look, as a browser that knows the console's scripts is fast."""
+@pytest.fixture
+def page(tab: Page) -> Iterator[Page]:
+    """The module's tab: blank, in the light theme, and without cookies or stored data."""
+    yield tab
+    tab.evaluate("try { localStorage.clear(); sessionStorage.clear() } catch {}")
+    tab.goto("about:blank")
+    tab.context.clear_cookies()
+    tab.emulate_media(color_scheme="light")
+    tab.mouse.move(0, 0)
+
+
+@pytest.fixture
+def private_page(chromium: Browser) -> Iterator[Page]:
+    """A page for a test that adds listeners or routes, or goes offline."""
     with opened(chromium) as page:
         yield page
 

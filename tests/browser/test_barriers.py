@@ -7,6 +7,7 @@ from playwright.sync_api import Page
 
 from tests.browser.test_console import barriers, idle
 from tests.kit.cluster import Node, wait_for
+from tests.kit.console import navigate
 
 pytestmark = [pytest.mark.browser, pytest.mark.analytics]
 
@@ -63,6 +64,7 @@ def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
         "execution?id={execution}",
         "again?id={execution}",
         "replay",
+        "replay?id={execution}&step=0",
         "replay?id={execution}&step=5",
         "timeline",
         "calendar",
@@ -88,18 +90,16 @@ def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
     ],
 )
 def test_no_page_has_a_serious_barrier(
-    console: str, looked_at: Page, names: dict[str, str], path: str
+    console: str, tab: Page, names: dict[str, str], path: str
 ) -> None:
-    looked_at.goto(f"{console}/{path.format(**names)}")
-    idle(looked_at)
-    assert not barriers(looked_at)
+    navigate(tab, f"{console}/{path.format(**names)}")
+    assert not barriers(tab)
 
 
 def test_the_statistics_of_a_job_have_no_serious_barrier(
-    console: str, looked_at: Page, names: dict[str, str]
+    console: str, tab: Page, names: dict[str, str]
 ) -> None:
-    looked_at.goto(f"{console}/job?id={names['job']}")
-    idle(looked_at)
-    looked_at.get_by_role("tab", name="Statistics").click()
-    idle(looked_at)
-    assert not barriers(looked_at)
+    navigate(tab, f"{console}/job?id={names['job']}")
+    tab.get_by_role("tab", name="Statistics").click()
+    idle(tab)
+    assert not barriers(tab)

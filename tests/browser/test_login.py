@@ -27,7 +27,8 @@ def log_in(page: Page, who: str) -> None:
     page.get_by_role("button", name=who, exact=True).click()  # the provider asks
 
 
-def test_a_group_of_the_provider_gives_people_their_role(console: str, page: Page) -> None:
+def test_a_group_of_the_provider_gives_people_their_role(console: str, private_page: Page) -> None:
+    page = private_page
     page.route("https://**", lambda route: route.abort())  # the provider's page is styled from afar
     secrets = f"{console}/secrets"
     page.goto(secrets)

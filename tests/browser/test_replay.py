@@ -9,7 +9,7 @@ import httpx
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import THEMES, barriers, barriers_now, idle
+from tests.browser.test_console import THEMES, barriers_now, idle
 from tests.kit.cluster import Node
 
 pytestmark = pytest.mark.browser
@@ -41,7 +41,10 @@ def file(node: Node, failing: str, tmp_path_factory: pytest.TempPathFactory) -> 
     return path.as_uri()
 
 
-def test_a_file_is_stepped_through_by_keyboard_without_a_network(page: Page, file: str) -> None:
+def test_a_file_is_stepped_through_by_keyboard_without_a_network(
+    private_page: Page, file: str
+) -> None:
+    page = private_page
     asked: list[str] = []
     complaints: list[str] = []
     page.on("request", lambda request: asked.append(request.url))
@@ -145,10 +148,3 @@ def test_the_page_plays_by_itself_and_stops_at_a_breakpoint(
     idle(page)
     page.keyboard.press("p")
     expect(status).to_have_text("running")
-
-
-def test_the_page_has_no_serious_barrier(console: str, page: Page, failing: str) -> None:
-    for step in (0, 5):
-        page.goto(f"{console}/replay?id={failing}&step={step}")
-        idle(page)
-        assert not barriers(page)

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Literal
+from urllib.parse import urljoin
 
 import httpx
 
@@ -32,6 +33,20 @@ FLAGS = [
 ]
 RAN = "[data-testid=stApp][data-test-script-state=notRunning]"
 """Matches once a page's script is over."""
+GO_TO = """url => {
+  history.pushState({}, "", url)
+  dispatchEvent(new PopStateEvent("popstate"))
+}"""
+"""Changes the page as the browser's Back and Forward buttons do."""
+CONSOLE_MODULES = (
+    *("streamlit.web.cli", "uvicorn", "httpx", "pandas", "pyarrow", "plotly.graph_objects"),
+    *("app.api.schemas.jobs", "app.client.client", "app.config", "app.datadir"),
+    "engine.guard.caller",
+)
+"""The modules that take most of a console's start-up.
+
+`app.console` is not among them: it registers components, which needs a running Streamlit.
+"""
 THEMES: tuple[Literal["light", "dark"], ...] = ("light", "dark")
 
 
@@ -85,3 +100,31 @@ def idle(page: Page) -> None:
     page.wait_for_timeout(300)
     page.wait_for_selector(RAN)
     page.wait_for_function("!document.querySelector('[data-testid=stSkeleton]')")
+
+
+def navigate(page: Page, url: str) -> None:
+    """Show a page of the console and wait until it is idle, without loading the console again.
+
+    This takes a fraction of the CPU time of `page.goto`, but continues the Streamlit session. It
+    goes by way of a nearly empty page, so that Streamlit discards the state of all widgets.
+    """
+    from playwright.sync_api import TimeoutError as PlaywrightTimeout
+
+    empty_page = page.locator(".st-key-head_Conflicts")
+
+    def arrived() -> bool:
+        try:
+            page.evaluate(GO_TO, urljoin(url, "/conflicts"))
+            empty_page.wait_for(timeout=20_000)
+            page.wait_for_selector(RAN)
+            page.evaluate(GO_TO, url)
+            empty_page.wait_for(state="detached", timeout=20_000)
+        except PlaywrightTimeout:  # a page that refreshes at the same moment cancels the navigation
+            return False
+        return True
+
+    if page.url == "about:blank":
+        page.goto(url)
+    else:
+        wait_for(arrived, what=f"the console shows {url}")
+    idle(page)
