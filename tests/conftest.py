@@ -24,9 +24,6 @@ settings.load_profile("seeded")
 # With Python's 5, some connections of a burst are not accepted for 30 s on a busy machine.
 socketserver.TCPServer.request_queue_size = 1024
 
-# Otherwise libfaketime ends timed waits at once, and threads that wait for the GIL spin.
-os.environ["FAKETIME_FORCE_MONOTONIC_FIX"] = "0"
-
 
 def pytest_configure(config):
     """Give each parallel worker a session of its own, and with it an equal share of the CPU.

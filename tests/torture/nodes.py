@@ -40,6 +40,8 @@ def faketime_environment(library: Path, clock_file: Path) -> dict[str, str]:
         "FAKETIME_NO_CACHE": "1",
         "FAKETIME_DONT_FAKE_MONOTONIC": "1",
         "DONT_FAKE_MONOTONIC": "1",
+        # Otherwise libfaketime ends timed waits at once, and threads that wait for the GIL spin.
+        "FAKETIME_FORCE_MONOTONIC_FIX": "0",
     }
 
 
