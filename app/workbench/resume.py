@@ -17,7 +17,7 @@ from engine.history.workflow_records import RunRecords, records_of
 from engine.history.workflow_steps import PastStep, steps_of
 from engine.model.checkpoint import NO_ENTRY, Checkpoint, index_key, reusable, stale_readers
 from engine.model.job import Document, Guarantee, Job
-from engine.model.workflow import graph_of, job_run_by, step_job
+from engine.model.workflow import Graph, graph_of, job_run_by, step_job
 from engine.state.view import View
 
 RESUMES_MAX: Final = 100
@@ -116,15 +116,18 @@ class ResumePlanner:
     def plan(self, job: Job, run: Document, restart_from: Collection[str] = ()) -> ResumePlan:
         """Plan the resume of a finished run by the workflow as it is now."""
         graph, records = graph_of(job), records_of(self._history, run["id"])
-        work = PastWork(steps_of(self._history, run["id"]), records)
+        steps = steps_of(self._history, run["id"])
+        work = PastWork(steps, records)
         complete = [node for node in graph.nodes if work.is_complete(node)]
         incomplete = [node for node in graph.nodes if not work.is_complete(node)]
         sub_runs, risks = dict[str, dict[str, Checkpoint]](), list[str]()
         restarted = graph.behind(restart_from)
         for node in incomplete:
             risks += self._ambiguous_ends(job, node, work.unfinished[node].values())
-            runs = records.start.sub_runs.get(node, {})
-            runs = runs | {key: end.execution_id for key, end in work.unfinished[node].items()}
+            runs = dict(records.start.sub_runs.get(node, {}))
+            for key, end in work.unfinished[node].items():
+                if latest := end.execution_id or _earlier_run(graph, steps, end):
+                    runs[key] = latest
             for key, sub_run in runs.items():
                 if key in work.outputs[node]:
                     continue
@@ -198,6 +201,20 @@ class ResumePlanner:
             return None
         plan = self.plan(self._view.asked(job), ended)
         return plan._replace(risks=risks + plan.risks)
+
+
+def _earlier_run(graph: Graph, steps: list[PastStep], end: PastStep) -> ExecutionId:
+    """The unfinished run that a step would have continued, had it not ended before it started."""
+    if end.item is not None:
+        return ""
+    between = set[str]()
+    for step in reversed(steps):
+        if step.node != end.node:
+            between.add(step.node)
+        elif step.execution_id:
+            is_outdated = step.status == "success" or end.node in graph.behind(between)
+            return "" if is_outdated or step.item is not None else step.execution_id
+    return ""
 
 
 def _as_json(output: str) -> str:

@@ -4,7 +4,7 @@ import pytest
 
 from engine.history.transfer import SCHEMA, unpack
 from engine.model.checkpoint import Checkpoint
-from engine.state.messages.executions import TriggerJob
+from engine.state.messages.executions import Begin, StartExecutions, TriggerJob
 from tests.kit.flows import Flows
 from tests.unit.app.api.test_workflows import Leader, said
 
@@ -108,6 +108,31 @@ async def test_a_sub_workflow_continues_where_it_failed(workflows):
     assert workflows.called == ["end2"]
     assert (await workflows.resume(run))["status"] == "success"
     assert workflows.called == []
+
+
+@pytest.mark.parametrize("attempts", [1, 2])
+async def test_a_cancel_before_a_sub_workflow_continues_keeps_its_progress(
+    workflows, client, door, attempts
+):
+    """The step is ready but not yet started, in a resumed run or in the run's second attempt."""
+    await workflows.create({"a": call("a"), "b": call("b")}, "a -> b", name="inner")
+    step = {"type": "sub_workflow", "config": {"workflow": "inner"}}
+    retries = {"max_attempts": attempts}
+    await workflows.create({"sub": step}, retry_policy=retries, cleanup_timeout="1h")
+    if attempts == 1:
+        failed = await workflows.start(broken="b")
+        run = await said(client.post(f"{PATH}/runs/{failed['id']}/restart"), 202)
+    else:
+        workflows.broken = {"b"}
+        run = await said(client.post(f"{PATH}/trigger"), 202)
+        while door.store.view.execution(run["id"]).attempt == 1:
+            workflows.step()
+    begin = Begin(run["id"], attempts)
+    door.store.apply(StartExecutions(epoch=door.store.view.epoch, begins=(begin,)))
+    await said(client.post(f"{PATH}/runs/{run['id']}/cancel"))
+    workflows.finish()
+    await workflows.resume(run)
+    assert workflows.called == ["b"]
 
 
 @pytest.mark.parametrize(
