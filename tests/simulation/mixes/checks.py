@@ -129,8 +129,11 @@ class Limits(Check):
         self._limits = {f"{TEAM}/{name}": count for name, count in scenario.permits.items()}
         self._limits |= {TEAM: scenario.quota} if scenario.quota else {}
         self._running: dict[str, tuple[str, ...]] = {}
+        self._ended: set[str] = set()
 
     def on_request(self, request: Request, response: Response, at: Instant) -> None:
+        if request.execution.id in self._ended:  # a cancel that the sender has not applied yet
+            return
         self._running[request.execution.id] = (request.job.namespace, *request.job.spec.semaphores)
         for name, limit in self._limits.items():
             runs = [run for run, names in self._running.items() if name in names]
@@ -139,6 +142,8 @@ class Limits(Check):
     def on_event(self, event: Event, at: Instant) -> None:
         if isinstance(event, AttemptEnded | ExecutionEnded):
             self._running.pop(event.execution.id, None)
+        if isinstance(event, ExecutionEnded):
+            self._ended.add(event.execution.id)
 
 
 class Results(Check):
