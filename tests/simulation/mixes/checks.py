@@ -294,6 +294,15 @@ class Alerting(Check):
             namespace = message.channel.split("/")[1]
             for job in incident.jobs:
                 self._announced[job, namespace].add((incident.id, incident.openings))
+            # A message also names its own jobs, even if the incident has reopened without them.
+            origin = next(
+                found
+                for found in self._incidents.values()
+                if any(known.id == message.id for known in found.messages)
+            )
+            for job in message.jobs:
+                self._announced[job, namespace].add((origin.id, origin.openings))
+            self._note_workflows(origin)
 
     def failures(self) -> list[tuple[Job, Instant]]:
         return list(self._failures.values())
