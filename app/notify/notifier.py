@@ -92,6 +92,8 @@ class Notifier:
 
     def _forget(self) -> None:
         self._number = 0
+        self._planned_us: Instant = 0
+        """When the previous round began; 0 if the next alerts may have been reported before."""
         self._lasting: list[Alert] = []
         self._look_at: Instant = 0
         self._tallied: tuple[Instant, Mapping[JobId, Tally]] = 0, {}
@@ -126,6 +128,9 @@ class Notifier:
         if not epoch or self._level() < RecordIncidents.LEVEL or not view.resources("channel"):
             self._number = number
             return
+        # A failure that was still being committed during the previous round has an earlier time
+        # than the recoveries noted in that round, but it is news.
+        alerts = [alert._replace(seen=max(alert.seen, self._planned_us + 1)) for alert in alerts]
         rules = rules_of(view)
         if now >= self._look_at:
             said = self._foreseen(), self._spent()
@@ -150,7 +155,7 @@ class Notifier:
                     sent.pop(message.id, None)
             for identity in sent:
                 del self._sent[identity]
-        self._number = number
+        self._number, self._planned_us = number, now
         for incident in view.incidents():
             for message in incident.due(now):
                 if message.id not in self._sending and message.id not in self._sent:
@@ -170,6 +175,8 @@ class Notifier:
             if failures is not None:
                 self._heard.recall(failures)
                 self._recalled_through = through
+            if failures:
+                self._planned_us = 0
 
     def _tallies(self, rules: Sequence[Rule], now: Instant) -> Mapping[JobId, Tally]:
         """How runs went in 30 days, counted now and then, and only where a rule asks."""

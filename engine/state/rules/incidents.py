@@ -31,6 +31,8 @@ def record(state: State, command: RecordIncidents, context: Context) -> Decision
     changed = 0
     for reported in command.incidents:
         known = state.incidents.get(reported.id)
+        if known and context.level >= 4 and _is_outdated(reported, known):
+            continue
         incident = _merged(known, reported) if known else reported
         if incident != known:
             changed += 1
@@ -38,6 +40,11 @@ def record(state: State, command: RecordIncidents, context: Context) -> Decision
     if old := _old(state, state.long_ago(KEPT_US)):
         yield IncidentsForgotten(ids=old)
     return Accepted(value=changed)
+
+
+def _is_outdated(reported: Incident, known: Incident) -> bool:
+    """Whether a proposal was overtaken by a later one. Jobs never leave an opening."""
+    return (reported.openings, len(reported.jobs)) < (known.openings, len(known.jobs))
 
 
 def _merged(known: Incident, reported: Incident) -> Incident:

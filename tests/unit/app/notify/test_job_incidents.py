@@ -439,3 +439,12 @@ def test_a_rule_for_a_workflow_also_takes_its_steps_from_the_default_rule():
     for expected in ([], [("team", "opened")]):
         story.start()
         assert settle(story) == expected
+
+
+@pytest.mark.parametrize("change", [{"jobs": ("job_a",)}, {"openings": 0}])
+def test_an_outdated_record_that_arrives_late_does_not_replace_an_incident(change):
+    story = outage()
+    current = story.incident
+    outdated = structs.replace(current, **change)
+    story.log.ok(RecordIncidents(epoch=story.log.state.epoch, incidents=(outdated,)))
+    assert story.incident == current

@@ -2,6 +2,7 @@
 
 import asyncio
 from functools import partial
+from types import SimpleNamespace
 
 from app.notify import notifier as module
 from app.notify import planning
@@ -13,6 +14,8 @@ from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions, TriggerJob
 from tests.kit.door import open_door
+from tests.kit.jobs import SECOND
+from tests.unit.app.notify.test_planning import Story
 
 
 async def test_a_message_that_was_sent_but_not_recorded_is_not_sent_again(tmp_path, monkeypatch):
@@ -100,3 +103,28 @@ async def test_a_failure_that_only_a_snapshot_covers_is_reported(tmp_path, monke
         incidents = [(found.title, found.cause) for found in store.view.incidents()]
     assert incidents == [("backup failed", "HTTP 404")]
     assert sent[0].execution_id == "exe_backup"
+
+
+async def test_a_failure_that_is_applied_just_after_a_recovery_was_noted_is_reported():
+    story = Story("a")
+    log = story.log
+
+    async def propose(command, **_options):
+        return log.do(command).result
+
+    notifier = Notifier(
+        "n1",
+        SimpleNamespace(view=story.view, propose=propose),
+        SimpleNamespace(now_us=lambda: log.now + lead_us),
+        epoch=lambda: log.state.epoch,
+        level=lambda: LEVEL,
+        alarms=list,
+        send=lambda *_: None,
+    )
+    story.heard = notifier
+    pool = SimpleNamespace(submit=lambda *_: None)
+    # The clock is ahead of the entries, as it is while they wait to be committed.
+    for code, lead_us in ((500, 0), (500, 5 * SECOND), (200, 5 * SECOND), (500, 5 * SECOND)):  # noqa: B007
+        story.run("a", code)
+        await notifier._round(pool)
+        assert story.incident.is_open == (code == 500)
