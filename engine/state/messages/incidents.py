@@ -45,7 +45,7 @@ class AnswerIncident(Command, frozen=True, kw_only=True):
 class IncidentChanged(Event, frozen=True, kw_only=True):
     """An incident is new, or something of it changed; `by` is the person who did it.
 
-    `jobs` names those of its jobs that there are, as `namespace/name`.
+    `jobs` names those of its jobs that there are, as `namespace/name`; for a step, its workflow.
     """
 
     KINDS = ("incident",)

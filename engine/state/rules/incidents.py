@@ -8,6 +8,7 @@ from msgspec import structs
 
 from engine.core.ids import Instant
 from engine.model.incident import Incident
+from engine.model.workflow import workflow_id
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.incidents import (
     AnswerIncident,
@@ -36,7 +37,7 @@ def record(state: State, command: RecordIncidents, context: Context) -> Decision
         incident = _merged(known, reported) if known else reported
         if incident != known:
             changed += 1
-            yield _change(state, incident, known)
+            yield _change(state, context, incident, known)
     if old := _old(state, state.long_ago(KEPT_US)):
         yield IncidentsForgotten(ids=old)
     return Accepted(value=changed)
@@ -86,16 +87,18 @@ def answer(state: State, command: AnswerIncident, context: Context) -> Decision:
             by=context.actor,
             note=command.note or incident.note,
         )
-        yield _change(state, changed, incident, context.actor)
+        yield _change(state, context, changed, incident, context.actor)
     return Accepted(value=incident.id)
 
 
 def _change(
-    state: State, incident: Incident, before: Incident | None, by: str = ""
+    state: State, context: Context, incident: Incident, before: Incident | None, by: str = ""
 ) -> IncidentChanged:
+    # A step is listed as its workflow, so that a legal hold on the workflow covers the incident.
+    keys = dict.fromkeys(map(workflow_id, incident.jobs) if context.level >= 4 else incident.jobs)
     jobs = tuple(
         full_name(job.namespace, job.name)
-        for key in incident.jobs
+        for key in keys
         if (job := state.jobs.get(key)) is not None
     )
     return IncidentChanged(incident=incident, before=before, jobs=jobs, by=by)

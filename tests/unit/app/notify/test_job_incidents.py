@@ -448,3 +448,11 @@ def test_an_outdated_record_that_arrives_late_does_not_replace_an_incident(chang
     outdated = structs.replace(current, **change)
     story.log.ok(RecordIncidents(epoch=story.log.state.epoch, incidents=(outdated,)))
     assert story.incident == current
+
+
+def test_the_history_lists_a_failed_step_as_its_workflow():
+    story = WorkflowStory("pay -> b: failure")
+    story.start()
+    story.round()
+    (event,) = story.log.committed[-1].events
+    assert (event.incident.jobs, event.jobs) == (("job_nightly.pay",), ("default/nightly",))
