@@ -49,24 +49,61 @@ class Grouper:
 
     def assign(self, alerts: Sequence[Alert]) -> Iterator[Alert]:
         """The alerts, each with the key and title of its incident."""
+        alerts = [alert for alert in alerts if not self._is_outdated(alert)]
         assigned = list(self._assign_jobs([alert for alert in alerts if not alert.failed_step]))
         yield from assigned
         if workflows := [alert for alert in alerts if alert.failed_step]:
             yield from self._assign_workflows(workflows, assigned)
 
+    def _is_outdated(self, alert: Alert) -> bool:
+        """Whether a failure is already over in some incident. A new leader reads those again."""
+        if alert.group and alert.group.is_certain:  # a run that waits for its target right now
+            return False
+        return alert.key.startswith(_FAILED) and alert.seen <= self._ended_us.get(alert.job_id, -1)
+
+    def _in_current_incident(self, alert: Alert) -> Alert:
+        """The alert for the incident in which its job is already failing, if there is one.
+
+        A failure that is read from the history has neither its group nor its failed step.
+        """
+        own = self._known.get(alert.key)
+        if not alert.key.startswith(_FAILED) or (own is not None and own.is_open):
+            return alert
+        key, title = self._failing_in.get(alert.job_id, (alert.key, alert.title))
+        return alert._replace(key=key, title=title)
+
+    @cached_property
+    def _failure_incidents(self) -> list[Incident]:
+        return [incident for key, incident in self._known.items() if key.startswith(_FAILED)]
+
+    @cached_property
+    def _failing_in(self) -> dict[JobId, tuple[str, str]]:
+        """The key and title of an open incident of each job that has not recovered."""
+        return {
+            job: (incident.key, incident.title)
+            for incident in self._failure_incidents
+            if incident.is_open
+            for job in incident.jobs
+            if not incident.recovered_us(job)
+        }
+
+    @cached_property
+    def _ended_us(self) -> dict[JobId, Instant]:
+        """When each job last recovered, or its incident was resolved without a recovery."""
+        ended: dict[JobId, Instant] = {}
+        for incident in self._failure_incidents:
+            for job in (*incident.jobs, *incident.affected):
+                if at := incident.recovered_us(job) or incident.resolved_us:
+                    ended[job] = max(at, ended.get(job, 0))
+        return ended
+
     def _assign_workflows(self, alerts: list[Alert], assigned: list[Alert]) -> Iterator[Alert]:
         """Add each workflow to the incident of its failed step, if that is open and has room."""
-        homes: dict[JobId, tuple[str, str]] = {}
+        homes = dict(self._failing_in)
         members = defaultdict[str, set[JobId]](set)
-        resolved: dict[JobId, Instant] = {}
-        for key, incident in self._known.items():
-            for job in incident.jobs if key.startswith(_FAILED) else ():
-                if not incident.is_open:
-                    resolved[job] = max(incident.resolved_us, resolved.get(job, 0))
-                    continue
-                members[key].add(job)
-                if not incident.recovered_us(job):
-                    homes[job] = key, incident.title
+        for incident in self._failure_incidents:
+            if incident.is_open:
+                members[incident.key].update(incident.jobs)
         for alert in assigned:
             known = self._known.get(alert.key)
             if alert.key.startswith(_FAILED) and (not known or alert.seen > known.resolved_us):
@@ -74,22 +111,21 @@ class Grouper:
                 members[alert.key].add(alert.job_id)
         for alert in alerts:
             step = alert.failed_step
-            # A new leader also has the alerts of incidents that are already resolved.
-            if step is None or alert.seen <= resolved.get(alert.job_id, 0):
+            if step is None:
                 continue
             key, title = homes.get(step.job_id, ("", ""))
             if key and (alert.job_id in members[key] or len(members[key]) < JOBS_MAX):
                 members[key].add(alert.job_id)
                 yield alert._replace(key=key, title=title, execution_id=step.execution_id)
             else:
-                yield alert
+                yield self._in_current_incident(alert)
 
     def _assign_jobs(self, alerts: Sequence[Alert]) -> Iterator[Alert]:
         groups: dict[str, list[Alert]] = defaultdict(list)
         for alert in alerts:
             own = self._known.get(alert.key)
             if alert.group is None or (own is not None and own.is_open):
-                yield alert
+                yield self._in_current_incident(alert)
             elif own is None or alert.seen > own.resolved_us:
                 groups[f"{alert.group.key}@{alert.namespace}"].append(alert)
         for key, members in groups.items():

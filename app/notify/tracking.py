@@ -7,7 +7,7 @@ from typing import Final
 
 from msgspec import structs
 
-from app.notify.alerts import Alert
+from app.notify.alerts import FRESH_US, Alert
 from app.notify.grouping import is_shared
 from engine.core.ids import Instant, JobId
 from engine.model.execution import Status
@@ -25,9 +25,9 @@ CAUSE_MAX: Final = 300
 
 def with_failures(incident: Incident, alerts: Sequence[Alert], now: Instant) -> Incident:
     """The incident with the jobs of these alerts marked as failing; the same one if they are."""
-    changes = {}
+    changes, members = {}, set(incident.jobs)
     for alert in alerts:
-        old = incident.affected.get(alert.job_id)
+        old = incident.affected.get(alert.job_id) if alert.job_id in members else None
         if old is not None and not _is_change(old, alert):
             continue
         job = AffectedJob(
@@ -93,6 +93,15 @@ def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
         workflow = view.job(workflow_id(job_id))
         return not (workflow and graph_of(workflow).handles_failure(job_id.partition(".")[2]))
     return last.scheduled_us >= failure.fire_us
+
+
+def recently_ended(resolved: Incident, now: Instant) -> dict[JobId, AffectedJob]:
+    """The records that a reopened incident retains, so that no new leader repeats their alerts."""
+    return {
+        job_id: AffectedJob(fire_us=job.fire_us, joined_us=job.joined_us, recovered_us=ended_us)
+        for job_id, job in resolved.affected.items()
+        if now - (ended_us := job.recovered_us or resolved.resolved_us) <= FRESH_US
+    }
 
 
 def upgraded(view: View, incident: Incident) -> Incident:

@@ -93,7 +93,7 @@ class Incident(Record, frozen=True, kw_only=True):
     alert, to a minute. `openings`
     counts how often it came back soon after it was over. `by` and `note` are of who answered.
     Incidents about failed or missed runs have the `namespace` of their jobs, and track each job in
-    `affected`.
+    `affected`. After a reopening, that field can also hold recovered jobs that are not in `jobs`.
     """
 
     id: str

@@ -6,11 +6,13 @@ from msgspec import structs
 from app.notify.alerts import Heard
 from app.notify.planning import BACK_US, GATHERED_US, plan
 from app.notify.rules import rules_of
-from engine.model.execution import Trigger
+from engine.history.recent_failures import PastFailure
+from engine.model.execution import Status, Trigger
 from engine.model.incident import News
 from engine.model.workflow_document import as_job
 from engine.state.messages.executions import (
     CancelExecution,
+    ExecutionEnded,
     Fire,
     Skip,
     StartExecutions,
@@ -307,6 +309,92 @@ def test_a_failed_step_and_its_enclosing_workflows_share_an_incident():
     story.start()
     assert settle(story) == RESOLVED
     story.number = 0  # a new leader reads the same failures again
+    assert settle(story) == []
+
+
+def restart_from_snapshot(story):
+    """Replace the notifier's memory with the failures that the history has."""
+    failures = [
+        PastFailure(
+            job_id=event.job.id,
+            execution_id=event.execution.id,
+            status=event.status,
+            trigger=event.execution.trigger,
+            scheduled_us=event.execution.scheduled_us,
+            recorded_us=committed.at,
+            reason=event.reason,
+            error=event.result.error,
+            status_code=event.result.status_code,
+        )
+        for committed in story.log.committed
+        for event in committed.events
+        if isinstance(event, ExecutionEnded) and event.status is Status.FAILED
+    ]
+    assert failures
+    story.heard, story.number = Heard(story.view), 0
+    story.heard.recall(failures)
+
+
+def change_leader(story):
+    story.number = 0
+
+
+@pytest.mark.parametrize("restart", [restart_from_snapshot, change_leader])
+def test_a_workflow_in_the_incident_of_its_step_is_not_reported_again(restart):
+    story = running_job("default/pay")
+    story.start()
+    assert settle(story) == OPENED
+    restart(story)
+    assert settle(story) == []
+    story.run("pay")  # the job recovers before the workflow does
+    assert settle(story) == []
+    restart(story)
+    assert settle(story) == []
+    story.broken.clear()
+    story.start()
+    assert settle(story) == RESOLVED
+    restart(story)
+    assert settle(story) == []
+    story.run("pay", 500)  # reopens the incident without the workflow
+    assert settle(story) == OPENED
+    restart(story)
+    assert (settle(story), story.incident.jobs) == ([], ("job_pay",))
+    story.broken.add("pay")
+    story.start()
+    assert settle(story) == UPDATED
+
+
+def test_a_restart_reports_only_the_workflow_failure_that_is_new():
+    story = running_job("default/pay")
+    story.start()
+    assert settle(story) == OPENED
+    story.broken.clear()
+    story.start()
+    assert settle(story) == RESOLVED
+    story.broken.add("pay")
+    story.start()
+    restart_from_snapshot(story)
+    settle(story)
+    open_incidents = [incident for incident in story.view.incidents() if incident.is_open]
+    notified = {
+        job_id
+        for incident in open_incidents
+        for job_id, job in incident.affected.items()
+        if job.notified
+    }
+    assert notified == {"job_pay", "job_nightly"}
+
+
+def test_the_jobs_of_a_shared_incident_are_not_reported_again_after_a_restart():
+    story = outage()
+    story.run("a")
+    assert settle(story) == []
+    restart_from_snapshot(story)
+    assert settle(story) == []
+    for name in SIX:
+        story.run(name)
+    assert settle(story) == RESOLVED
+    restart_from_snapshot(story)
     assert settle(story) == []
 
 
