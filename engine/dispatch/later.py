@@ -21,8 +21,9 @@ from engine.dispatch.notes import Notes, asked_wait_us
 from engine.dispatch.redirects import SEE_OTHER, next_webhook
 from engine.model.execution import AttemptOutcome, AttemptResult, Lease
 
-CREATED: Final = 201
 ACCEPTED: Final = 202
+RESULT_CODES: Final = (201, 303)
+"""The status codes that mean success without a state. A 302 may lead to a login page instead."""
 URL_HEADER: Final = "X-Chronos-Callback"
 TOKEN_HEADER: Final = "X-Chronos-Token"  # noqa: S105  # a name
 ASK_US: Final = 10 * SECOND_US
@@ -169,7 +170,7 @@ def judged(
         return Verdict(AttemptOutcome.FAILED, f"its target says: {word}")
     if state is OperationState.UNREADABLE:
         return Verdict(AttemptOutcome.FAILED, UNREADABLE, is_ambiguous=True)
-    is_result = status == CREATED or status in SEE_OTHER or not lease.expects_state
+    is_result = status in RESULT_CODES or not lease.expects_state
     if state is OperationState.ABSENT and not is_result:
         return Verdict(AttemptOutcome.FAILED, NO_STATE, is_ambiguous=True)
     return Verdict(AttemptOutcome.SUCCESS)

@@ -144,6 +144,12 @@ def test_a_missing_state_is_in_doubt_but_a_redirect_is_the_result(send):
     assert (result.outcome, result.lease) == (AttemptOutcome.SUCCESS, UNSET)
 
 
+def test_a_redirect_to_a_login_page_is_in_doubt_and_is_not_retried(send):
+    result = poll(send, answer("302 Found", "Location: /login"), expects_state=True)
+    assert (result.outcome, result.retry_after_us) == (AttemptOutcome.FAILED, None)
+    assert result.is_doubtful
+
+
 def test_work_whose_status_has_disappeared_is_in_doubt(send) -> None:
     result = poll(send, answer("404 Not Found"))
     assert (result.outcome, result.is_doubtful) == (AttemptOutcome.FAILED, True)

@@ -163,9 +163,11 @@ def test_a_response_without_a_state_is_the_result_only_if_the_url_reports_no_sta
         assert poll(lease, status, body) == (GOOD, "", UNSET)
     operation = judge(asked(), 202, Operation_Location="/s")[2]
     for lease in (reporting, poll(reporting, 503)[2], poll(reporting, 202)[2], operation):
-        outcome, error, _ = poll(lease, 200, body)
-        assert outcome is FAILED
-        assert "has no state" in error
+        for status in (200, 302):
+            outcome, error, _ = poll(lease, status, body, Location="/login")
+            assert outcome is FAILED
+            assert "has no state" in error
+    assert poll(pending, 302, body, Location="/result") == (GOOD, "", UNSET)
 
 
 def _status() -> dict[str, Any]:
