@@ -35,6 +35,9 @@ GRACE_US = 10_000_000
 PING_RETRY_US = 60_000_000
 """The longest that a new leader waits for clients to send overdue pings again."""
 
+LONG_PING_GRACE_US = 60_000_000
+"""A heartbeat's grace period of at least this length is mostly monitored despite a failover."""
+
 PAUSED_STRETCH_US = 60_000_000
 """So long the fire times of a paused job are gathered into one skip."""
 
@@ -208,7 +211,9 @@ def _unreported(
     """Skip the fire times of a heartbeat job that got no ping, or return when to look again.
 
     Pings cannot arrive without a leader. So a new leader first gives clients time to ping again,
-    and does not count a fire time as missed if its grace period ended during an outage.
+    and does not count a fire time as missed if its grace period ended during an outage. The
+    last seconds before a takeover may be just a failover, which does not excuse a ping that had a
+    long grace period.
     """
     deadline = first + grace_us
     if first < since:
@@ -218,8 +223,9 @@ def _unreported(
         return deadline
     end = now - grace_us
     reason = f"missed: no ping came within {format_duration(grace_us)}"
-    if first + grace_us < since - GRACE_US:
-        end = since - GRACE_US - grace_us
+    outage_end = since - GRACE_US if grace_us >= LONG_PING_GRACE_US else since
+    if first + grace_us < outage_end:
+        end = outage_end - grace_us
         reason = "not monitored: the cluster was down when the ping was due"
     elif first < since:
         reason += "; the cluster restarted or changed its leader meanwhile"

@@ -277,6 +277,17 @@ def test_only_pings_that_could_have_arrived_are_missed() -> None:
     assert skip.reason.startswith("missed: no ping came within 5m; the cluster restarted")
 
 
+def test_a_short_grace_period_that_ends_just_before_a_restart_is_not_monitored() -> None:
+    log, back = heartbeat("@every 20s", "5s"), 60 * MINUTE + 8 * SECOND
+    command = planned(log, back + 25 * SECOND, since=back).command
+    (skip,) = command.skips
+    assert skip.reason.startswith("not monitored")
+    assert (skip.fires, skip.next_us) == (1, 60 * MINUTE + 20 * SECOND)
+    log.ok(command)
+    (skip,) = planned(log, back + 25 * SECOND, since=back).command.skips
+    assert skip.reason == "missed: no ping came within 5s", "the next ping could have arrived"
+
+
 def test_a_failover_at_the_deadline_does_not_hide_a_missed_ping() -> None:
     log, back = heartbeat("0 * * * *", "5m"), 65 * MINUTE + 2 * SECOND
     (skip,) = planned(log, back + MINUTE, since=back).command.skips
