@@ -16,6 +16,7 @@ from app.health import (
     alarms,
     clock_alarms,
     missing_workers,
+    silent_worker_alarms,
     time_alarm,
     wait_alarms,
 )
@@ -118,7 +119,8 @@ class Control:
                 *task_alarms(failing_tasks),
                 *clock_alarms(known["nodes"]),
                 *time_alarm(self.clock.now_us(), self.view.now_us),
-                *missing_workers(self.view, self.view.now_us),
+                *missing_workers(self.view, self.clock.now_us()),
+                *silent_worker_alarms(self.view),
                 *self.keyring.alarms(cluster.node_id),
                 *wait_alarms(self.view, self.clock.now_us(), self.config.scheduler.wait_alarm_us),
                 *self.audit_keeper.alarms(),

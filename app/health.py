@@ -18,6 +18,7 @@ from engine.raft.pysync.disk import NO_DESCRIPTOR
 from engine.raft.pysync.node import RaftNode
 from engine.scheduler.time_keeper import BEHIND_US
 from engine.state.view import View
+from engine.state.workers import runs_by_worker
 
 SILENT_S: Final = 5.0
 """A tick comes every 20 ms; so long without one is no busy machine, but a disk that hangs."""
@@ -25,8 +26,9 @@ SILENT_S: Final = 5.0
 PROBE_S: Final = 2.0
 PROBE_BYTES: Final = 4 << 20
 PROBES: Final = 3
-WAIT_ALARMS_MAX: Final = 20
 """So often in a row the disk must take a file before a node that it refused trusts it again."""
+WAIT_ALARMS_MAX: Final = 20
+WORKER_ALARMS_MAX: Final = 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,6 +128,18 @@ def missing_workers(view: View, now_us: Instant) -> Iterator[str]:
     if runs:
         words = "1 run waits" if runs == 1 else f"{runs:,} runs wait"
         yield f"{words} for a worker that is not there: see chronosctl worker list"
+
+
+def silent_worker_alarms(view: View) -> Iterator[str]:
+    """An alarm for each silent worker with runs that no other worker can take over."""
+    silent = [worker.name for worker in view.workers() if worker.is_lost]
+    runs = runs_by_worker(view.open_executions() if silent else ())
+    for name in [name for name in silent if runs[name]][:WORKER_ALARMS_MAX]:
+        count = "1 run" if len(runs[name]) == 1 else f"{len(runs[name]):,} runs"
+        yield (
+            f"the worker {name} is not responding and still has {count}: restart the worker, or "
+            "cancel its runs; see chronosctl worker list"
+        )
 
 
 def wait_alarms(view: View, now_us: Instant, limit_us: int) -> Iterator[str]:

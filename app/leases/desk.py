@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import Final
 
@@ -95,8 +95,16 @@ class WorkerDesk:
             for follower in tuple(self._followers):
                 follower.wake()
 
-    async def claim(self, name: str, asked: Claim, actor: str) -> Handed:
+    async def claim(
+        self,
+        name: str,
+        asked: Claim,
+        actor: str,
+        is_disconnected: Callable[[], Awaitable[bool]] | None = None,
+    ) -> Handed:
         """Runs for a worker as soon as there are any, or what it is to end.
+
+        A long poll outlives a worker that is killed, so it takes no runs once `is_disconnected`.
 
         Raises:
             Refused: there is no such worker, or another process is it by now.
@@ -116,6 +124,8 @@ class WorkerDesk:
                 if worker is not None and is_it:
                     turn = max(turn, worker.turn)  # another node asked on, and its answer was lost
                 if worker is None or not is_it or self._is_due(worker, turn, asked.most, actor):
+                    if is_disconnected is not None and await is_disconnected():
+                        return Handed(self._view.applied_index, turn)
                     lease_s = (self._clock.monotonic_us() - arrived_us + SILENCE_US) / 1e6
                     given, orders = await self._claim(name, asked, turn, actor)
                     turn += bool(given)

@@ -111,8 +111,8 @@ async def claim_runs(request: Request, name: str) -> Response:
     if not 0 <= asked.most <= CLAIM_MAX or not 0 <= asked.wait_s <= WAIT_S_MAX:
         hint = f"at most {CLAIM_MAX} runs, and {WAIT_S_MAX:g} seconds"
         raise invalid("most", "or wait_s is out of range", hint)
-    handed = await node_services(request).desk.claim(name, asked, actor_of(request))
-    return _answer(handed)
+    desk = node_services(request).desk
+    return _answer(await desk.claim(name, asked, actor_of(request), request.is_disconnected))
 
 
 @router.post(

@@ -8,7 +8,9 @@ from typing import Any
 
 import httpx
 
+from app.health import silent_worker_alarms
 from engine.state.messages.cluster import Barrier
+from engine.state.messages.workers import EndLeases, NoteWorkers
 from engine.state.workers import SILENCE_US
 from tests.kit.access import bearer, give_key, guarded
 from tests.kit.door import Door, open_door
@@ -87,6 +89,33 @@ async def test_a_claim_waits_until_there_is_a_run(door: Door, client: httpx.Asyn
     run = await waiting(door, client)
     handed = await asyncio.wait_for(asked, 15)
     assert [one["execution_id"] for one in handed["orders"]] == [run]
+
+
+async def test_a_claim_whose_worker_has_disconnected_gets_no_run(door, client) -> None:
+    await join(client)
+    has_body, is_closed = asyncio.Event(), asyncio.Event()
+
+    async def server(scope, receive, send):
+        async def receive_until_closed():
+            if has_body.is_set():
+                await is_closed.wait()
+                return {"type": "http.disconnect"}
+            message = await receive()
+            if not message.get("more_body"):
+                has_body.set()
+            return message
+
+        await door.app(scope, receive_until_closed, send)
+
+    transport = httpx.ASGITransport(app=server)
+    async with httpx.AsyncClient(transport=transport, base_url=client.base_url) as killed:
+        poll = asyncio.create_task(claim(killed, wait_s=20))
+        await has_body.wait()
+        is_closed.set()
+        run = await waiting(door, client)
+        assert (await poll)["orders"] == []
+    assert door.store.view.execution(run).status == "pending"
+    assert [order["execution_id"] for order in (await claim(client))["orders"]] == [run]
 
 
 async def test_a_cancelled_run_is_to_be_ended(
@@ -178,3 +207,21 @@ async def test_runs_that_wait_in_vain_are_shown(door: Door, client: httpx.AsyncC
     door.store.apply(Barrier())
     view = door.store.view
     assert [one.labels for one in view.missed_workers(view.now_us)] == ["host=db1"]
+
+
+async def test_a_silent_worker_that_still_has_runs_raises_an_alarm(door, client) -> None:
+    await waiting(door, client)
+    await join(client)
+    await client.put("/api/v1/workers/idle", json={"session": "s", "labels": {"host": "web"}})
+    await claim(client)
+    store = door.store
+    assert list(silent_worker_alarms(store.view)) == []
+    later_us = store.now_us() + SILENCE_US + 10_000_000
+    store.log_time.now_us = lambda: later_us
+    store.apply(EndLeases(workers=("w1", "idle")))
+    assert list(silent_worker_alarms(store.view)) == [
+        "the worker w1 is not responding and still has 1 run: restart the worker, or cancel its "
+        "runs; see chronosctl worker list"
+    ]
+    store.apply(NoteWorkers(heard=("w1",)))
+    assert list(silent_worker_alarms(store.view)) == []
