@@ -118,6 +118,7 @@ class _Failure(NamedTuple):
     event: ExecutionEnded
     workflows: tuple[JobId, ...]
     failed_step: FailedStep | None
+    calling_step: str
 
 
 class Heard:
@@ -172,7 +173,8 @@ class Heard:
                 is_paused = run.is_reported and self._view.pause_at(job, event.completed_us)
                 if not is_paused and self._is_unattended(run, job):
                     workflows = _workflows_of(self._view, job, run)
-                    failure = _Failure(event, workflows, self._failed_steps.add(event))
+                    step = _calling_step(self._view, job, run)
+                    failure = _Failure(event, workflows, self._failed_steps.add(event), step)
                     self._keep(_failed, failure, job.id, at)
             case ExecutionEnded(execution=run, job=job, status=status, reason=reason):
                 is_automatic = run.trigger in (Trigger.SCHEDULE, Trigger.EVENT)
@@ -267,11 +269,22 @@ def _workflows_of(view: View, job: Job, run: Execution) -> tuple[JobId, ...]:
     return tuple(workflow.id for workflow in governing_workflows(job, view.enclosing_runs(run)))
 
 
+def _calling_step(view: View, job: Job, run: Execution) -> str:
+    """Describe the step that ran a job or sub-workflow; empty if its namespace has none."""
+    if run.part is None or is_step(job.id) or (parent := view.execution(run.part.run)) is None:
+        return ""
+    workflow = view.job(parent.job_id)
+    if workflow is None or workflow.namespace != job.namespace:
+        return ""
+    return f"step {run.part.node} of {name_of(workflow)}"
+
+
 def _failed(failure: _Failure, seen: Instant) -> Alert:
-    event, workflows, failed_step = failure
+    event, workflows, failed_step, calling_step = failure
     job, run, result = event.job, event.execution, event.result
     is_silent = result is not None and result.status_code in _NO_ANSWER
     cause = (result.error if result else "") or event.reason
+    cause = f"{calling_step}: {cause}" if calling_step else cause
     is_down = is_silent and reaches_others(job.spec.protocol)
     alert = _run_alert(job, run, cause, seen, is_down=is_down)
     return alert._replace(workflows=workflows, failed_step=failed_step)

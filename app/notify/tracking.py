@@ -86,13 +86,22 @@ def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
     if job.namespace != incident.namespace and is_shared(incident):
         return True
     last = view.last_run(workflow_id(job_id))  # steps have no record of their own
-    if last is None or last.status is not Status.SUCCESS:
+    if last is None or last.status is not Status.SUCCESS or _is_workflow_open(view, failure):
         return False
     if last.scheduled_us == failure.fire_us and is_step(job_id):
         # The run in which the step failed succeeded: it retried the step, or handled the failure.
         workflow = view.job(workflow_id(job_id))
         return not (workflow and graph_of(workflow).handles_failure(job_id.partition(".")[2]))
     return last.scheduled_us >= failure.fire_us
+
+
+def _is_workflow_open(view: View, failure: AffectedJob) -> bool:
+    """Whether a workflow run that may contain the failure is still open.
+
+    Until it ends, a success of the job can be another entry of the same fan-out.
+    """
+    runs = (run for workflow in failure.workflows for run in view.open_executions(workflow))
+    return any(run.scheduled_us <= failure.fire_us for run in runs)
 
 
 def recently_ended(resolved: Incident, now: Instant) -> dict[JobId, AffectedJob]:

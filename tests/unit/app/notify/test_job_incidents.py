@@ -283,10 +283,15 @@ class WorkflowStory(Story):
         self.finish()
 
     def finish(self):
-        while self.log.step():
-            for committed in self.log.committed[self.seen :]:
-                self.heard.take(committed)
-            self.seen = len(self.log.committed)
+        while self.step():
+            pass
+
+    def step(self):
+        has_advanced = self.log.step()
+        for committed in self.log.committed[self.seen :]:
+            self.heard.take(committed)
+        self.seen = len(self.log.committed)
+        return has_advanced
 
 
 def running_job(name, *edges):
@@ -452,6 +457,32 @@ def test_the_incident_of_a_step_is_resolved_when_the_workflow_retries_it():
     story.log.now += HOUR
     story.finish()
     assert settle(story) == RESOLVED
+
+
+def test_another_entry_of_the_same_workflow_run_does_not_resolve_an_incident():
+    fan_out = {"type": "job", "config": {"job": "default/pay"}, "each": "[1, 2, 3]", "parallel": 1}
+    story = WorkflowStory(pay=fan_out)
+    story.log.job(name="pay", webhook=STEP["config"], retry_policy={"max_attempts": 1})
+    story.log.ok(TriggerJob(job_id="job_nightly", execution_id="exe_1", trigger=Trigger.EVENT))
+    sent = []
+    while story.step():
+        if "pay" in dict(story.log.sent):
+            story.broken.clear()
+        sent += settle(story)
+    assert [name for name, _ in story.log.sent].count("pay") == 3
+    assert (sent, story.incident.jobs) == (OPENED, ("job_pay", "job_nightly"))
+    story.start()
+    assert settle(story) == RESOLVED
+
+
+@pytest.mark.parametrize(
+    ("job", "cause"), [("default/pay", "step pay of nightly: broke"), ("bank/pay", "broke")]
+)
+def test_the_alert_of_a_job_names_the_step_that_ran_it_in_its_namespace(job, cause):
+    story = running_job(job, "pay -> b: failure")
+    story.start()
+    assert settle(story) == OPENED
+    assert story.incident.cause == story.incident.affected["job_pay"].cause == cause
 
 
 def test_a_step_whose_failure_is_handled_has_not_recovered():
