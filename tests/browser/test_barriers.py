@@ -76,7 +76,7 @@ def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
         "capacity",
         "schedules",
         "schedules?job={job}",
-        "schedules?schedules_view=The+herd&schedules_off=true",
+        "schedules?schedules_view=Crowded+minutes&schedules_off=true",
         "reports",
         "reports?reports_view=Written+by+jobs",
         "marketplace",
