@@ -9,10 +9,11 @@ from pathlib import Path
 
 import httpx
 import pytest
-from playwright.sync_api import Page, Position, expect
+from playwright.sync_api import Page, expect
 
 from tests.browser.test_console import barriers, barriers_now, fill, idle
 from tests.kit.cluster import Node, wait_for
+from tests.kit.console import choose_row
 
 pytestmark = [pytest.mark.browser, pytest.mark.analytics]
 
@@ -133,11 +134,6 @@ def test_a_person_finds_out_who_changed_a_job(console: str, page: Page, broken: 
     choose_row(page, 2)  # after it the job was run
     expect(page.get_by_text("ann: update job")).to_be_visible()
     expect(page.get_by_text("status=503").first).to_be_visible()
-
-
-def choose_row(page: Page, number: int = 1) -> None:
-    place: Position = {"x": 16, "y": 17 + 36 * number}
-    page.locator("[data-testid=stDataFrame] .dvn-scroller").first.click(position=place)
 
 
 def old_log() -> str:

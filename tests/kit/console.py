@@ -128,3 +128,24 @@ def navigate(page: Page, url: str) -> None:
     else:
         wait_for(arrived, what=f"the console shows {url}")
     idle(page)
+
+
+def choose_row(page: Page, number: int = 1) -> None:
+    """Select a row of the first table, and wait until the selection has changed the URL.
+
+    A table is a canvas that ignores clicks until it is drawn, so a click may have to be repeated.
+    """
+    from playwright.sync_api import TimeoutError as PlaywrightTimeout
+
+    before = page.url
+    table = page.locator("[data-testid=stDataFrame] .dvn-scroller").first
+
+    def is_selected() -> bool:
+        table.click(position={"x": 16, "y": 17 + 36 * number})
+        try:
+            page.wait_for_url(lambda url: url != before, timeout=20_000)
+        except PlaywrightTimeout:
+            return False
+        return True
+
+    wait_for(is_selected, what=f"row {number} is selected")
