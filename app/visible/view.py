@@ -258,6 +258,10 @@ class VisibleView(View):
         """As in `View`."""
         return self.execution(execution_id) is not None and self._whole.is_awaited(execution_id)
 
+    def reboot_jobs(self) -> tuple[JobId, ...]:
+        """As in `View`."""
+        return tuple(filter(self._shows, self._whole.reboot_jobs()))
+
     def spent_jobs(self) -> list[Job]:
         """As in `View`."""
         return [job for job in self._whole.spent_jobs() if self._shows(job.id)]
