@@ -13,6 +13,9 @@ who lacks an entry that it had acknowledged itself. So such a node
 
 A node begins so when its files were set aside, and when it is blank and hears of a log with a
 past: it cannot know that it is new. In a group that begins there is no past, and nobody asks.
+
+In a group of two, the node does vote after step 1, or no leader could ever be elected. That is
+safe because a majority of two is both nodes, so the peer has every committed entry.
 """
 
 from __future__ import annotations
@@ -23,6 +26,7 @@ from engine.raft.pysync.append import Message
 from engine.raft.pysync.library import SyncObj, log, now
 
 _QUESTION: Message = {"type": "pre_vote", "term": 0, "last_log_index": 0, "last_log_term": 0}
+_VOTE_REQUESTS = ("pre_vote", "request_vote")
 _FIRST = 1  # the index that every log begins with, before anything happened
 
 
@@ -46,6 +50,10 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library carries no types
         if not self.rejoining:
             return []
         return sorted(node.id for node in self._SyncObj__otherNodes if node not in self._terms)
+
+    @property
+    def _has_one_peer(self) -> bool:
+        return len(self._SyncObj__otherNodes) == 1
 
     def begin_rejoin(self, why: str) -> None:
         """Forget nothing again: from here on this node is one that lost its past."""
@@ -96,7 +104,7 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library carries no types
         elif kind == "append_entries" and message["term"] >= self.raftCurrentTerm:
             self._leader_commit = (message["term"], message["commit_index"])
             super()._SyncObj__onMessageReceived(node, message)
-        elif kind == "apply_command_response":
+        elif kind == "apply_command_response" or (kind in _VOTE_REQUESTS and self._has_one_peer):
             super()._SyncObj__onMessageReceived(node, message)
 
     def _note_term(self, node: Any, term: int) -> None:
@@ -110,7 +118,7 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library carries no types
 
 def _tells_of_a_past(message: Message) -> bool:
     kind = message["type"]
-    if kind in ("pre_vote", "request_vote"):
+    if kind in _VOTE_REQUESTS:
         return bool(message["last_log_index"] > _FIRST)
     if kind == "append_entries":
         later = message.get("prevLogIdx", 0) > _FIRST or message["commit_index"] > _FIRST

@@ -93,6 +93,22 @@ def test_it_votes_for_nobody_and_stands_for_nothing_meanwhile(world: World) -> N
     assert replica.raftCurrentTerm == term
 
 
+def test_a_node_without_data_elects_its_only_peer(tmp_path: Path) -> None:
+    """This is also how a single node grows to two."""
+    with simulated(1, tmp_path, names="AB") as pair:
+        passed(pair, 5.0)
+        pair.propose(leading(pair))
+        passed(pair, 5.0)
+        log = list(pair.machines["A"].log)
+        pair.crash("A", power=False)
+        emptied(pair, "B")
+        pair.replicas["B"].begin_rejoin("a test")
+        pair.start("A")
+        passed(pair, 15.0)
+        assert not pair.replicas["B"].rejoining
+        assert pair.machines["B"].log == log != []
+
+
 def test_two_of_five_that_lost_their_past_do_not_wait_for_each_other(tmp_path: Path) -> None:
     with simulated(3, tmp_path, names="ABCDE") as world:
         passed(world, 5.0)
