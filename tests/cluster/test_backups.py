@@ -240,6 +240,11 @@ def test_a_node_restored_from_s3_to_a_point_in_time_grows_to_three(
     assert past
     assert new.executions() == past
 
+    def has_keys(node):
+        path, wanted = node.data_dir / KEYS, json.loads(lost.key_file.read_text())
+        return path.exists() and all(key_id in path.read_text() for key_id in wanted)
+
+    wait_for(lambda: all(map(has_keys, restored.nodes)), what="the new nodes fetch the key")
     first.kill()
     wait_for(restored.settled, what="the two remaining nodes agree")
     check_usable(restored.leader(), lost.sink)
