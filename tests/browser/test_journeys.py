@@ -213,9 +213,10 @@ def test_a_broken_step_is_given_another_input_and_the_run_goes_on(
     node: Node, console: str, page: Page
 ) -> None:
     page.goto(f"{console}/workflow?new=1")
-    idle(page)
-    page.get_by_label("YAML").fill(FIVE_STEPS.replace("NODE", node.url))
-    page.keyboard.press("Control+Enter")
+    text = page.get_by_label("YAML")
+    expect(text).to_contain_text("nodes: {}")
+    idle(page)  # the editor sends its text once it has opened
+    text.fill(FIVE_STEPS.replace("NODE", node.url))
     graph = page.get_by_label("Steps of the workflow")
     expect(graph.get_by_role("group")).to_have_count(9)  # with the lines between them
     idle(page)
