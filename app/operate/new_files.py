@@ -113,7 +113,10 @@ class NewFiles:
         triggers = [one for one in self._view.resources("trigger") if one.body.get("files")]
         for key in self._trackers.keys() - {trigger.key for trigger in triggers}:
             del self._trackers[key]
-            self._checkpoint(key).unlink(missing_ok=True)
+            try:
+                self._checkpoint(key).unlink(missing_ok=True)
+            except OSError as error:  # harmless: a new trigger of that name does not load it
+                log.warning("file trigger checkpoint not deleted", trigger=key, error=str(error))
         for trigger in triggers:
             with contained("trigger", f"{trigger.namespace}/{trigger.name}"):
                 try:
