@@ -167,12 +167,12 @@ class Plugins:
                 continue
             given = said.of_run(request.execution, request.job)
             given[REQUEST] = said.of_request(request.job)
-            told, fault = yield Asked(plugin, hook, given)
-            if told.refuse:
-                return Unsendable(f"the plugin {plugin.name}: {told.refuse}", is_final=True)
-            if told.request and hook == REQUEST:
+            reply, fault = yield Asked(plugin, hook, given)
+            if reply.refuse:
+                return Unsendable(f"the plugin {plugin.name}: {reply.refuse}", is_final=True)
+            if reply.request and hook == REQUEST:
                 try:
-                    request = said.with_request(request, told.request)
+                    request = said.with_request(request, reply.request)
                 except (InvalidDocument, TypeError, AttributeError) as error:
                     fault = f"what it wants to be sent cannot be: {said.reason_of(error)}"
                     self.costs.add(plugin.name, plugin.version, hook, Done(fault=fault))

@@ -180,13 +180,13 @@ def report(state: State, command: ReportAttempts, context: Context) -> Decision:
         if execution is None:
             late.append(place)
             continue
-        told = result if command.worker else _at_target(execution, result, context.at)
+        reported = result if command.worker else _at_target(execution, result, context.at)
         # A time may have stamped it that has been set back since.
-        told = structs.replace(told, finished_us=min(told.finished_us, context.at))
-        if told.outcome is AttemptOutcome.LOST and context.level >= 4:
-            yield from lose_attempt(state, execution, context, told.error, reported=told)
+        reported = structs.replace(reported, finished_us=min(reported.finished_us, context.at))
+        if reported.outcome is AttemptOutcome.LOST and context.level >= 4:
+            yield from lose_attempt(state, execution, context, reported.error, reported=reported)
         else:
-            yield from conclude(state, execution, told, context)
+            yield from conclude(state, execution, reported, context)
     for place, said in enumerate(command.said, len(command.results)):
         execution = _reported(state, command.worker, said.execution_id, said.attempt, context)
         if execution is None:
