@@ -22,8 +22,6 @@ async def each(things: Iterable[T], do: Callable[[T], Awaitable[Any]], at_once: 
 
 
 class Loop:
-    """See the module."""
-
     def __init__(self) -> None:
         self._loop = asyncio.new_event_loop()
         self._started: set[asyncio.Task[Any]] = set()  # the loop itself holds none
@@ -39,14 +37,25 @@ class Loop:
         self._loop.call_soon_threadsafe(lambda: self._started.add(self._loop.create_task(work)))
 
     def close(self) -> None:
-        """Cancel what runs there, and give the loop back."""
-        self.run(self._cancelled())
+        """Cancel all tasks, close all connections and stop the loop."""
+        self.run(self._cancel_tasks())
+        self.run(self._abort_connections())
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
         self._loop.close()
 
-    async def _cancelled(self) -> None:
+    async def _cancel_tasks(self) -> None:
         while others := asyncio.all_tasks() - {asyncio.current_task()}:
             for one in others:
                 one.cancel()  # again, if a library took it for an error of its own
             await asyncio.wait(others, timeout=1)
+
+    async def _abort_connections(self) -> None:
+        """Close sockets that still wait for their peer, as in the closing handshake of TLS.
+
+        Otherwise the garbage collector warns about them in an unrelated test, which then fails.
+        """
+        for transport in list(self._loop._transports.values()):
+            transport.abort()
+        for _ in range(2):  # one iteration for the socket, and one for the TLS layer above it
+            await asyncio.sleep(0)
