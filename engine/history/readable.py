@@ -20,6 +20,8 @@ HIDDEN: Final = {
 """Sums over all namespaces: they are made anew from the rows that somebody sees."""
 SEEN: Final = (*(table.name for table in STORED), "week_profiles")
 """Tables of which somebody may see some rows."""
+COLUMNS: Final = {"job_versions": "*, rowid"}
+"""A view has no `rowid` unless it selects it. `profile_clocks.sql` needs this one."""
 
 
 class Readable(Protocol):
@@ -61,7 +63,8 @@ class VisibleHistory:
         self._whole = whole
         rows = {name: sight.rows(name) for name in SEEN}
         self._views = [
-            f"CREATE TEMP VIEW {name} AS SELECT * FROM h.main.{name} WHERE {condition}"  # noqa: S608  # our own text
+            f"CREATE TEMP VIEW {name} AS SELECT {COLUMNS.get(name, '*')} "  # noqa: S608  # our own text
+            f"FROM h.main.{name} WHERE {condition}"
             for name, condition in (rows | HIDDEN).items()
         ]
 
