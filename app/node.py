@@ -18,7 +18,6 @@ from app.assembly.replicated import Replicated
 from app.assembly.sending import Sending
 from app.assembly.serving import Serving
 from app.assembly.writing import Writing
-from app.auth.callers import PASSWORD
 from app.config import Config
 from app.current_jobs import CurrentJobs
 from app.descriptors import raise_limit, shared
@@ -30,6 +29,7 @@ from app.room_settings import registration
 from engine.core.clock import Clock
 from engine.core.supervisor import Supervisor, spawn
 from engine.core.wrong_clock import WrongClock
+from engine.guard.directory import PASSWORD
 from engine.raft.leadership import Leadership
 from engine.state.messages.cluster import CERTIFICATE_LEVEL, RegisterNode
 

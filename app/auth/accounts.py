@@ -5,11 +5,12 @@ from __future__ import annotations
 from typing import Final
 
 from app.auth.attempts import Attempts, Paused
-from app.auth.callers import PASSWORD, Callers
+from app.auth.callers import Callers
 from app.auth.passwords import Passwords
 from app.keyring import Keyring, Locked
 from engine.core.clock import Clock
 from engine.core.errors import NotReady
+from engine.guard.directory import PASSWORD
 
 _LABEL: Final = "user//{}.password"
 

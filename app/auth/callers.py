@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import hmac
 from collections.abc import Iterable
-from typing import Final
 
 from app.auth.chats import Chats
 from app.auth.jwks import Untrusted
@@ -18,12 +17,9 @@ from engine.core.clock import Clock
 from engine.core.ids import Instant
 from engine.guard.access import FULL
 from engine.guard.caller import ANONYMOUS, OF_KEYS, Caller
-from engine.guard.directory import KINDS, Directory, KnownKey
+from engine.guard.directory import KINDS, PASSWORD, Directory, KnownKey
 from engine.model.resource import Resource, key_of
 from engine.state.view import View
-
-PASSWORD: Final = "password"  # noqa: S105  # a field
-"""Where a person's resource has the sealed hash of it."""
 
 
 class Callers:
@@ -57,7 +53,6 @@ class Callers:
         self._clock = clock
         self.last_use = LastUse()
         self._known: tuple[int, dict[str, list[Resource]], Directory] | None = None
-        self._local: set[str] = set()
 
     @property
     def directory(self) -> Directory:
@@ -68,12 +63,8 @@ class Callers:
             if self._known is not None and self._known[1] == people:
                 self._known = changes, people, self._known[2]  # others changed, such as secrets
             else:
-                self._known = changes, people, Directory(people.__getitem__, self._groups)
-                self._local = {
-                    one.name.casefold()
-                    for one in people["user"]
-                    if PASSWORD in one.own or one.body.get("certificate")
-                }
+                made = Directory(people.__getitem__, self._groups, identity=self._view.identity)
+                self._known = changes, people, made
         return self._known[2]
 
     def by_key(self, text: str, address: str = "") -> Caller | None:
@@ -138,7 +129,7 @@ class Callers:
             return None
         # Without a password's proof it was begun by the identity provider, for whom the name of a
         # local account is somebody else's.
-        is_local = session.user.casefold() in self._local
+        is_local = session.user.casefold() in directory.local_names
         if session.proof != proof_of(self.password_of(session.user)) or (
             is_local and not session.proof
         ):
@@ -171,7 +162,7 @@ class Callers:
             return "locked"
         others = {ANONYMOUS, *(key for key, _ in self._keys)}
         others |= {node.node for node in self._view.nodes()}
-        taken = self._local | {one.casefold() for one in others}
+        taken = self.directory.local_names | {one.casefold() for one in others}
         return "taken" if name.casefold() in taken else ""
 
     def password_of(self, user: str) -> str:

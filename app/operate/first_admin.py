@@ -12,10 +12,10 @@ from typing import Final
 import structlog
 
 from app.auth.accounts import Accounts
-from app.auth.callers import PASSWORD
 from app.gate.resources import Resources
 from engine.core.errors import ChronosError
 from engine.core.ids import new_request_id
+from engine.guard.directory import PASSWORD
 from engine.model.kinds import KINDS
 from engine.state.view import View
 

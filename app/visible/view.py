@@ -52,6 +52,7 @@ SHARED: Final = frozenset(
         *("answer_to", "sent_under", "changes", "resource_changes", "applied_index", "changed"),
         *("epoch", "leader_node", "now_us", "clock", "set_back", "level", "older_than", "nodes"),
         *("calendars", "calendar", "last_import", "last_use", "ended_until"),
+        *("identity", "identities"),
         *("history_quotas", "weight", "audit_head", "audit_signed"),
         *("workers", "has_workers", "worker", "silent_workers", "is_taken", "forgotten_events"),
         *("heard_jobs", "register", "whereabouts", "barred", "run_elsewhere", "is_referenced"),

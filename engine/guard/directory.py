@@ -12,12 +12,14 @@ from engine.guard.places import places
 from engine.guard.roles import BUILT_IN, role_of
 from engine.model.kinds.key import KeySpec
 from engine.model.kinds.team import TeamSpec
-from engine.model.kinds.user import UserSpec
+from engine.model.kinds.user import Identity, UserSpec
 from engine.model.resource import Resource
 
 GRANTERS_MAX: Final = 3
 ACCESSES_MAX: Final = 10_000
 """So many people are remembered: an identity provider may know any number."""
+PASSWORD: Final = "password"  # noqa: S105  # a field
+"""Where a person's resource has the sealed hash of it."""
 _GRANTING: Final = Need("admin:users")
 
 
@@ -40,8 +42,10 @@ class Directory:
     Args:
         resources: those of a kind, by its name.
         groups: roles that groups of the identity provider give everywhere.
+        identity: looks up the last known groups of a name; pass `View.identity`.
 
     Attributes:
+        local_names: the case-folded names of users with a password or a certificate.
         certified: keys, and people by their names, by what their certificates say.
         chatting: people by their accounts in chats.
     """
@@ -50,7 +54,15 @@ class Directory:
         self,
         resources: Callable[[str], Iterable[Resource]],
         groups: Iterable[tuple[str, str]] = (),
+        *,
+        identity: Callable[[str], Identity | None],
     ):
+        self._identity = identity
+        self.local_names = {
+            user.name.casefold()
+            for user in resources("user")
+            if PASSWORD in user.own or user.body.get("certificate")
+        }
         own = {one.name: role_of(one.body) for one in resources("role")}
         self.roles = own | BUILT_IN
         self.users = {one.name: UserSpec.model_validate(one.body) for one in resources("user")}
@@ -65,7 +77,7 @@ class Directory:
                     self._roles_of_group[group].append((role, team.namespaces))
         for group, role in groups:
             self._roles_of_group[group].append((role, ()))
-        self._accesses: dict[tuple[str, frozenset[str], bool], Access] = {}
+        self._accesses: dict[tuple[str, frozenset[str], bool, str], Access] = {}
         self._accesses_of_keys: dict[KeySpec, Access] = {}
         specs = {one.name: KeySpec.model_validate(one.body) for one in resources("key")}
         self.keys = {
@@ -84,26 +96,43 @@ class Directory:
             for account in user.chat:
                 self.chatting[account].append(name)
 
-    def access(self, user: str, groups: Collection[str] = (), *, is_local: bool = True) -> Access:
+    def access(
+        self, user: str, groups: Collection[str] = (), *, is_local: bool = True, alias: str = ""
+    ) -> Access:
         """What a person may do who belongs to these groups of the identity provider.
 
         Who is not local owns nothing here: a key of theirs would serve the next of that name.
+        The roles and the lock of `alias` apply as well.
         """
-        key = (user, frozenset(groups), is_local)
+        key = (user, frozenset(groups), is_local, alias)
         known = self._accesses.get(key)
         if known is None:
-            spec = self.users.get(user, UserSpec())
+            specs = {name: self.users.get(name, UserSpec()) for name in (user, alias or user)}
+            is_enabled = all(spec.enabled for spec in specs.values())
             bindings = [
-                *((role, spec.namespaces) for role in spec.roles),
-                *self._roles_of_member.get(user, ()),
+                *((role, spec.namespaces) for spec in specs.values() for role in spec.roles),
+                *(binding for name in specs for binding in self._roles_of_member.get(name, ())),
                 *(one for group in groups for one in self._roles_of_group.get(group, ())),
             ]
             grants = [grant for role, where in bindings for grant in self._granted((role,), where)]
             person = user if is_local else ""
             if len(self._accesses) >= ACCESSES_MAX:
                 self._accesses.clear()
-            known = self._accesses[key] = Access(grants if spec.enabled else (), person=person)
+            known = self._accesses[key] = Access(grants if is_enabled else (), person=person)
         return known
+
+    def current_access(self, name: str) -> Access:
+        """What a user or service client may do now, for decisions made without their token.
+
+        It combines the user document, team memberships and the groups last presented. A locked or
+        unknown name has no permissions. For API keys, use `access_of_key`.
+        """
+        if name.casefold() in self.local_names:
+            return self.access(name)
+        identity = self._identity(name) or Identity()
+        # Only a service client has a colon in its name, and that name counts as a group.
+        groups = (name, *identity.groups) if ":" in name else identity.groups
+        return self.access(name, groups, is_local=False, alias=identity.alias)
 
     def known_groups(self, groups: Iterable[str]) -> tuple[str, ...]:
         """Those of some groups that give a role here; people may be in thousands of others."""

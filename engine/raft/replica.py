@@ -33,6 +33,7 @@ from engine.state.messages import (
     Rejected,
     Result,
 )
+from engine.state.messages.callers import IdentityRecorded
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
 from engine.state.snapshot import LEVEL_OF_FORMAT, decode_state, encode_state
 from engine.state.state import State
@@ -227,7 +228,7 @@ class Replica:
 
 
 _LISTS_JOBS = frozenset(event for event in EVENTS.values() if event.LISTS_JOBS)
-_RESOURCES = frozenset({ResourceSaved, ResourceDeleted})
+_RESOURCES = frozenset({ResourceSaved, ResourceDeleted, IdentityRecorded})
 
 
 def _to_wire(committed: Committed) -> _Pending:

@@ -22,6 +22,7 @@ from engine.model.execution import Execution, Status
 from engine.model.finding import Finding
 from engine.model.incident import Incident
 from engine.model.job import Job
+from engine.model.kinds.user import Identity
 from engine.model.model_card import ModelCard
 from engine.model.pause import Pause
 from engine.model.redrive import Redrive
@@ -107,6 +108,7 @@ class State:
     `by_name` has the jobs of each namespace by their name. `former` has versions of jobs that are
     not the latest any more, while open executions were sent by them, or `canaries` try the next.
     `last_uses` has when keys were used, `ended_sessions` until when sessions would have lasted.
+    `identities` has the single sign-on bindings and last known groups of callers, by name.
     `imports` is the index of the latest import of each label; `imports_floor` is the largest index
     of those that were forgotten, for which it answers. `models` has the versions of each kind and
     job, newest first; `trainings` since when people wait for one, by job, of all under "".
@@ -158,6 +160,7 @@ class State:
     incidents: dict[str, Incident] = field(default_factory=dict)
     last_uses: dict[str, Instant] = field(default_factory=dict)
     ended_sessions: dict[str, Instant] = field(default_factory=dict)
+    identities: dict[str, Identity] = field(default_factory=dict)
     shares: Shares = field(default_factory=Shares)
     circuits: dict[str, Circuit] = field(default_factory=dict)
     people: dict[str, str] = field(default_factory=dict)

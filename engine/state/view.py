@@ -31,6 +31,7 @@ from engine.model.finding import Finding
 from engine.model.incident import Incident
 from engine.model.job import AfterLastRun, Job, JobSpec
 from engine.model.kinds.namespace import HISTORY_BYTES
+from engine.model.kinds.user import Identity
 from engine.model.model_card import ModelCard
 from engine.model.pause import Pause, pause_of
 from engine.model.reach import Reach, reach_of
@@ -128,7 +129,7 @@ class View:
 
     @property
     def resource_changes(self) -> int:
-        """The same, of resources alone."""
+        """The same, of resources and single sign-on identities alone."""
         return self._resource_changes
 
     @property
@@ -691,6 +692,14 @@ class View:
     def ended_until(self, session: str) -> Instant:
         """Until when sessions would have lasted that somebody ended by this name; 0 if none."""
         return self._state.ended_sessions.get(session, 0)
+
+    def identity(self, name: str) -> Identity | None:
+        """The single sign-on binding and last known groups of a user or service client."""
+        return self._state.identities.get(name)
+
+    def identities(self) -> dict[str, Identity]:
+        """All single sign-on identities by name, oldest first."""
+        return self._state.identities.copy()
 
     def incidents(self) -> list[Incident]:
         """The incidents that are not forgotten, in the order in which they began."""

@@ -7,6 +7,8 @@ from typing import Annotated, ClassVar, Final
 
 from pydantic import AfterValidator, Field
 
+from engine.core.ids import Instant
+from engine.core.value import Record
 from engine.model.kinds import Spec, kind
 
 Roles = Annotated[
@@ -60,3 +62,21 @@ class UserSpec(Spec):
         ),
     ] = ()
     enabled: bool = True
+
+
+class Identity(Record, frozen=True, kw_only=True):
+    """The single sign-on binding and last known groups of a user or service client.
+
+    Attributes:
+        issuer: the issuer that `subject` belongs to.
+        subject: the user's immutable ID. Empty for service clients and for users not yet bound.
+        groups: the groups that gave a role when they were last presented, sorted.
+        issued_us: when the token that presented `groups` was issued.
+        alias: the user name that earlier releases gave a service client; its roles still apply.
+    """
+
+    issuer: str = ""
+    subject: str = ""
+    groups: tuple[str, ...] = ()
+    issued_us: Instant = 0
+    alias: str = ""

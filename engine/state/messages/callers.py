@@ -1,4 +1,4 @@
-"""Callers: when their keys were used, and which sessions they ended."""
+"""Callers: when their keys were used, which sessions they ended, and their identities."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Iterable
 
 from engine.core.ids import Instant
 from engine.guard.need import Known, Need
+from engine.model.kinds.user import Identity
 from engine.state.messages import Command, Event
 
 
@@ -48,3 +49,22 @@ class SessionEnded(Event, frozen=True, kw_only=True):
 
     session: str
     ends_us: Instant
+
+
+class RecordIdentity(Command, frozen=True, kw_only=True):
+    """Store a caller's single sign-on binding and groups, if `previous` is still what is stored."""
+
+    LEVEL = 4
+    FEATURE = "single sign-on bindings"
+    IS_AUTOMATIC = True
+
+    name: str
+    identity: Identity
+    previous: Identity | None = None
+
+
+class IdentityRecorded(Event, frozen=True, kw_only=True):
+    """A caller was bound, or presented different groups."""
+
+    name: str
+    identity: Identity

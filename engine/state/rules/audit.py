@@ -19,6 +19,7 @@ from engine.state.messages.audit import (
     PersonErased,
     SignAudit,
 )
+from engine.state.rules.callers import forget_identity
 from engine.state.rules.cluster import fenced
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import Erased, State
@@ -130,6 +131,7 @@ def erased(state: State, event: PersonErased) -> None:
     """Wherever the name stood as that of who did something, stands what the audit calls them."""
     name, person = event.name, event.person
     state.people.pop(name, None)
+    forget_identity(state, name)
     state.erased[person] = Erased(name, event.at)
     for field in ("jobs", "resources", "calendars", "pauses", "backfills", "redrives", "findings"):
         _rename(getattr(state, field), name, person)

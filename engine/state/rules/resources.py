@@ -29,6 +29,7 @@ from engine.state.messages.resources import (
     ResourceDeleted,
     ResourceSaved,
 )
+from engine.state.rules.callers import apply_user_edit, forget_identity
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.shares import set_quotas
 from engine.state.rules.subscriptions import LISTENERS, follow
@@ -154,6 +155,8 @@ def saved(state: State, event: ResourceSaved) -> None:
         set_quotas(state, event.resource)
     elif event.resource.kind in LISTENERS:
         follow(state, event.resource)
+    elif event.resource.kind == "user":
+        apply_user_edit(state, event.before, event.resource)
 
 
 @evolves(ResourceDeleted)
@@ -165,6 +168,8 @@ def deleted(state: State, event: ResourceDeleted) -> None:
         set_quotas(state, event.resource, gone=True)
     elif event.resource.kind in LISTENERS:
         follow(state, event.resource, gone=True)
+    elif event.resource.kind == "user":
+        forget_identity(state, event.resource.name)
     elif event.resource.kind == REPOSITORY:
         state.repositories.pop(event.resource.name, None)
     elif event.resource.kind == BACKUP:

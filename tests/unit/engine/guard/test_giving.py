@@ -65,7 +65,7 @@ def test_nobody_gets_more_than_the_giver_has(
     if key is not None:
         things[("key", "k")] = key
     there = There(things)
-    before = Directory(there.resources)
+    before = Directory(there.resources, identity={}.get)
     ann = before.access("ann")
     kind, name, body = change
     given_by_it = [one for one in gifts(there, kind, name, body) if one.to != "ann"]
@@ -74,7 +74,7 @@ def test_nobody_gets_more_than_the_giver_has(
     things.pop((kind, name), None)
     if body is not None:
         things[(kind, name)] = body
-    after = Directory(There(things).resources)
+    after = Directory(There(things).resources, identity={}.get)
     for permission in ASKED:
         had = ann.where(permission)
         for person in PEOPLE:
