@@ -50,11 +50,19 @@ def _add_derived_fields(
         document["last_used_at"] = rfc3339(services.callers.last_use_of(resource.key))
     elif kind.name == "user":
         document["has_password"] = bool(services.callers.password_of(resource.name))
+        document["sso_binding"] = _sso_binding(services, resource.name)
     elif kind.name == "bin":
         document["capture_path"] = BinSpec.address(resource)
     elif kind.name == "trigger":
         files, folders = document["files"], services.config.scheduler.watched_folders
         document["unwatched"] = bool(files) and not may_appear(files, folders)
+
+
+def _sso_binding(services: Services, user: str) -> Document | None:
+    identity = services.view.identity(user)
+    if identity is None or not identity.subject:
+        return None
+    return {"issuer": identity.issuer, "subject": identity.subject, "groups": identity.groups}
 
 
 def planned_change(services: Services, document: Document) -> Document:

@@ -90,7 +90,7 @@ class Serving:
             scalers=reaching.scalers,
         )
         self.sessions = Sessions(base.keyring, clock)
-        self.callers = Callers(config.auth, view, clock, self.sessions)
+        self.callers = Callers(config.auth, base.store, clock, self.sessions)
         accounts = Accounts(self.callers, base.keyring, clock)
         self.first_admin: FirstAdministrator | None = None
         if config.auth.type != "none" and not config.auth.keys:

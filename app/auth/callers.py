@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import hmac
 from collections.abc import Iterable
+from functools import cached_property
+from typing import TYPE_CHECKING
 
 from app.auth.chats import Chats
 from app.auth.jwks import Untrusted
@@ -19,7 +21,10 @@ from engine.guard.access import FULL
 from engine.guard.caller import ANONYMOUS, OF_KEYS, Caller
 from engine.guard.directory import KINDS, PASSWORD, Directory, KnownKey
 from engine.model.resource import Resource, key_of
-from engine.state.view import View
+from engine.raft.store import Store
+
+if TYPE_CHECKING:
+    from app.auth.bindings import Bindings
 
 
 class Callers:
@@ -27,7 +32,7 @@ class Callers:
 
     Args:
         settings: has keys that stand in the configuration; they may do everything.
-        view: has people, teams, roles and the keys of the cluster.
+        store: has people, teams, roles and the keys of the cluster.
         clock: says whether a key is still good.
         sessions: of people who logged in.
 
@@ -39,17 +44,18 @@ class Callers:
     def __init__(
         self,
         settings: AuthSettings,
-        view: View,
+        store: Store,
         clock: Clock,
         sessions: Sessions,
     ):
         self.sessions = sessions
         self.oidc = OpenId(settings.oidc, sessions.keyring, clock)
-        self.chats = Chats(view, sessions.keyring, clock)
+        self.chats = Chats(store.view, sessions.keyring, clock)
         roles = settings.oidc.roles
         self._groups = [(group, role) for role, groups in roles.items() for group in groups]
         self._keys = [(key.name, key.key.encode()) for key in settings.keys]
-        self._view = view
+        self._store = store
+        self._view = store.view
         self._clock = clock
         self.last_use = LastUse()
         self._known: tuple[int, dict[str, list[Resource]], Directory] | None = None
@@ -66,6 +72,13 @@ class Callers:
                 made = Directory(people.__getitem__, self._groups, identity=self._view.identity)
                 self._known = changes, people, made
         return self._known[2]
+
+    @cached_property
+    def bindings(self) -> Bindings:
+        """Maps the users and clients of identity providers to accounts; loaded at first use."""
+        from app.auth.bindings import Bindings
+
+        return Bindings(self._store, self._clock, lambda: self.directory, self.refusal_of)
 
     def by_key(self, text: str, address: str = "") -> Caller | None:
         """Whoever a text stands for; None where it stands for nobody now."""
@@ -137,19 +150,24 @@ class Callers:
         access = directory.access(session.user, session.groups, is_local=bool(session.proof))
         return Caller(session.user, access, address, directory.granters)
 
+    async def record_groups(self, text: str) -> None:
+        """Store the groups of an accepted credential, if it is a single sign-on session."""
+        session = self.sessions.read(text) if self.oidc.login else None
+        if session is not None and not session.proof:
+            await self.bindings.record_session(session)
+
     async def by_token(self, text: str, address: str = "") -> Caller:
         """Whoever a JWT of an outside issuer stands for.
 
         Raises:
             Untrusted: it is not good, or of somebody who is not let in.
         """
-        person = await self.oidc.tokens.read(text)
-        if refusal := self.refusal_of(person.name):
-            raise Untrusted(f"is not good here: {WHY[refusal]}")
+        account = await self.bindings.admit(await self.oidc.tokens.read(text))
+        if account.refusal:
+            raise Untrusted(f"is refused: {WHY[account.refusal]}")
         directory = self.directory
-        groups = directory.known_groups(person.groups)
-        access = directory.access(person.name, groups, is_local=False)
-        return Caller(person.name, access, address, directory.granters)
+        access = directory.access(account.name, account.groups, is_local=False, alias=account.alias)
+        return Caller(account.name, access, address, directory.granters)
 
     def refusal_of(self, name: str) -> str:
         """Why whom the identity provider calls so is not let in, as a code of `WHY`; else empty.

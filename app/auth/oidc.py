@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 
 from app.auth.jwks import Issuer
 from app.auth.oidc_login import Login, digest_of
-from app.auth.oidc_tokens import Person, Tokens
+from app.auth.oidc_tokens import Principal, Tokens
 from app.auth.sealed import Sealed
 from app.config import OidcSettings
 from app.keyring import Keyring
@@ -39,15 +39,15 @@ class OpenId:
         if settings.issuer:
             self.login = Login(settings, issuers[settings.issuer], self._sealed)
 
-    async def code_for(self, person: Person, challenge: str) -> str:
+    async def code_for(self, name: str, groups: tuple[str, ...], challenge: str) -> str:
         """What whoever set a challenge gets a session for, once and within a minute.
 
         Raises:
             NotReady: too few nodes could be given the key.
         """
-        return await self._sealed.write(_LABEL, [*person, challenge], CODE_US)
+        return await self._sealed.write(_LABEL, [name, groups, challenge], CODE_US)
 
-    def person_of(self, code: str, verifier: str) -> Person | None:
+    def person_of(self, code: str, verifier: str) -> Principal | None:
         """Whom a code stands for; None where it is over, or the challenge was another's.
 
         Another node would take it again, but only from who has had the session already.
@@ -60,4 +60,4 @@ class OpenId:
         if digest in self._taken:
             return None
         self._taken[digest] = now + CODE_US
-        return Person(str(found[0]), tuple(found[1]))
+        return Principal(str(found[0]), tuple(found[1]))

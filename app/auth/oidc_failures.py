@@ -11,4 +11,13 @@ WHY: Final = {
     "away": "The identity provider does not answer. Local accounts and keys still work.",
     "taken": "Your name belongs to a local account here. Log in with its password.",
     "locked": "An administrator has locked this account.",
+    "bound": (
+        "Your name belongs to a different account at the identity provider. If that account was "
+        "yours, ask an administrator to reset the single sign-on binding of the user."
+    ),
+    "overage": (
+        "The identity provider left your groups out because there are too many (groups overage), "
+        "so you have no role. Ask an administrator to use app roles, or to send only the groups "
+        "assigned to the application."
+    ),
 }

@@ -18,7 +18,7 @@ import httpx
 import structlog
 
 from app.auth.jwks import Away, Issuer, Json, Untrusted, fetch_json
-from app.auth.oidc_tokens import Person, groups_in, person_of
+from app.auth.oidc_tokens import Principal, groups_in, person_of
 from app.auth.sealed import Sealed
 from app.config import OidcSettings
 from engine.core.clock import SECOND_US
@@ -104,7 +104,7 @@ class Login:
 
     async def end(
         self, said: Mapping[str, str], cookies: Mapping[str, str]
-    ) -> tuple[Person, Asker]:
+    ) -> tuple[Principal, Asker]:
         """Who came back, and who wants to know.
 
         Args:
@@ -158,7 +158,7 @@ class Login:
                 form["client_secret"] = own.client_secret
         return await _asked("POST", str(endpoints["token_endpoint"]), data=form, auth=auth)
 
-    async def _person(self, endpoints: Json, tokens: Json, nonce: str) -> Person:
+    async def _person(self, endpoints: Json, tokens: Json, nonce: str) -> Principal:
         """Whom the ID token names, with what the provider tells of them besides."""
         own = self._settings
         token = str(tokens.get("id_token"))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from functools import reduce
 from typing import Any, Final, NamedTuple
 
@@ -11,10 +12,12 @@ import jwt
 from app.auth.jwks import Issuer, Json, Untrusted
 from app.config import IssuerSettings, OidcSettings
 from engine.core.clock import SECOND_US
+from engine.core.ids import Instant
 
 OF_CLIENTS: Final = "client:"
 """Begins the name of a program that the provider knows."""
 NAME_LENGTH_MAX: Final = 200
+SUBJECT_LENGTH_MAX: Final = 255
 _USUAL: Final = ("preferred_username", "email", "sub")
 _ACCESS: Final = ("at+jwt", "application/at+jwt")
 """What says in a header that a token gives access."""
@@ -22,11 +25,25 @@ _OF_LOGIN: Final = frozenset({"nonce", "at_hash", "c_hash", "events"})
 """Claims that say who logged in or out, to the program that had asked."""
 
 
-class Person(NamedTuple):
-    """Who it is: a person, or a program, whose name has a colon as no person's has."""
+class Principal(NamedTuple):
+    """The person or service client that a token describes; only a client's name has a colon.
+
+    Attributes:
+        subject: a person's immutable ID at `issuer`. Empty for a client, whose name is its ID.
+        is_named: false for a person whose token has no name besides the subject.
+        issued_us: when the token was issued; 0 if it does not say.
+        alias: the user name that earlier releases gave this client.
+        has_groups_overage: whether the provider left out the groups because they are too many.
+    """
 
     name: str
     groups: tuple[str, ...] = ()
+    issuer: str = ""
+    subject: str = ""
+    is_named: bool = False
+    issued_us: Instant = 0
+    alias: str = ""
+    has_groups_overage: bool = False
 
 
 class Tokens:
@@ -42,7 +59,7 @@ class Tokens:
         self._issuers = issuers
         self._others = {one.issuer: one for one in settings.issuers}
 
-    async def read(self, token: str) -> Person:
+    async def read(self, token: str) -> Principal:
         """Whom a token stands for.
 
         Raises:
@@ -60,25 +77,85 @@ class Tokens:
         return _of_other(claims, other) if other else program_or_person(claims, own)
 
 
-def program_or_person(claims: Json, settings: OidcSettings) -> Person:
+def program_or_person(claims: Json, settings: OidcSettings) -> Principal:
     """Whom an access token of the provider itself stands for."""
-    client = claims.get("client_id", claims.get("azp"))
-    if claims["sub"] != client:
-        return person_of(claims, settings)
+    client, alias = claims.get("client_id", claims.get("azp")), ""
+    if claims["sub"] != client:  # RFC 9068 makes them equal for a client; most vendors do not
+        client = client or claims.get("cid") or claims.get("appid")
+        if not isinstance(client, str) or not _is_service_token(claims, client):
+            return person_of(claims, settings)
+        with suppress(Untrusted):
+            alias = person_of(claims, settings).name
     name = OF_CLIENTS + _checked(client)
-    return Person(name, (name, *_own_groups(claims, settings)))
+    groups = (name, *_own_groups(claims, settings))
+    return _principal(claims, name, groups, settings.groups_claim)._replace(alias=alias)
 
 
-def person_of(claims: Json, settings: OidcSettings) -> Person:
+def _is_service_token(claims: Json, client: str) -> bool:
+    """Whether a vendor's claims say that a client got the token for itself, without a user.
+
+    A user's token names its client too, and users may be able to choose their names. So each test
+    includes a claim that only the provider controls.
+    """
+    subject = claims["sub"]
+    # `idtyp` is optional. Without it, only an application's `sub` equals its `oid`.
+    is_application = "tid" in claims and subject == claims.get("oid")
+    is_entra = "scp" not in claims and claims.get("idtyp", is_application and "app") == "app"
+    is_okta = subject == claims.get("cid") and "uid" not in claims
+    # Auth0's RFC 9068 profile has no `gty`; the subjects of its users begin with a connection.
+    grant = claims.get("gty", "client-credentials")
+    is_auth0 = (
+        "cid" not in claims and subject == f"{client}@clients" and grant == "client-credentials"
+    )
+    # Keycloak adds `client_id` (once `clientId`) and `clientHost` for service accounts.
+    username = claims.get("preferred_username")
+    is_keycloak = (
+        claims.get("typ") == "Bearer"
+        and client == claims.get("client_id", claims.get("clientId"))
+        and (
+            username == f"service-account-{client.lower()}" if username else "clientHost" in claims
+        )
+    )
+    return is_entra or is_okta or is_auth0 or is_keycloak
+
+
+def person_of(claims: Json, settings: OidcSettings) -> Principal:
     """The person that the provider speaks of.
 
     Raises:
-        Untrusted: no claim has a name that a person can have.
+        Untrusted: no claim has a name that a person can have, or the subject is missing.
     """
     name = name_in(claims, settings.name_claim)
     if ":" in name:
         raise Untrusted(f"names {name[:60]!r}, and only programs have a colon in their name")
-    return Person(name, _own_groups(claims, settings))
+    claim = settings.subject_claim or _subject_claim(claims, name)
+    subject = claims.get(claim)
+    if not isinstance(subject, str) or not 0 < len(subject) <= SUBJECT_LENGTH_MAX:
+        raise Untrusted(f"has no usable user ID in {claim}; see auth.oidc.subject_claim")
+    person = _principal(claims, name, _own_groups(claims, settings), settings.groups_claim)
+    is_named = name != subject or name in (claims.get("preferred_username"), claims.get("email"))
+    return person._replace(subject=subject, is_named=is_named)
+
+
+def _subject_claim(claims: Json, name: str) -> str:
+    """The claim whose value is the same in all ID tokens and access tokens of a user."""
+    if "cid" in claims and "uid" in claims:
+        return "uid"  # in Okta's access tokens, `sub` is the login name
+    if "tid" in claims and "oid" in claims and name != claims["sub"]:
+        return "oid"  # Entra's `sub` differs per application, so it serves only as its own name
+    return "sub"
+
+
+def _principal(claims: Json, name: str, groups: tuple[str, ...], groups_claim: str) -> Principal:
+    elsewhere = _inside(claims.get("_claim_names"), groups_claim)
+    is_omitted = elsewhere or (groups_claim == "groups" and claims.get("hasgroups"))
+    return Principal(
+        name,
+        groups,
+        issuer=claims["iss"],
+        issued_us=max(int(claims.get("iat", claims.get("nbf", 0))), 0) * SECOND_US,
+        has_groups_overage=bool(is_omitted) and groups_claim not in claims,
+    )
 
 
 def name_in(claims: Json, claim: str = "") -> str:
@@ -112,11 +189,11 @@ def groups_in(claims: Json, claim: str) -> tuple[str, ...]:
     return tuple(filter(_is_text, listed)) if isinstance(listed, list) else ()
 
 
-def _of_other(claims: Json, issuer: IssuerSettings) -> Person:
+def _of_other(claims: Json, issuer: IssuerSettings) -> Principal:
     """Names and groups of another issuer are never those of the provider."""
     name = f"{issuer.name}:{name_in(claims, issuer.name_claim)}"
-    groups = groups_in(claims, issuer.groups_claim)
-    return Person(name, (name, *(f"{issuer.name}:{group}" for group in groups)))
+    groups = (f"{issuer.name}:{group}" for group in groups_in(claims, issuer.groups_claim))
+    return _principal(claims, name, (name, *groups), issuer.groups_claim)
 
 
 def _own_groups(claims: Json, settings: OidcSettings) -> tuple[str, ...]:

@@ -67,6 +67,7 @@ class OidcSettings(Section):
     client_secret_file: Path | None = None
     scopes: Names = ("openid", "profile", "email")
     name_claim: str = ""
+    subject_claim: str = ""
     groups_claim: str = "groups"
     roles: dict[str, tuple[str, ...]] = Field(default_factory=dict)
     audiences: Names = ()

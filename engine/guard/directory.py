@@ -48,6 +48,7 @@ class Directory:
         local_names: the case-folded names of users with a password or a certificate.
         certified: keys, and people by their names, by what their certificates say.
         chatting: people by their accounts in chats.
+        names_by_subject: the users that an administrator bound to each subject.
     """
 
     def __init__(
@@ -90,7 +91,10 @@ class Directory:
             if spec.certificate:
                 self.certified[spec.certificate].append(KnownKey(name, "", spec))
         self.chatting: dict[str, list[str]] = defaultdict(list)
+        self.names_by_subject: dict[str, list[str]] = defaultdict(list)
         for name, user in self.users.items():
+            if user.sso_subject:
+                self.names_by_subject[user.sso_subject].append(name)
             if user.certificate:
                 self.certified[user.certificate].append(name)
             for account in user.chat:
@@ -133,6 +137,10 @@ class Directory:
         # Only a service client has a colon in its name, and that name counts as a group.
         groups = (name, *identity.groups) if ":" in name else identity.groups
         return self.access(name, groups, is_local=False, alias=identity.alias)
+
+    def has_user(self, name: str) -> bool:
+        """Whether a name has a user document, or a role in a team."""
+        return name in self.users or name in self._roles_of_member
 
     def known_groups(self, groups: Iterable[str]) -> tuple[str, ...]:
         """Those of some groups that give a role here; people may be in thousands of others."""

@@ -17,6 +17,7 @@ from engine.model.resource import key_of
 
 GIVING: Final = Need("admin:roles")
 """Who has it gives what they like."""
+_SSO_FIELDS: Final = ("sso_subject", "sso_binding_version")
 
 
 class Binding(NamedTuple):
@@ -58,7 +59,8 @@ def gifts(
         name: of what is changed.
         after: its body; None where it goes.
         own: passwords or hashes that it gets: who knows a text has all that it opens, and so
-            has whoever holds the certificate, or the account in a chat, that it names.
+            has whoever holds the certificate, or the account in a chat, that it names, and
+            whoever is bound to it at the identity provider.
     """
     if kind not in _BINDINGS:
         return
@@ -71,6 +73,9 @@ def gifts(
         is_opened = True
     if {*(after or {}).get("chat", ())} - {*(stored.body.get("chat", ()) if stored else ())}:
         is_opened = True
+    if kind == "user" and after is not None:
+        old = stored.body if stored else {}
+        is_opened |= any(after.get(field) != old.get(field) for field in _SSO_FIELDS)
     if kind == "user" and stored and (after or {}).get("enabled", True):
         # Who is not there is not locked either: teams and groups name them all the same.
         is_opened |= not stored.body.get("enabled", True)

@@ -183,7 +183,7 @@ class Door:
         self.desk = WorkerDesk(self.gate.proposer, view, self.clock, opener.secret)
         self.replica.subscribe(self.desk.take)
         sessions = Sessions(self.keyring, self.clock)
-        callers = Callers(self.config.auth, self.store.view, self.clock, sessions)
+        callers = Callers(self.config.auth, self.store, self.clock, sessions)
         plans = Fetcher(opener.connection, data_dir / "plans")
         self.planner = Planner(view, self.gate, self.clock, plans, self.history)
         self.studio = Studio(data_dir, "chronos-1", self.clock, view=view, keyring=self.keyring)

@@ -24,6 +24,8 @@ PEOPLE = {
     "ann": {"preferred_username": "ann", "email": "ann@example.org", "groups": ["ops", "chess"]},
     "bob": {"preferred_username": "bob", "groups": []},
     "eve": {"preferred_username": "root", "groups": ["ops"]},
+    "another-ann": {"preferred_username": "ann", "groups": []},
+    "joiner": {"preferred_username": "joiner", "_claim_names": {"groups": "src1"}},
 }
 
 

@@ -119,7 +119,9 @@ class Authenticate:
     async def _known(self, text: str, address: str) -> tuple[Caller | None, Problem]:
         """Who shows a key, a session or a JWT; and what is wrong where that is nobody."""
         caller = self._callers.by_key(text, address)
-        if caller is None and text.count(".") == JWT_DOTS:
+        if caller is not None:
+            await self._callers.record_groups(text)
+        elif text.count(".") == JWT_DOTS:
             try:
                 caller = await self._callers.by_token(text, address)
             except Untrusted as error:

@@ -110,14 +110,14 @@ async def end(request: Request) -> Response:
 async def _ended(request: Request, login: Login) -> Response:
     callers = node_services(request).callers
     person, asker = await login.end(request.query_params, request.cookies)
-    if refusal := callers.refusal_of(person.name):
-        raise Failed(refusal, asker.return_to, f"for {person.name}")
-    known = person._replace(groups=callers.directory.known_groups(person.groups))
-    code = await callers.oidc.code_for(known, asker.challenge)
-    log.info("a person came from the identity provider", user=person.name, groups=known.groups)
+    user = await callers.bindings.admit(person)
+    if user.refusal:
+        raise Failed(user.refusal, asker.return_to, f"for {user.name}")
+    code = await callers.oidc.code_for(user.name, user.groups, asker.challenge)
+    log.info("a person came from the identity provider", user=user.name, groups=user.groups)
     if asker.return_to:
         return _sent_back(asker.return_to, code=code)
-    return page(f"You are {person.name}", _TYPED, f"<code>{code}</code>")
+    return page(f"You are {user.name}", _TYPED, f"<code>{code}</code>")
 
 
 @router.post(SESSION)

@@ -21,6 +21,14 @@ class Shapes(NamedTuple):
     all: Any
 
 
+class SsoBinding(Shape):
+    """The account at the identity provider that a user is bound to."""
+
+    issuer: str
+    subject: str
+    groups: list[str] = Field(description="The groups last presented that give a role.")
+
+
 BESIDE: Final[dict[str, dict[str, Any]]] = {
     "key": {"last_used_at": (str | None, Field(description="On other nodes, minutes ago."))},
     "trigger": {
@@ -29,7 +37,10 @@ BESIDE: Final[dict[str, dict[str, Any]]] = {
     "bin": {
         "capture_path": (str, Field(description="Where any node takes requests for it; a secret."))
     },
-    "user": {"has_password": (bool, Field(description="Whether it is a local account."))},
+    "user": {
+        "has_password": (bool, Field(description="Whether it is a local account.")),
+        "sso_binding": (SsoBinding | None, Field(description="Null until the first SSO login.")),
+    },
 }
 """What answers say of some kinds besides; `app/api/routes/resources.py` finds it out."""
 

@@ -29,7 +29,7 @@ READ_ONLY: Final = (
     "updated_by",
     "set_by",
     "used_by",
-    *("last_used_at", "has_password", "unwatched", "capture_path"),
+    *("last_used_at", "has_password", "sso_binding", "unwatched", "capture_path"),
 )
 """What an answer carries beside; it may be sent back, and is not read."""
 

@@ -61,6 +61,23 @@ class UserSpec(Spec):
             "chat tells who is not known there what to write here.",
         ),
     ] = ()
+    sso_subject: Annotated[
+        str,
+        Field(
+            max_length=255,
+            description="The user's ID at the identity provider. If it is empty, the user is bound "
+            "to the ID that first logs in with this name.",
+        ),
+    ] = ""
+    sso_binding_version: Annotated[
+        int,
+        Field(
+            ge=0,
+            le=1_000_000_000,
+            description="Increase it to reset the binding, so that the next login with this name "
+            "is bound.",
+        ),
+    ] = 0
     enabled: bool = True
 
 
@@ -70,6 +87,7 @@ class Identity(Record, frozen=True, kw_only=True):
     Attributes:
         issuer: the issuer that `subject` belongs to.
         subject: the user's immutable ID. Empty for service clients and for users not yet bound.
+        is_named: whether the name is more than the subject itself, and so survives a rename.
         groups: the groups that gave a role when they were last presented, sorted.
         issued_us: when the token that presented `groups` was issued.
         alias: the user name that earlier releases gave a service client; its roles still apply.
@@ -77,6 +95,7 @@ class Identity(Record, frozen=True, kw_only=True):
 
     issuer: str = ""
     subject: str = ""
+    is_named: bool = False
     groups: tuple[str, ...] = ()
     issued_us: Instant = 0
     alias: str = ""

@@ -16,7 +16,11 @@ from engine.model.resource import Resource, key_of
 from engine.state.messages import Command, Event
 from engine.state.reading import Reading
 
-LEVEL_4_FIELDS: Final = {"rule": ("remind_every",), "trigger": ("settle",)}
+LEVEL_4_FIELDS: Final = {
+    "rule": ("remind_every",),
+    "trigger": ("settle",),
+    "user": ("sso_subject", "sso_binding_version"),
+}
 """By kind, the fields that older nodes would ignore."""
 
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from msgspec import structs
+
 from engine.model.resource import Resource, key_of
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.callers import (
@@ -86,11 +88,10 @@ def _evict_one(state: State) -> None:
 
 def forget_identity(state: State, name: str) -> None:
     """Drop the binding and groups of a name, including a service client's use of it as alias."""
-    state.identities = {
-        key: identity
-        for key, identity in state.identities.items()
-        if name not in (key, identity.alias)
-    }
+    state.identities.pop(name, None)
+    for client, identity in state.identities.items():
+        if identity.alias == name:
+            state.identities[client] = structs.replace(identity, alias="")
 
 
 def apply_user_edit(state: State, before: Resource | None, user: Resource) -> None:

@@ -152,6 +152,13 @@ async def test_nobody_becomes_a_local_account_by_bearing_its_name(opened: Opened
     assert (await client.get(whoami, headers=bearer(session))).status_code == 401
 
 
+async def test_a_login_is_refused_for_a_reused_name_or_a_groups_overage(opened: Opened) -> None:
+    _, client = opened
+    assert "code" in said(await come_back(client, "ann"))
+    assert said(await come_back(client, "another-ann")) == {"error": "bound"}
+    assert "app roles" in (await come_back(client, "joiner", "")).text
+
+
 async def test_a_locked_person_stays_out(opened: Opened) -> None:
     _, client = opened
     for who, name in {"ann": "ann", "carl@example.org": "carl@example.org"}.items():
