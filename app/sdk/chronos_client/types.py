@@ -7107,6 +7107,15 @@ class SshPatch(TypedDict):
     output: NotRequired[int | None]
 
 
+class SsoBinding(TypedDict):
+    """The account at the identity provider that a user is bound to."""
+
+    issuer: str
+    subject: str
+    groups: list[str]
+    """The groups last presented that give a role."""
+
+
 class Statement(TypedDict):
     """The SQL that answers a question, to be read, changed and run; it was not run."""
 
@@ -8162,9 +8171,17 @@ class User(TypedDict):
     """From which accounts they command Chronos, such as slack:T0123/U0456. The chat tells who
     is not known there what to write here.
     """
+    sso_subject: NotRequired[str]
+    """The user's ID at the identity provider. If it is empty, the user is bound to the ID that
+    first logs in with this name.
+    """
+    sso_binding_version: NotRequired[int]
+    """Increase it to reset the binding, so that the next login with this name is bound."""
     enabled: NotRequired[bool]
     has_password: bool
     """Whether it is a local account."""
+    sso_binding: SsoBinding | None
+    """Null until the first SSO login."""
 
 
 class UserRequest(TypedDict):
@@ -8186,6 +8203,12 @@ class UserRequest(TypedDict):
     """From which accounts they command Chronos, such as slack:T0123/U0456. The chat tells who
     is not known there what to write here.
     """
+    sso_subject: NotRequired[str]
+    """The user's ID at the identity provider. If it is empty, the user is bound to the ID that
+    first logs in with this name.
+    """
+    sso_binding_version: NotRequired[int]
+    """Increase it to reset the binding, so that the next login with this name is bound."""
     enabled: NotRequired[bool]
 
 
@@ -8199,6 +8222,8 @@ class UserRequestPatch(TypedDict):
     namespaces: NotRequired[list[str] | None]
     certificate: NotRequired[str | None]
     chat: NotRequired[list[str] | None]
+    sso_subject: NotRequired[str | None]
+    sso_binding_version: NotRequired[int | None]
     enabled: NotRequired[bool | None]
 
 
