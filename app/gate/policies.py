@@ -85,11 +85,7 @@ class Policies:
         problems: list[Problem] = []
         denied: list[Violation] = []
         for after, before, place in changes:
-            denials, warnings = policies.judge(after, now)
-            if before is not None and (denials or warnings):
-                known = {one.key for found in policies.judge(before, now) for one in found}
-                denials = [one for one in denials if one.key not in known]
-                warnings = [one for one in warnings if one.key not in known]
+            denials, warnings = policies.judge_change(after, before, now)
             problems += [_problem(one, place) for one in denials]
             denied += denials
             gathered = WARNED.get()

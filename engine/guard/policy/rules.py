@@ -215,6 +215,19 @@ class Policies:
                 (denials if denies else warnings).append(found)
         return denials, warnings
 
+    def judge_change(
+        self, after: Subject, before: Subject | None, at: Instant
+    ) -> tuple[list[Violation], list[Violation]]:
+        """The same as `judge`, without the violations that `before` had already."""
+        denials, warnings = self.judge(after, at)
+        if before is None or not (denials or warnings):
+            return denials, warnings
+        known = {violation.key for found in self.judge(before, at) for violation in found}
+        return (
+            [violation for violation in denials if violation.key not in known],
+            [violation for violation in warnings if violation.key not in known],
+        )
+
     def broken(self, subject: Subject) -> list[tuple[Policy, Violation]]:
         """What of a document breaks which of them, whenever they hold and whatever is excepted."""
         tests = self._about(subject)
