@@ -17,6 +17,7 @@ from app.health import (
     clock_alarms,
     missing_workers,
     silent_worker_alarms,
+    suspension_alarms,
     time_alarm,
     wait_alarms,
 )
@@ -121,6 +122,7 @@ class Control:
                 *time_alarm(self.clock.now_us(), self.view.now_us),
                 *missing_workers(self.view, self.clock.now_us()),
                 *silent_worker_alarms(self.view),
+                *suspension_alarms(self.view),
                 *self.keyring.alarms(cluster.node_id),
                 *wait_alarms(self.view, self.clock.now_us(), self.config.scheduler.wait_alarm_us),
                 *self.audit_keeper.alarms(),

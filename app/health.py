@@ -14,6 +14,7 @@ from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
 from engine.core.ids import Instant
 from engine.history.store import History
+from engine.model.ownership import SUSPENSION_ALARM
 from engine.raft.pysync.disk import NO_DESCRIPTOR
 from engine.raft.pysync.node import RaftNode
 from engine.scheduler.time_keeper import BEHIND_US
@@ -150,6 +151,12 @@ def wait_alarms(view: View, now_us: Instant, limit_us: int) -> Iterator[str]:
             f"runs wait unusually long for {subject}: {waits[subject]} waiting for more than "
             f"{format_duration(limit_us)}; see chronosctl execution list --status pending"
         )
+
+
+def suspension_alarms(view: View) -> Iterator[str]:
+    """An alarm while jobs or resources are suspended. It names none, as anyone may read it."""
+    if count := len(view.suspensions()):
+        yield f"{SUSPENSION_ALARM}: {count} affected; see chronosctl owner list --suspended"
 
 
 async def disk_works(folder: Path) -> None:

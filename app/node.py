@@ -74,7 +74,9 @@ class Node:
         self.id, self.raft, self.history = base.id, base.raft, base.history
         self._sending = sending = Sending(base, share.targets)
         self._writing = writing = Writing(base, sending)
-        self._planning = planning = Planning(base, sending, lambda: self._serving.control)
+        self._planning = planning = Planning(
+            base, sending, lambda: self._serving.control, lambda: self._serving.owners
+        )
         self._reaching = reaching = Reaching(base, sending, writing, planning.scheduler)
         work = planning.work(writing.beside | reaching.beside)
         self._leadership = Leadership(base.id, base.store, writing.hold.before(work.run))

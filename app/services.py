@@ -9,6 +9,7 @@ from analytics.reports.document import Report
 from app.audit.attempts import Attempts
 from app.auth.accounts import Accounts
 from app.auth.callers import Callers
+from app.auth.owners import Owners
 from app.config import Config
 from app.fleet.calls import Dialer
 from app.fleet.states import FleetStates
@@ -154,6 +155,7 @@ class Services:
     config: Config
     clock: Clock
     callers: Callers
+    owners: Owners
     accounts: Accounts
     gate: Gate
     view: View

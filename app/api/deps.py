@@ -158,7 +158,7 @@ def shown_job(services: Services, job: Job) -> Document:
     view = services.view
     last = view.last_run(job.id)
     pause = view.pause_at(job, services.clock.now_us())
-    return job_document(
+    document = job_document(
         job,
         next_us=view.next_run(job),
         last_us=last.scheduled_us if last else None,
@@ -169,6 +169,9 @@ def shown_job(services: Services, job: Job) -> Document:
         "ping": f"/ping/{key}" if (key := key_of(job)) else None,
         "waited_for_by": [f"{one.namespace}/{one.name}" for one in view.waited_for_by(job.id)],
     }
+    if reason := view.suspension(job.id):
+        document["suspended_reason"] = reason
+    return document
 
 
 def _shown_canary(canary: Canary) -> Document:

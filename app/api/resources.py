@@ -36,6 +36,8 @@ def shown_resource(
 ) -> Document:
     """A resource as the public sees it, with what no document says; `users` as of `users_of`."""
     document = kind.document(resource) | {"used_by": users.get(resource.key, [])}
+    if reason := services.view.suspension(resource.key):
+        document["suspended_reason"] = reason
     try:
         _add_derived_fields(services, kind, resource, document)
     except Exception:  # one resource must not break the list, and must remain deletable

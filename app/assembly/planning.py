@@ -9,6 +9,7 @@ import structlog
 
 from app.assembly.replicated import Replicated
 from app.assembly.sending import Sending
+from app.auth.owners import Owners
 from app.notify.mentions import Mentions
 from app.notify.notifier import Notifier
 from app.notify.watcher import Watcher
@@ -17,6 +18,7 @@ from app.operate.canaries import CanaryKeeper
 from app.operate.deliveries import Deliveries
 from app.operate.forecaster import Forecaster
 from app.operate.leader_work import LeaderWork
+from app.operate.owner_monitor import OwnerMonitor
 from app.operate.spending import Spending
 from app.operate.spent_jobs import SpentJobs
 from app.operate.trainer import Trainer
@@ -45,12 +47,19 @@ class Planning:
         base: the log and its history.
         sending: what brings attempts to their targets.
         control: the node as a whole, once it is put together.
+        owners: the permissions of owners, likewise.
 
     Attributes:
         subscribers: take each batch of facts, beside the scheduler.
     """
 
-    def __init__(self, base: Replicated, sending: Sending, control: Callable[[], NodeControl]):
+    def __init__(
+        self,
+        base: Replicated,
+        sending: Sending,
+        control: Callable[[], NodeControl],
+        owners: Callable[[], Owners],
+    ):
         config, node, store, clock = base.config, base.id, base.store, base.clock
         self._base, self._sending = base, sending
         self.scheduler = Scheduler(
@@ -111,6 +120,7 @@ class Planning:
             "leases": leases.run,
             "canaries": CanaryKeeper(node, store, base.history, clock).run,
             "finished-jobs": SpentJobs(node, store).run,
+            "owners": OwnerMonitor(node, store, clock, owners, base.epoch).run,
             "notifier": notifier.run,
             "mentions": Mentions(
                 node, store, clock, sending.sender, config.notifications.console_url

@@ -11,6 +11,7 @@ from app.assembly.sending import Sending
 from app.assembly.writing import Writing
 from app.auth.accounts import Accounts
 from app.auth.callers import Callers
+from app.auth.owners import Owners
 from app.auth.sessions import Sessions
 from app.control import Control
 from app.datadir import ADMIN_PASSWORD
@@ -91,6 +92,7 @@ class Serving:
         )
         self.sessions = Sessions(base.keyring, clock)
         self.callers = Callers(config.auth, base.store, clock, self.sessions)
+        self.owners = Owners(config.auth, self.callers, view, clock)
         accounts = Accounts(self.callers, base.keyring, clock)
         self.first_admin: FirstAdministrator | None = None
         if config.auth.type != "none" and not config.auth.keys:
@@ -130,6 +132,7 @@ class Serving:
             config=config,
             clock=clock,
             callers=self.callers,
+            owners=self.owners,
             accounts=accounts,
             gate=writing.gate,
             view=view,

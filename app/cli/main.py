@@ -107,6 +107,7 @@ GROUPS: Final = {
     "Govern": {
         "auth": "access.app",
         "key": "keys.app",
+        "owner": "owners.app",
         "quota": "shares.quotas",
         "semaphore": "shares.semaphores",
         "policy": "policies.app",

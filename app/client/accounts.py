@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from app.client.transport import Json, Transport
 
 
@@ -42,6 +44,22 @@ class AccountCalls(Transport):
         """Give somebody a role in the namespaces of a team; None takes it away."""
         changes = {"members": {user: role}}
         return self._write("PATCH", f"/api/v1/teams/{team}", changes, key=idempotency_key)
+
+    def owned_resources(self, *, owner: str = "", suspended: bool = False) -> Json:
+        """The jobs and resources that act with their owner's permissions: `{resources, total}`."""
+        return self._get("/api/v1/owners", {"owner": owner or None, "suspended": suspended or None})
+
+    def transfer_ownership(
+        self,
+        to: str,
+        *,
+        resources: Sequence[str] = (),
+        previous: str = "",
+        idempotency_key: str | None = None,
+    ) -> Json:
+        """Give the named resources, or all of the `previous` owner's, to a new owner."""
+        body = {"to": to, "resources": list(resources), "from": previous}
+        return self._write("POST", "/api/v1/owners/-/transfer", body, key=idempotency_key)
 
     def change_resource(
         self, plural: str, ref: str, changes: Json, *, idempotency_key: str | None = None

@@ -11,7 +11,7 @@ SET_BY_CHRONOS: Final = frozenset(
     {
         *("id", "version", "created_at", "updated_at", "updated_by"),
         *("next_run", "last_run", "last_status", "ping", "waited_for_by"),
-        *("words", "next", "clock_change", "effect", "paused", "canary"),
+        *("words", "next", "clock_change", "effect", "paused", "canary", "suspended_reason"),
     }
 )
 """What of a job's document nobody writes."""

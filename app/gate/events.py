@@ -234,7 +234,8 @@ class Events:
                 try:
                     if (intake := intakes.get(one.name)) is None:
                         intake = intakes[one.name] = self._intake(one, now)
-                    found = self._schemas.fault(event) or _ask(one, intake, event, text)
+                    refusal = self._view.suspension(one.resource.key) or self._schemas.fault(event)
+                    found = refusal or _ask(one, intake, event, text)
                 except Exception as error:
                     report_item_failure("trigger", one.name, error)
                     intake, found = one.intake, f"the trigger failed: {describe_error(error)}"

@@ -28,6 +28,7 @@ from app.gate.level import ClusterLevel
 from app.gate.log_clock import LogClock
 from app.gate.models import Models
 from app.gate.moved_secrets import MovedSecrets
+from app.gate.ownerships import Ownerships
 from app.gate.pauses import Pauses
 from app.gate.pings import Pings
 from app.gate.policies import Policies
@@ -114,6 +115,7 @@ class Gate:
         self.imports = Imports(proposer, view, find_imported)
         self.templates = Templates(proposer)
         self.saved_queries = SavedQueries(proposer)
+        self.ownerships = Ownerships(proposer)
         self.findings = Findings(proposer)
         self.incidents = Incidents(proposer)
         self.models = Models(proposer)

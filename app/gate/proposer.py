@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from app.gate.destinations import check_destinations
 from app.gate.level import ClusterLevel
-from app.gate.refused import Refused, forbidden, refused
+from app.gate.refused import Refused, forbidden, refused, suspended
 from engine.core.ids import part_of, sent_under
 from engine.guard.caller import Caller, behind
 from engine.guard.giving import GIVING, lacking
@@ -118,6 +118,8 @@ class Proposer:
         job = self._store.view.job(asked.job_id)
         if job is not None and job.spec.runs_elsewhere:
             raise Refused("CONFLICT", f"{job.name} runs elsewhere, and only reports here")
+        if job is not None and (reason := self._store.view.suspension(job.id)):
+            raise suspended(job.name, reason)
 
     async def propose(self, command: Command, actor: str, request_id: str) -> Any:
         """The value that the machine accepted a command with.

@@ -52,6 +52,12 @@ def forbidden(caller: str, need: Need, what: str = "do this", *, anywhere: bool 
     return _for_want_of(need, Refused("FORBIDDEN", message, (problem,)))
 
 
+def suspended(name: str, reason: str) -> Refused:
+    """The refusal to use a job or resource that is suspended for `reason`."""
+    hint = "restore the permission, or have an administrator run chronosctl owner transfer"
+    return Refused("CONFLICT", f"{name} is {reason}", (Problem("owner", reason, hint),))
+
+
 def _for_want_of(need: Need, refusal: Refused) -> Refused:
     refusal.need = need
     return refusal

@@ -69,7 +69,7 @@ class Offers:
     def _is_synced(self, one: Resource) -> bool:
         """Whether what differs can only have been changed here."""
         synced = self._view.synced(one.name)
-        is_on = one.body.get("enabled", True)
+        is_on = self._view.is_active(one)
         return bool(is_on and synced.commit == synced.tried and not synced.fault)
 
     def _mark(self, one: Resource) -> tuple[str, dict[str, Held]]:

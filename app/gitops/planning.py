@@ -13,7 +13,6 @@ from msgspec import structs
 from app.gate.gate import Gate
 from app.gate.policies import WARNED
 from app.gate.refused import Refused
-from app.gitops.caller import caller_of
 from app.gitops.faults import describe_ignored, placed
 from app.gitops.fetcher import Fetcher, ref_of
 from app.gitops.plan import Plan, Thing, known_files, plan_of, version_of
@@ -24,6 +23,7 @@ from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, new_request_id
 from engine.guard.caller import Caller
 from engine.guard.policy.rules import Violation
+from engine.guard.repository import caller_of
 from engine.history.readable import Readable
 from engine.model.dependencies import circle_through, circle_words
 from engine.model.document import job_document

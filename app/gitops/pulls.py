@@ -90,7 +90,7 @@ class PullPlans:
                 yield f"pull requests of the repository {name} get no plan: {fault}"
 
     def _is_due(self, one: Resource) -> bool:
-        if not (one.body.get("enabled", True) and one.body.get("forge")):
+        if not (self._view.is_active(one) and one.body.get("forge")):
             self._faults.pop(one.name, None)
             return False
         looked_us, state = self._looked.get(one.name, (0, None))

@@ -12,7 +12,6 @@ from msgspec import structs
 
 from app.gate.gate import Gate
 from app.gate.refused import Refused
-from app.gitops.caller import caller_of
 from app.gitops.faults import placed, words
 from app.gitops.fetcher import Fetcher
 from app.gitops.plan import Plan, Thing, drifted, known_files, plan_of, version_of
@@ -23,6 +22,7 @@ from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, InvalidDocument, NotReady, OutcomeUnknown
 from engine.core.ids import Instant, new_request_id
 from engine.dispatch.secrets import OpenConnection
+from engine.guard.repository import caller_of
 from engine.model.job_references import creation_order
 from engine.model.kinds import KINDS
 from engine.model.kinds.repository import RepositorySpec
@@ -78,7 +78,7 @@ class Repositories:
         while True:
             for one in self._store.view.resources(REPOSITORY):
                 try:
-                    if one.body.get("enabled", True):
+                    if self._store.view.is_active(one):
                         await self._sync_if_due(one)
                 except (NotReady, OutcomeUnknown) as error:
                     log.warning("sync status not recorded", repository=one.name, error=str(error))

@@ -53,6 +53,8 @@ def rules_of(view: View) -> list[Rule]:
     """All that are enabled."""
     written = []
     for rule in view.resources("rule"):
+        if view.suspension(rule.key):
+            continue
         with contained("alert rule", rule.key):
             written.append(Rule(rule.key, rule.namespace, RuleSpec.model_validate(rule.body)))
     enabled = [rule for rule in written if rule.spec.enabled]

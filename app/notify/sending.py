@@ -21,6 +21,7 @@ from engine.dispatch.hiding import without_values
 from engine.model.incident import AlertKind, Incident, Message, News
 from engine.model.job import Document
 from engine.model.kinds.channel import EVERYBODYS
+from engine.model.ownership import SUSPENSION_ALARM
 from engine.state.view import View
 
 JOBS_SHOWN: Final = 10
@@ -130,7 +131,11 @@ class Sender:
         Raises:
             Undelivered: it has not, or there is no such channel any more.
         """
-        self.carry(message.channel, self.note(incident, message))
+        note = self.note(incident, message)
+        if incident.kind is AlertKind.ALARM and incident.title == SUSPENSION_ALARM:
+            self._deliver(message.channel, note)  # or alerts could stop without anyone noticing
+        else:
+            self.carry(message.channel, note)
 
     def has(self, channel: str) -> bool:
         """Whether there is a channel of that key."""
@@ -138,6 +143,11 @@ class Sender:
 
     def carry(self, channel: str, note: Note) -> None:
         """Send a note to a channel by its key; as `send`."""
+        if reason := self._view.suspension(channel):
+            raise Undelivered(f"the channel is {reason}")
+        self._deliver(channel, note)
+
+    def _deliver(self, channel: str, note: Note) -> None:
         resource = self._view.resource(channel)
         if resource is None:
             raise Undelivered("the channel was deleted", is_final=True)

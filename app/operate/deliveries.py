@@ -119,7 +119,7 @@ class Deliveries:
         wanted = {}
         for one in self._store.view.resources("subscription"):
             known = self._store.view.delivered(one.key)
-            if known is None or not one.body.get("enabled", True):
+            if known is None or not self._store.view.is_active(one):
                 continue
             made = (one.created_us, one.version, *self._connection(one))
             wanted[Key(one.key, made, known.turn, False)] = one, known

@@ -147,7 +147,8 @@ class Experiments:
         """How an experiment is by now."""
         now, spec = self._clock.now_us(), spec_of(one)
         if trial.verdict != RUNS:
-            return await self._begun(one, spec, now) if is_due(spec, trial, now) else trial
+            begins = is_due(spec, trial, now) and not self._store.view.suspension(one.key)
+            return await self._begun(one, spec, now) if begins else trial
         jobs = [job.id for job in watched_jobs(self._store.view, one)]
         during = await asyncio.to_thread(measured, self._history, jobs, trial.begun_us, now)
         reason = _broken(spec, during)

@@ -118,6 +118,8 @@ class NewFiles:
             except OSError as error:  # harmless: a new trigger of that name does not load it
                 log.warning("file trigger checkpoint not deleted", trigger=key, error=str(error))
         for trigger in triggers:
+            if self._view.suspension(trigger.key):  # its new files are reported when it resumes
+                continue
             with contained("trigger", f"{trigger.namespace}/{trigger.name}"):
                 try:
                     await self._poll(trigger)

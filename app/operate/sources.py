@@ -67,7 +67,7 @@ class Sources:
     def _triggers(self) -> Iterator[Resource]:
         """Those that are on."""
         for one in self._reading.view.resources("trigger"):
-            if one.body.get("enabled", True):
+            if self._reading.view.is_active(one):
                 yield one
 
     async def _listen(self) -> None:

@@ -191,6 +191,8 @@ class KedaServer:
         found = self._view.resource(key_of(SCALER, place, short))
         if found is None or not access.permits(Need(f"{SCALER}:read", place)):
             raise Refusal(grpc.StatusCode.NOT_FOUND, f"there is no scaler {place}/{short}")
+        if reason := self._view.suspension(found.key):
+            raise Refusal(grpc.StatusCode.FAILED_PRECONDITION, f"{place}/{short} is {reason}")
         return found
 
 

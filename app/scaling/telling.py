@@ -79,7 +79,7 @@ class Telling:
 
     async def _apply(self, scaler: Resource, now: Instant) -> None:
         key, spec = scaler.key, scope_of(scaler).spec
-        if not spec.enabled or not (spec.connection or spec.url):
+        if not self._view.is_active(scaler) or not (spec.connection or spec.url):
             self.told.pop(key, None)
             return
         decision = await asyncio.to_thread(self._decider.decide, scaler, now)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from heapq import nsmallest
 from operator import itemgetter
 from typing import Any, Final
@@ -24,6 +24,7 @@ from engine.model.incident import Incident
 from engine.model.job import Job
 from engine.model.kinds import KINDS
 from engine.model.model_card import ModelCard
+from engine.model.ownership import Ownership
 from engine.model.pause import Pause, ScopeKind
 from engine.model.reach import Reach
 from engine.model.redrive import Redrive
@@ -59,6 +60,7 @@ SHARED: Final = frozenset(
         *("fires", "fires_of", "jobs", "jobs_by_name", "replace_state"),
         *("held_at", "denial_at", "next_run", "runs_from", "asked", "shared_out"),
         *("is_step_blocked", "deadlock", "has_queued_runs", "long_waits", "enclosing_runs"),
+        *("job_changes", "denial_of_change", "is_active", "delegations"),
     }
 )
 """What is the cluster's, everybody's, or made of what is said here."""
@@ -319,6 +321,23 @@ class VisibleView(View):
         """As in `View`."""
         found = self._whole.resource(key)
         return found if found is not None and self._shows_resource(found) else None
+
+    def _shows_owner(self, key: str) -> bool:
+        return self.resource(key) is not None or self._shows(key)
+
+    def ownerships(self) -> dict[str, Ownership]:
+        """As in `View`."""
+        owned = self._whole.ownerships().items()
+        return {key: ownership for key, ownership in owned if self._shows_owner(key)}
+
+    def suspensions(self) -> Mapping[str, str]:
+        """As in `View`."""
+        reasons = self._whole.suspensions().items()
+        return {key: reason for key, reason in reasons if self._shows_owner(key)}
+
+    def suspension(self, key: str) -> str:
+        """As in `View`."""
+        return self._whole.suspension(key) if self._shows_owner(key) else ""
 
     def delivered(self, subscription: str) -> Delivered | None:
         """As in `View`."""

@@ -38,7 +38,7 @@ WHOLE: Final = frozenset({"webhook.auth"})
 _NOT_COMPARED: Final = frozenset(
     {
         *("id", "version", "created_at", "updated_at", "updated_by", "generation"),
-        *("next_run", "last_run", "last_status", "ping", "waited_for_by"),
+        *("next_run", "last_run", "last_status", "ping", "waited_for_by", "suspended_reason"),
         *("name", "namespace", "enabled"),  # chosen for the job, not by its template
     }
 )

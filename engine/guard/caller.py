@@ -7,7 +7,7 @@ from typing import Final
 
 from engine.guard.access import FULL, Access
 from engine.guard.need import Known
-from engine.model.resource import key_of
+from engine.model.resource import Resource, key_of
 
 OF_KEYS: Final = "key:"
 """Begins the name of a key of the cluster, as no person's does."""
@@ -56,7 +56,12 @@ def behind(known: Known, name: str) -> str:
 
     So nobody approves by a key of theirs what they wrote themselves.
     """
+    return person_behind(known.resource, name)
+
+
+def person_behind(find_resource: Callable[[str], Resource | None], name: str) -> str:
+    """The same as `behind`, for callers that have only the resources."""
     if not name.startswith(OF_KEYS):
         return str(name)
-    key = known.resource(key_of("key", "", name.removeprefix(OF_KEYS)))
+    key = find_resource(key_of("key", "", name.removeprefix(OF_KEYS)))
     return str(key.body.get("owner") or name) if key else ""

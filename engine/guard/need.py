@@ -45,6 +45,14 @@ class Known(Protocol):
         """A job by its id."""
         ...
 
+    def asked(self, job: Job, version: int = 0) -> Job:
+        """The job in the version that its canary would replace; the job itself without a canary."""
+        ...
+
+    def delegations(self, key: str) -> Iterable[Need]:
+        """The delegated permissions of a job or resource."""
+        ...
+
     def execution(self, execution_id: str) -> Execution | None:
         """An open execution."""
         ...
@@ -123,8 +131,12 @@ def of_target(spec: JobSpec, before: JobSpec | None = None) -> Iterator[Need]:
             had_it = before is not None and name in known and before.namespace != namespace
             if namespace != spec.namespace and not had_it:
                 yield Need(permission, namespace)
-    # A job that moves names the secrets of another namespace by the same text.
-    if before is not None and before.calls_like(spec) and before.secrets == spec.secrets:
+    # When a job moves, the same text names the secrets and connections of another namespace.
+    if (
+        before is not None
+        and before.calls_like(spec)
+        and (before.namespace, before.secrets) == (spec.namespace, spec.secrets)
+    ):
         return
     for name in spec.secrets:
         if in_vault(name):  # which says itself whose jobs it is for

@@ -18,6 +18,7 @@ from engine.model.resource import Resource
 from engine.state.messages import Committed, Event
 from engine.state.messages.audit import Attempt, AttemptsNoted, AuditSigned
 from engine.state.messages.jobs import JobCreated, JobDeleted, JobSwitched, JobUpdated
+from engine.state.messages.owners import OwnershipTransferred
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
 from engine.state.reading import Reading
 
@@ -84,6 +85,8 @@ def _changes(event: Event) -> Iterator[Change]:
         yield from _of_resource(event.before, event.resource)
     elif isinstance(event, ResourceDeleted):
         yield from _of_resource(event.resource, None)
+    elif isinstance(event, OwnershipTransferred):
+        yield {"of": event.name, "field": "owner", "before": event.previous, "after": event.owner}
     elif _SAID.intersection(event.KINDS):
         said = event.shown(Reading(0, "", lambda _: None)).get("text", "")
         if said:

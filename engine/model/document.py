@@ -60,7 +60,15 @@ SEMAPHORES_MAX = 20
 MULTIPLIER_MAX = 10.0
 
 READ_ONLY = ("id", "version", "created_at", "updated_at", "updated_by", "next_run", "last_run")
-_READ_ONLY_EXTRA = ("last_status", "generation", "paused", "ping", "waited_for_by", "canary")
+_READ_ONLY_EXTRA = (
+    "last_status",
+    "generation",
+    "paused",
+    "ping",
+    "waited_for_by",
+    "canary",
+    "suspended_reason",
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

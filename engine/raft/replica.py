@@ -33,7 +33,9 @@ from engine.state.messages import (
     Rejected,
     Result,
 )
+from engine.state.messages.audit import PersonErased
 from engine.state.messages.callers import IdentityRecorded
+from engine.state.messages.owners import OwnershipChanged, OwnershipTransferred
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
 from engine.state.snapshot import LEVEL_OF_FORMAT, decode_state, encode_state
 from engine.state.state import State
@@ -228,7 +230,12 @@ class Replica:
 
 
 _LISTS_JOBS = frozenset(event for event in EVENTS.values() if event.LISTS_JOBS)
-_RESOURCES = frozenset({ResourceSaved, ResourceDeleted, IdentityRecorded})
+_RESOURCES = frozenset(
+    {
+        *(ResourceSaved, ResourceDeleted, IdentityRecorded, PersonErased),
+        *(OwnershipChanged, OwnershipTransferred),
+    }
+)
 
 
 def _to_wire(committed: Committed) -> _Pending:

@@ -80,7 +80,7 @@ class Agenda:
         self._regions = regions
         self._queue = DueQueue(view)
         book = Book(view.resources, lambda: view.resource_changes)
-        self._policies = RunPolicies(book, self._queue.soonest_first)
+        self._policies = RunPolicies(book, self._queue.soonest_first, view.suspensions)
         self.workflows = StepsDue(view)
         self._lines: dict[JobId, Line] = {}
         self._watch = ClockWatch(clock)

@@ -21,11 +21,12 @@ from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.event_batch import EventBatch
 from engine.model.expression import Faulty
-from engine.model.inputs import takes_values, with_values
+from engine.model.inputs import takes_values
 from engine.model.job import QUEUED_RUNS_MAX, Concurrency, Job
 from engine.model.workflow import graph_of
 from engine.raft.batches import RejectedItem, propose_batch
 from engine.raft.store import Store
+from engine.scheduler.inputs import allowed_change
 from engine.state.messages import Committed
 from engine.state.messages.events import EventsTaken, ReadyBatch, StartBatches
 from engine.state.messages.executions import ExecutionEnded
@@ -135,12 +136,14 @@ class DueBatches:
         return None
 
 
-def ready(found: Iterable[tuple[Job | None, EventBatch]]) -> tuple[ReadyBatch, ...]:
+def ready(
+    view: View, found: Iterable[tuple[Job | None, EventBatch]], now: Instant
+) -> tuple[ReadyBatch, ...]:
     """The batches with what their runs send."""
     batches = []
     for job, batch in found:
         try:
-            prepared = _ready(job, batch)
+            prepared = _ready(view, job, batch, now)
         except Exception as error:
             prepared = _failed(ReadyBatch(batch.id, len(batch.events)), error)
         batches.append(prepared._replace(version=job.version if job else 0))
@@ -154,8 +157,10 @@ def _failed(batch: ReadyBatch, error: Exception) -> ReadyBatch:
     return batch._replace(change=None, inputs=None, error=reason)
 
 
-def _ready(job: Job | None, batch: EventBatch) -> ReadyBatch:
+def _ready(view: View, job: Job | None, batch: EventBatch, now: Instant) -> ReadyBatch:
     count = len(batch.events)
+    if reason := view.suspension(batch.trigger):
+        return ReadyBatch(batch.id, count, error=f"the trigger is {reason}")
     if job is not None and job.spec.runs_elsewhere:
         return ReadyBatch(batch.id, count, error="the job runs elsewhere, and only reports here")
     if job is None or not (job.spec.is_workflow or takes_values(job.spec)):
@@ -167,7 +172,7 @@ def _ready(job: Job | None, batch: EventBatch) -> ReadyBatch:
         inputs = {name: value for name, value in known.items() if name in taken}
         return ReadyBatch(batch.id, count, inputs=inputs)
     try:
-        change = with_values(job.spec, {"event": events[-1], "events": events})
+        change = allowed_change(view, job, {"event": events[-1], "events": events}, now)
     except Faulty as error:
         return ReadyBatch(batch.id, count, error=f"the event does not fit the job: {error}")
     return ReadyBatch(batch.id, count, change)
@@ -228,11 +233,13 @@ class EventRuns:
 
     async def _start_some(self) -> bool:
         """Start what is due now; whether any did."""
-        found = self._due.take(self._store.now_us())
+        now = self._store.now_us()
+        found = self._due.take(now)
         if not found:
             return False
         try:
-            if rejected := await self._propose(await asyncio.to_thread(ready, found)):
+            batches = await asyncio.to_thread(ready, self._store.view, found, now)
+            if rejected := await self._propose(batches):
                 await self._propose(tuple(_failed(batch, cause) for batch, cause in rejected))
         except ChronosError as error:
             # Each starts once: proposing again what may be applied already is harmless.

@@ -21,7 +21,7 @@ from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.policy.runs import RunPolicies
 from engine.model.execution import Change
 from engine.model.expression import Faulty, as_text, evaluate
-from engine.model.inputs import resolved, with_values
+from engine.model.inputs import resolved
 from engine.model.job import Concurrency, Job
 from engine.model.selecting import governing_workflows
 from engine.model.targets.workflow import (
@@ -40,6 +40,7 @@ from engine.model.workflow import (
     step_job,
     step_job_id,
 )
+from engine.scheduler.inputs import allowed_change
 from engine.scheduler.step_values import StepValues
 from engine.state.broadcast import matching_workers
 from engine.state.flows import ITEMS_MAX, Items, Progress
@@ -283,11 +284,12 @@ class _Plan:
     ) -> tuple[Change | None, dict[str, Any]]:
         """What a step's run is given: its request with values, or inputs of its own."""
         if is_own(node):
-            return with_values(job.spec, known), {}
+            return allowed_change(self._view, job, known, self._now), {}
         inputs = resolved(OtherJob.model_validate(node.config).inputs, known)
         if job.spec.is_workflow:
             return None, inputs
-        return with_values(job.spec, {**known, "inputs": inputs}) if inputs else None, {}
+        values = {**known, "inputs": inputs}
+        return allowed_change(self._view, job, values, self._now) if inputs else None, {}
 
     # ---- what they know -------------------------------------------------------------------------
 

@@ -24,6 +24,7 @@ from engine.model.incident import Incident
 from engine.model.job import Job
 from engine.model.kinds.user import Identity
 from engine.model.model_card import ModelCard
+from engine.model.ownership import Ownership
 from engine.model.pause import Pause
 from engine.model.redrive import Redrive
 from engine.model.resource import Resource
@@ -120,7 +121,8 @@ class State:
     resumed workflow runs to the runs that resumed them.
     `run_by` indexes workflows by the `namespace/name` of each job that their steps run. Like
     `by_name`, it is rebuilt when a snapshot is read. `node_starts` and `cluster_started_us` hold
-    the latest starts, and are updated only while there are `@reboot` jobs.
+    the latest starts, and are updated only while there are `@reboot` jobs. `ownerships` has the
+    owners of what uses delegated permissions, by job id or resource key.
     """
 
     format: int = 2
@@ -181,6 +183,7 @@ class State:
     level: int = 0
     node_starts: dict[str, NodeStarted] = field(default_factory=dict)
     cluster_started_us: Instant = 0
+    ownerships: dict[str, Ownership] = field(default_factory=dict)
 
     def long_ago(self, age_us: int) -> Instant:
         """Before when things are so old; never, while the time may be wrong.

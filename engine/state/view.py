@@ -6,7 +6,7 @@ hands out frozen values or copies.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager
 from heapq import nsmallest
 from itertools import islice
@@ -17,6 +17,8 @@ from engine.core.ids import ExecutionId, Instant, JobId, RequestId
 from engine.core.version import LEVEL, RELEASED_LEVEL
 from engine.federation.register import Register
 from engine.federation.whereabouts import Whereabouts
+from engine.guard.delegation import job_delegations, resource_delegations
+from engine.guard.need import Need
 from engine.guard.places import EVERYWHERE, Places
 from engine.guard.policy.book import Book
 from engine.guard.policy.runs import Denial, RunPolicies
@@ -33,6 +35,7 @@ from engine.model.job import AfterLastRun, Job, JobSpec
 from engine.model.kinds.namespace import HISTORY_BYTES
 from engine.model.kinds.user import Identity
 from engine.model.model_card import ModelCard
+from engine.model.ownership import Ownership
 from engine.model.pause import Pause, pause_of
 from engine.model.reach import Reach, reach_of
 from engine.model.redrive import Redrive
@@ -97,7 +100,9 @@ class View:
         self._changes = 0
         self._resource_changes = 0
         self._closures: dict[str, tuple[Calendar, Closures]] = {}
-        self._policies = RunPolicies(Book(self.resources, lambda: self.resource_changes))
+        self._suspensions: tuple[int, Mapping[str, str]] = -1, {}
+        book = Book(self.resources, lambda: self.resource_changes)
+        self._policies = RunPolicies(book, suspensions=self.suspensions)
         self.replicated = Replicated(lambda: self._state, lock)
         self.whereabouts = Whereabouts(
             self.resources, lambda: self.resource_changes, lambda: self.register.value
@@ -131,6 +136,11 @@ class View:
     def resource_changes(self) -> int:
         """The same, of resources and single sign-on identities alone."""
         return self._resource_changes
+
+    @property
+    def job_changes(self) -> int:
+        """The same, of jobs alone."""
+        return self._edition
 
     @property
     def applied_index(self) -> int:
@@ -326,6 +336,10 @@ class View:
         if not self._policies:
             return None
         return pause_of(self._policies.denials(job, instant, instant), job, instant)
+
+    def denial_of_change(self, job: Job, changed: Job, instant: Instant) -> str:
+        """Why policies forbid one run to send a changed request; empty if they do not."""
+        return self._policies.denial_of_change(job, changed, instant)
 
     def held_at(self, job: Job, instant: Instant) -> Pause | None:
         """What keeps a job from running at a fire time: a pause, or a policy that denies it."""
@@ -684,6 +698,34 @@ class View:
     def resource(self, key: str) -> Resource | None:
         """The resource of that key; see `key_of`."""
         return self._state.resources.get(key)
+
+    def ownerships(self) -> dict[str, Ownership]:
+        """The owners of what uses delegated permissions, by job id or resource key; a copy."""
+        return self._state.ownerships.copy()
+
+    def suspensions(self) -> Mapping[str, str]:
+        """Why jobs and resources are suspended, by job id or resource key."""
+        if self._suspensions[0] != (changes := self._resource_changes):
+            owned = self._state.ownerships.copy().items()
+            self._suspensions = changes, {key: one.suspension for key, one in owned if one.missing}
+        return self._suspensions[1]
+
+    def suspension(self, key: str) -> str:
+        """Why a job or resource is suspended; empty if it is not."""
+        ownership = self._state.ownerships.get(key)
+        return ownership.suspension if ownership else ""
+
+    def is_active(self, resource: Resource) -> bool:
+        """Whether a resource may act: it is neither disabled nor suspended."""
+        return bool(resource.body.get("enabled", True)) and not self.suspension(resource.key)
+
+    def delegations(self, key: str) -> list[Need]:
+        """The delegated permissions of a resource, or of all versions of a job that are in use."""
+        if (resource := self.resource(key)) is not None:
+            return list(resource_delegations(resource, self))
+        job = self.job(key)
+        versions = (job, *self._state.former.get(job.id, ())) if job else ()
+        return [need for version in versions for need in job_delegations(version.spec, self)]
 
     def last_use(self, key: str) -> Instant | None:
         """When the key of a resource was used last, a few minutes late."""

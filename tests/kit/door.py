@@ -16,6 +16,7 @@ from app.api.main import create_app
 from app.audit.attempts import Attempts, on_forbidden
 from app.auth.accounts import Accounts
 from app.auth.callers import Callers
+from app.auth.owners import Owners
 from app.auth.sessions import Sessions
 from app.config import Config, load_config
 from app.datadir import KEYS
@@ -191,6 +192,7 @@ class Door:
             config=self.config,
             clock=self.clock,
             callers=callers,
+            owners=Owners(self.config.auth, callers, view, self.clock),
             accounts=Accounts(callers, self.keyring, self.clock),
             gate=self.gate,
             view=self.store.view,

@@ -36,7 +36,8 @@ async def create_nightly(client):
 def advance(door):
     """Do the leader's work until only targets are awaited; return their requests by job name."""
     store, view = door.store, door.store.view
-    policies = RunPolicies(Book(view.resources, lambda: view.resource_changes))
+    book = Book(view.resources, lambda: view.resource_changes)
+    policies = RunPolicies(book, suspensions=view.suspensions)
     while True:
         due = StepsDue(view)
         due.rebuild()

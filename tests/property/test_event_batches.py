@@ -75,7 +75,7 @@ class Cluster:
         view = View(self.log.state, threading.Lock())
         due = DueBatches(view)
         due.rebuild()
-        found = ready(due.take(self.log.now))
+        found = ready(view, due.take(self.log.now), self.log.now)
         self.log.ok(StartBatches(epoch=self.log.state.epoch, batches=found))
 
     def restart(self) -> None:

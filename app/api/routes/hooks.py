@@ -13,6 +13,7 @@ from app.api.deps import node_services
 from app.api.problems import Refusal, answer, not_found
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.sent_events import ReceivedEvents
+from app.gate.refused import suspended
 from engine.core.clock import rfc3339
 from engine.core.ids import new_request_id
 from engine.model.event import EVENT_BYTES_MAX, event_of
@@ -29,7 +30,7 @@ _TAKES: Final[dict[str, Any]] = {
 @router.post(
     "/hooks/{namespace}/{name}",
     status_code=202,
-    responses=documents(202, Envelope[ReceivedEvents], 400, 401, 404, 413, 429, 503),
+    responses=documents(202, Envelope[ReceivedEvents], 400, 401, 404, 409, 413, 429, 503),
     openapi_extra=_TAKES,
 )
 async def take_hook(request: Request, namespace: str, name: str) -> Response:
@@ -55,6 +56,8 @@ async def take_hook(request: Request, namespace: str, name: str) -> Response:
     if not SENDERS[sender].is_signed(secret, hook, now):
         reason = f"it is not signed as {sender} does it with this trigger's secret, or too old"
         raise Refusal("UNAUTHENTICATED", reason)
+    if suspension := services.view.suspension(key):
+        raise suspended(name, suspension)  # so that the sender can deliver it again
     if sender == "slack" and (challenge := challenge_of(hook)):
         return PlainTextResponse(challenge)
     said = hook_event(sender, hook)

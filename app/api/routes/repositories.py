@@ -85,11 +85,12 @@ def _with_fields(services: Services, one: Resource) -> Document:
 
 def _shown(services: Services, one: Resource) -> Document:
     synced = services.view.synced(one.name)
+    fault = services.view.suspension(one.key) or synced.fault
     if not one.body.get("enabled", True):
         state = "off"
     elif synced.removing:
         state = "asking"
-    elif synced.fault:
+    elif fault:
         state = "failing"
     else:
         state = "synced" if synced.commit else "new"
@@ -101,7 +102,7 @@ def _shown(services: Services, one: Resource) -> Document:
         "commit": synced.commit,
         "synced_at": rfc3339(synced.synced_us or None),
         "tried": synced.tried,
-        "fault": synced.fault,
+        "fault": fault,
         "things": len(synced.things),
         "removing": list(synced.removing),
         "ignored": describe_ignored(synced.ignored)[:IGNORED_SHOWN],

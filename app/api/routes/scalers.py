@@ -16,7 +16,8 @@ from app.api.resources import find_resource
 from app.api.routing import ApiRouter
 from app.api.schemas.capacity import ScalerStates, ScalerStatus
 from app.api.schemas.envelope import Envelope, documents
-from app.scaling.deciding import scope_of
+from app.gate.refused import suspended
+from app.scaling.deciding import Decision, scope_of
 from app.services import Services
 from engine.core.errors import NotReady
 from engine.model.job import Document
@@ -40,10 +41,12 @@ async def list_scaler_states(request: Request) -> Response:
     return fetched(request, {"scalers": found, "total": len(found)})
 
 
-@router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[ScalerStatus], 404))
+@router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[ScalerStatus], 404, 409))
 async def scaler_status(request: Request, ref: str) -> Response:
     """Say how many workers a scaler asks for."""
     scaler = find_resource(services_of(request), KINDS[SCALER], ref)
+    if reason := services_of(request).view.suspension(scaler.key):
+        raise suspended(scaler.name, reason)  # a count of 0 would remove all workers
     told = await _told(request)
     return fetched(request, await _shown(node_services(request), scaler, told))
 
@@ -61,9 +64,12 @@ async def _shown(
 ) -> Document:
     """A scaler, as the whole cluster needs it, whoever asks."""
     now_us, spec = services.clock.now_us(), scope_of(scaler).spec
-    decision = await run_in_threadpool(services.decider.decide, scaler, now_us)
     sent = told.get(scaler.key, {})
-    fault = sent.get("fault", "")
+    if fault := services.view.suspension(scaler.key):
+        decision = Decision(now_us, 0, 0, 0)
+    else:
+        decision = await run_in_threadpool(services.decider.decide, scaler, now_us)
+        fault = sent.get("fault", "")
     if not spec.enabled:
         state = "off"
     elif fault:

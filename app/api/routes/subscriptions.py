@@ -60,7 +60,7 @@ def _how(services: Services, subscription: Resource) -> Document:
     known = services.view.delivered(subscription.key)
     since_us = known.waits_since_us if known else 0
     lag_us = max(0, services.clock.now_us() - since_us) if since_us else 0
-    fault = known.fault if known else ""
+    fault = services.view.suspension(subscription.key) or (known.fault if known else "")
     if not subscription.body.get("enabled", True):
         state = "off"
     elif fault:

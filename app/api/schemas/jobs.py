@@ -208,6 +208,7 @@ class Job(JobDocument):
     canary: Trial | None = None
     ping: str | None = Field(None, description="Where a job that runs elsewhere reports.")
     waited_for_by: list[str] = Field([], description="The jobs that wait for it.")
+    suspended_reason: str = Field("", description="Present while its owner lacks a permission.")
 
 
 class RecentRun(Shape):

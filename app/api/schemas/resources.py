@@ -55,6 +55,7 @@ class _Kept(Shape):
     updated_by: str
     set_by: dict[str, str] = Field(description="Who wrote each field last.")
     used_by: list[str] = Field(description="Jobs as namespace/name, others as kind/namespace/name.")
+    suspended_reason: str = Field("", description="Present while its owner lacks a permission.")
 
 
 class ResourceVersion(Shape):

@@ -1999,6 +1999,35 @@ class AsyncNamespaces(
         return found
 
 
+class AsyncOwners(AsyncAsking):
+    """Owners: see the methods."""
+
+    async def list_owned_resources(
+        self, *, owner: str | None = None, suspended: bool | None = None
+    ) -> types.OwnedResources:
+        """List the jobs and resources that act with their owner's permissions.
+
+        Args:
+            owner: Only those of this owner.
+            suspended: Only those that are suspended.
+        """
+        found: types.OwnedResources = await self._asks(
+            "GET", "/api/v1/owners", {"owner": owner, "suspended": suspended}
+        )
+        return found
+
+    async def transfer_ownership(
+        self, document: types.TransferRequest, *, idempotency_key: str | None = None
+    ) -> types.OwnedResources:
+        """Give jobs and resources to a new owner, who must have their permissions, and resume
+        them.
+        """
+        found: types.OwnedResources = await self._asks(
+            "POST", "/api/v1/owners/-/transfer", document=document, key=idempotency_key
+        )
+        return found
+
+
 class AsyncPauses(AsyncAsking):
     """Pauses: see the methods."""
 
@@ -2994,6 +3023,7 @@ class AsyncCalls(AsyncAsking):
         self.keys = AsyncKeys(asks, "keys")
         self.models = AsyncModels(asks)
         self.namespaces = AsyncNamespaces(asks, "namespaces")
+        self.owners = AsyncOwners(asks)
         self.pauses = AsyncPauses(asks)
         self.placements = AsyncKind[
             "types.PlacementRequest", "types.PlacementRequestPatch", "types.Placement"

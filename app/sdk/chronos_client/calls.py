@@ -1963,6 +1963,35 @@ class Namespaces(Kind["types.NamespaceRequest", "types.NamespaceRequestPatch", "
         return found
 
 
+class Owners(Asking):
+    """Owners: see the methods."""
+
+    def list_owned_resources(
+        self, *, owner: str | None = None, suspended: bool | None = None
+    ) -> types.OwnedResources:
+        """List the jobs and resources that act with their owner's permissions.
+
+        Args:
+            owner: Only those of this owner.
+            suspended: Only those that are suspended.
+        """
+        found: types.OwnedResources = self._asks(
+            "GET", "/api/v1/owners", {"owner": owner, "suspended": suspended}
+        )
+        return found
+
+    def transfer_ownership(
+        self, document: types.TransferRequest, *, idempotency_key: str | None = None
+    ) -> types.OwnedResources:
+        """Give jobs and resources to a new owner, who must have their permissions, and resume
+        them.
+        """
+        found: types.OwnedResources = self._asks(
+            "POST", "/api/v1/owners/-/transfer", document=document, key=idempotency_key
+        )
+        return found
+
+
 class Pauses(Asking):
     """Pauses: see the methods."""
 
@@ -2942,6 +2971,7 @@ class Calls(Asking):
         self.keys = Keys(asks, "keys")
         self.models = Models(asks)
         self.namespaces = Namespaces(asks, "namespaces")
+        self.owners = Owners(asks)
         self.pauses = Pauses(asks)
         self.placements = Kind[
             "types.PlacementRequest", "types.PlacementRequestPatch", "types.Placement"

@@ -129,6 +129,8 @@ class Attestation(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     deed: Literal["access_review", "restore", "incident_drill", "risk_assessment"]
     """What was done."""
@@ -374,6 +376,8 @@ class Backup(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     place: str
     """A bucket and a folder in it, such as backups/chronos; without a connection, a folder that
@@ -532,6 +536,8 @@ class Baseline(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     documents: list[dict[str, Any]]
     """As chronosctl apply takes them, each with its kind; secrets are named."""
@@ -634,6 +640,8 @@ class Bin(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     namespace: str
     answers: NotRequired[list[PlayedAnswer]]
@@ -728,6 +736,8 @@ class Budget(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     amount: float
     """Dollars in each period."""
@@ -1275,6 +1285,8 @@ class Channel(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     namespace: str
     address: NotRequired[str]
@@ -1340,6 +1352,8 @@ class Chat(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     service: Literal["slack", "teams"]
     secret: NotRequired[str]
@@ -1459,6 +1473,8 @@ class Cluster(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     connection: str
     """Where its nodes are, with commas between them, and an API key of it as the password."""
@@ -1691,6 +1707,8 @@ class Connection(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     namespace: str
     url: str
@@ -2149,6 +2167,8 @@ class Depot(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     place: str
     """A bucket and a folder in it, such as backups/chronos; without a connection, a folder that
@@ -2265,6 +2285,8 @@ class Discussion(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     namespace: str
     about: str
@@ -2505,6 +2527,8 @@ class EditedJob(TypedDict):
     """Where a job that runs elsewhere reports."""
     waited_for_by: NotRequired[list[str]]
     """The jobs that wait for it."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     words: NotRequired[str | None]
     """Its schedule in words; of a dry run."""
     next: NotRequired[list[Fire] | None]
@@ -2564,6 +2588,8 @@ class PolicyException(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     namespace: str
     policy: str
@@ -2743,6 +2769,8 @@ class Experiment(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     namespace: str
     fault: Literal[
@@ -3257,6 +3285,8 @@ class Hold(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     reason: NotRequired[str]
     """The case, or who asked."""
@@ -3499,6 +3529,8 @@ class Job(TypedDict):
     """Where a job that runs elsewhere reports."""
     waited_for_by: NotRequired[list[str]]
     """The jobs that wait for it."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
 
 
 class JobCost(TypedDict):
@@ -3875,6 +3907,8 @@ class KeySecret(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     description: NotRequired[str]
     roles: NotRequired[list[str]]
@@ -4102,6 +4136,8 @@ class ListedJob(TypedDict):
     """Where a job that runs elsewhere reports."""
     waited_for_by: NotRequired[list[str]]
     """The jobs that wait for it."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     words: NotRequired[str | None]
     recent_runs: NotRequired[list[RecentRun]]
     """Oldest first."""
@@ -4317,6 +4353,8 @@ class Namespace(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     title: NotRequired[str]
     description: NotRequired[str]
@@ -4567,6 +4605,26 @@ class Overview(TypedDict):
     jobs_enabled: int
 
 
+class OwnedResource(TypedDict):
+    """A job or resource that acts with its owner's permissions."""
+
+    resource: str
+    """KIND/NAMESPACE/NAME, or KIND/NAME outside of namespaces."""
+    owner: str
+    """Empty if an earlier release stored it and nobody has it yet."""
+    permissions: list[str]
+    """What the owner must be allowed to do, and where."""
+    suspended_reason: str
+    """Empty unless the owner lacks one of them."""
+
+
+class OwnedResources(TypedDict):
+    """Jobs and resources that have an owner, or need one."""
+
+    resources: list[OwnedResource]
+    total: int
+
+
 class ParseResult(TypedDict):
     """A sentence in short."""
 
@@ -4691,6 +4749,8 @@ class Placement(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     namespaces: NotRequired[list[str]]
     """Of which jobs, such as pay-*."""
@@ -4835,6 +4895,8 @@ class Plugin(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     module: str
     """The SHA-256 of the module, which `chronosctl plugin add` sends."""
@@ -4972,6 +5034,8 @@ class Policy(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     id: str
     name: NotRequired[str]
     """The title."""
@@ -5373,6 +5437,8 @@ class Rate(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     jobs: NotRequired[list[str]]
     """Names such as etl/*; without a /, of any namespace."""
@@ -5625,6 +5691,8 @@ class Region(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     connection: NotRequired[str]
     """Where its nodes are, with commas between them, and an API key of it as the password.
@@ -6005,6 +6073,8 @@ class Repository(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     url: str
     """Such as https://git.example.com/ops/jobs.git or git@host:ops/jobs.git; with a connection,
@@ -6292,6 +6362,8 @@ class Role(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     description: NotRequired[str]
     permissions: NotRequired[list[str]]
@@ -6361,6 +6433,8 @@ class Rota(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     namespace: str
     channels: list[str]
@@ -6414,6 +6488,8 @@ class Rule(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     namespace: str
     on: NotRequired[
@@ -6595,6 +6671,8 @@ class Scaler(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     namespace: str
     namespaces: NotRequired[list[str]]
@@ -6744,6 +6822,8 @@ class Schema(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     event_types: list[str]
     """Events of these types, such as com.example.order.*."""
@@ -6806,6 +6886,8 @@ class Secret(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     namespace: str
     value: NotRequired[str]
@@ -6852,6 +6934,8 @@ class Semaphore(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     namespace: str
     permits: NotRequired[int]
@@ -7175,6 +7259,8 @@ class Subscription(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     namespace: str
     event_types: list[str]
@@ -7377,6 +7463,8 @@ class Target(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     address: str
     """As the page Targets names it, such as api.example.com:443, or a connection as
@@ -7492,6 +7580,8 @@ class Team(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     title: NotRequired[str]
     namespaces: NotRequired[list[str]]
@@ -7816,6 +7906,17 @@ class Transfer(TypedDict):
     to: NotRequired[str | None]
 
 
+TransferRequest = TypedDict(
+    "TransferRequest",
+    {
+        "to": "str",
+        "resources": "NotRequired[list[str]]",
+        "from": "NotRequired[str]",
+    },
+)
+"""Which jobs and resources get a new owner. Give either `resources` or `from`."""
+
+
 class Transferred(TypedDict):
     """A transfer that was asked for; the cluster status tells when it is done."""
 
@@ -7884,6 +7985,8 @@ class Trigger(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     namespace: str
     job: str
@@ -8155,6 +8258,8 @@ class User(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     title: NotRequired[str]
     """The name in full."""
@@ -8239,6 +8344,8 @@ class Vault(TypedDict):
     """Who wrote each field last."""
     used_by: list[str]
     """Jobs as namespace/name, others as kind/namespace/name."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     name: str
     provider: Literal["vault", "aws", "google", "azure", "kubernetes"]
     """vault: HashiCorp Vault or OpenBao. aws: Secrets Manager. google: Secret Manager. azure:
@@ -8663,6 +8770,8 @@ class Workflow(TypedDict):
     """Where a job that runs elsewhere reports."""
     waited_for_by: NotRequired[list[str]]
     """The jobs that wait for it."""
+    suspended_reason: NotRequired[str]
+    """Present while its owner lacks a permission."""
     kind: NotRequired[Literal["workflow"]]
     inputs: dict[str, Any]
     variables: dict[str, Any]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final, NamedTuple
@@ -12,16 +12,16 @@ from engine.core.ids import Instant, JobId
 from engine.guard.policy.book import Book
 from engine.guard.policy.rules import Policies, Policy, Subject, run_subject, step_subjects
 from engine.model.job import Job, JobSpec
-from engine.model.kinds.policy import EXECUTION, Action
+from engine.model.kinds.policy import EXECUTION, JOB, Action
 from engine.model.pause import Pause, Scope, ScopeKind
-from engine.model.workflow import owner_name
+from engine.model.workflow import owner_name, workflow_id
 
 KEPT_MAX: Final = 1 << 21
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Denial(Pause):
-    """Fire times that a policy denies; a scheduler treats them as those in a pause."""
+    """Fire times that a policy or a suspension denies; a scheduler treats them as paused."""
 
     reason: str
 
@@ -40,10 +40,17 @@ class RunPolicies:
     Args:
         book: has the policies.
         due: the jobs that will fire, soonest first; they are judged ahead, a few at a time.
+        suspensions: returns why jobs are suspended, by id. All their fire times are denied.
     """
 
-    def __init__(self, book: Book, due: Callable[[], Iterable[JobId]] = tuple):
+    def __init__(
+        self,
+        book: Book,
+        due: Callable[[], Iterable[JobId]] = tuple,
+        suspensions: Callable[[], Mapping[str, str]] = dict,
+    ):
         self._book = book
+        self._suspensions = suspensions
         self._due = due
         self._waiting: Iterator[JobId] = iter(())
         self._noted: deque[JobId] = deque()
@@ -53,14 +60,14 @@ class RunPolicies:
         self._broke: dict[JobId, tuple[JobSpec, list[_Verdict]]] = {}
 
     def __bool__(self) -> bool:
-        """Whether any policy is asked before jobs run."""
+        """Whether any policy or suspension has to be checked before jobs run."""
         policies = self._book.policies
         if policies is not self._policies:
             # Those who judge take them the other way round, perhaps in another thread: nothing that
             # was judged by the old ones is kept for these.
             self._policies, self._broke, self._passed = policies, {}, {}
             self._waiting = iter(self._due() if policies.are_about(EXECUTION) else ())
-        return policies.are_about(EXECUTION)
+        return policies.are_about(EXECUTION) or bool(self._suspensions())
 
     def forget(self) -> None:
         """Have all jobs judged anew: nobody noted here what was written under another leader."""
@@ -90,9 +97,20 @@ class RunPolicies:
 
         Ask first whether there is any policy: `if policies`.
         """
+        if (suspensions := self._suspensions()) and workflow_id(job.id) in suspensions:
+            return [_denial(job, "", suspensions[workflow_id(job.id)], first, None)]
         if self._passed.get(job.id) is job.spec:
             return []
         return _denials(job, self._verdicts(job), first, last)
+
+    def denial_of_change(self, job: Job, changed: Job, at: Instant) -> str:
+        """Why policies forbid one run to send a changed request; empty if they do not."""
+        policies = self._book.policies
+        for type_ in (JOB, EXECUTION):
+            after, before = (_subject(version)._replace(type=type_) for version in (changed, job))
+            if denials := policies.judge_change(after, before, at)[0]:
+                return f"the policy {denials[0].title} forbids these values: {denials[0].message}"
+        return ""
 
     def inherited_denials(self, job: Job, workflows: Sequence[Job], at: Instant) -> list[Denial]:
         """The denials of a step's job at an instant by policies that select only its workflows."""
@@ -125,10 +143,13 @@ class RunPolicies:
         return found
 
 
+def _subject(job: Job) -> Subject:
+    return run_subject(job.spec)._replace(workflows=(owner_name(job.id, job.name),))
+
+
 def _subjects(job: Job) -> list[Subject]:
     """A job and, if it is a workflow, its own steps."""
-    subject = run_subject(job.spec)._replace(workflows=(owner_name(job.id, job.name),))
-    return [subject, *step_subjects(job.spec, type_=EXECUTION).values()]
+    return [_subject(job), *step_subjects(job.spec, type_=EXECUTION).values()]
 
 
 def _judge(policies: Policies, subjects: Iterable[Subject]) -> list[_Verdict]:
@@ -142,7 +163,7 @@ def _judge(policies: Policies, subjects: Iterable[Subject]) -> list[_Verdict]:
 
 def _denials(job: Job, verdicts: Iterable[_Verdict], first: Instant, last: Instant) -> list[Denial]:
     return [
-        _denial(job, verdict, max(start, verdict.excepted_until), end)
+        _denial(job, verdict.policy.name, verdict.reason, max(start, verdict.excepted_until), end)
         for verdict in verdicts
         for start, end in (
             [(0, None)]
@@ -153,13 +174,13 @@ def _denials(job: Job, verdicts: Iterable[_Verdict], first: Instant, last: Insta
     ]
 
 
-def _denial(job: Job, verdict: _Verdict, start: Instant, end: Instant | None) -> Denial:
+def _denial(job: Job, policy: str, reason: str, start: Instant, end: Instant | None) -> Denial:
     return Denial(
-        id=verdict.policy.name,
+        id=policy,
         scope=Scope(ScopeKind.JOB, job.id),
         from_us=start,
         until_us=end,
         note="",
         by="",
-        reason=verdict.reason,
+        reason=reason,
     )

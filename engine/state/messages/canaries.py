@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from engine.core.ids import JobId
+from engine.guard.need import Known, Need, of_target, on_job
 from engine.model.canary import Canary
 from engine.model.job import Document, Job
 from engine.state.messages import Command, Event
@@ -18,13 +21,16 @@ class EndCanary(Command, frozen=True, kw_only=True):
     ABOUT = "job_id"
     LEVEL = 3
     FEATURE = "canaries"
-    NEEDS = "job:update"
-    JOB = "job_id"
 
     job_id: JobId
     version: int
     is_promoted: bool
     reason: str = ""
+
+    def needs(self, known: Known) -> Iterable[Need]:
+        """As in `Command`."""
+        job = known.job(self.job_id)
+        return _rollout_needs(job, known) if self.is_promoted else on_job("job:update", job)
 
 
 class RaiseCanary(Command, frozen=True, kw_only=True):
@@ -36,13 +42,22 @@ class RaiseCanary(Command, frozen=True, kw_only=True):
     ABOUT = "job_id"
     LEVEL = 3
     FEATURE = "canaries"
-    NEEDS = "job:update"
-    JOB = "job_id"
 
     job_id: JobId
     version: int
     step: int
     reason: str = ""
+
+    def needs(self, known: Known) -> Iterable[Need]:
+        """As in `Command`."""
+        return _rollout_needs(known.job(self.job_id), known)
+
+
+def _rollout_needs(job: Job | None, known: Known) -> Iterable[Need]:
+    """Giving more runs to the new version needs the same permissions as writing it."""
+    yield from on_job("job:update", job)
+    if job is not None:
+        yield from of_target(job.spec, known.asked(job).spec)
 
 
 class CanaryBegan(Event, frozen=True, kw_only=True):

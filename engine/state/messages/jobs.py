@@ -9,6 +9,7 @@ from typing import Final
 
 from engine.core.ids import Instant, JobId
 from engine.core.value import Record
+from engine.guard.delegation import is_job_takeover, job_delegations
 from engine.guard.need import Known, Need, of_kind, of_target, on_job
 from engine.model.canary import CanaryRule
 from engine.model.job import Document, Job, JobSpec
@@ -44,7 +45,8 @@ _FIELDS: Final = attrgetter(
 
 def _needs_of(job: NewJob) -> object:
     """All of a new job that says what it needs."""
-    return *_FIELDS(job), is_login(job.spec.target)
+    target = job.spec.target
+    return *_FIELDS(job), target if job.spec.is_workflow else is_login(target)
 
 
 class CreateJobs(Command, frozen=True, kw_only=True):
@@ -77,6 +79,7 @@ class CreateJobs(Command, frozen=True, kw_only=True):
             if job.enabled:
                 yield Need("job:enable", job.spec.namespace, job.spec.tags, is_new=True)
             yield from of_target(job.spec)
+            yield from job_delegations(job.spec, known)
 
 
 class UpdateJob(Command, frozen=True, kw_only=True):
@@ -125,7 +128,10 @@ class UpdateJob(Command, frozen=True, kw_only=True):
             yield from on_job("job:enable" if self.enabled else "job:disable", job)
         if self.enabled and (job is None or job.spec != self.spec):
             yield Need("job:enable", place, tags, is_new=True)
-        yield from of_target(self.spec, job.spec if job else None)
+        before = job.spec if job else None
+        yield from of_target(self.spec, before)
+        if is_job_takeover(self.spec, before):
+            yield from job_delegations(self.spec, known)
 
 
 class DeleteJob(Command, frozen=True, kw_only=True):

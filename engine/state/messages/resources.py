@@ -8,6 +8,7 @@ from typing import Any, Final
 from msgspec import field
 
 from engine.core.value import Record
+from engine.guard.delegation import action_needs, is_resource_takeover, resource_delegations
 from engine.guard.giving import Gift, gifts
 from engine.guard.need import Known, Need
 from engine.model.job import Document
@@ -43,6 +44,16 @@ class Draft(Record, frozen=True, kw_only=True):
     def key(self) -> str:
         """By what it will be known."""
         return key_of(self.kind, self.namespace, self.name)
+
+    def as_resource(self) -> Resource:
+        """The document as a resource without a version history."""
+        return Resource(
+            kind=self.kind,
+            namespace=self.namespace,
+            name=self.name,
+            body=self.body,
+            sealed=self.sealed,
+        )
 
 
 class ApplyResources(Command, frozen=True, kw_only=True):
@@ -80,15 +91,9 @@ class ApplyResources(Command, frozen=True, kw_only=True):
             verb = "update" if stored else "create"
             owner = _owner(kind, draft, stored)
             yield Need(kind.permission(verb), draft.namespace, author=author, owner=owner)
-            spec = kind.spec.model_construct(**draft.body)
-            for namespace in spec.reads(draft.namespace):
-                yield Need("execution:read", namespace)
-            for namespace in spec.starts(draft.namespace):
-                yield Need("job:trigger", namespace)
-            for namespace in spec.uses(draft.namespace):
-                yield Need("connection:use", namespace)
-            for permission in spec.asks():
-                yield Need(permission)
+            yield from action_needs(kind, draft.namespace, draft.body)
+            if is_resource_takeover(resource := draft.as_resource(), stored):
+                yield from resource_delegations(resource, known)
             for ref in draft.refs:
                 other, place, _ = ref.split("/")
                 if place not in ("", draft.namespace) and ref not in (

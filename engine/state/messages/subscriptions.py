@@ -76,8 +76,9 @@ class ResendEvents(Command, frozen=True, kw_only=True):
     after: int | None = None
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`."""
-        return [Need("subscription:update", self.subscription.split("/")[1])]
+        """As in `Command`; the caller must be allowed to read the events."""
+        yield Need("subscription:update", self.subscription.split("/")[1])
+        yield from known.delegations(self.subscription)
 
 
 class EventsPublished(Event, frozen=True, kw_only=True):

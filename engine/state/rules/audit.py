@@ -137,6 +137,7 @@ def erased(state: State, event: PersonErased) -> None:
         _rename(getattr(state, field), name, person)
     _rename(state.queries, name, person)
     _rename(state.incidents, name, person)
+    _rename(state.ownerships, name, person)
     for key, versions in state.former.items():
         state.former[key] = tuple(renamed(one, name, person) for one in versions)
     for templates in state.templates.values():

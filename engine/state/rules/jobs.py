@@ -35,6 +35,7 @@ from engine.state.rules.endings import (
     supersede,
 )
 from engine.state.rules.offers import ask_again
+from engine.state.rules.owners import disown, own_job
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.resources import missing_named
 from engine.state.rules.shares import beyond_quota
@@ -118,6 +119,7 @@ def create(state: State, command: CreateJobs, context: Context) -> Decision:
             updated_by=context.actor,
         )
         yield JobCreated(job=job, next_us=new.next_us if new.enabled else None)
+        yield from own_job(state, job, None, context)
     return Accepted(value=[new.id for new in command.jobs])
 
 
@@ -198,6 +200,7 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
     yield JobUpdated(
         job=changed, next_us=next_us, comment=command.comment, former=former, before=job
     )
+    yield from own_job(state, changed, job, context)
     if command.canary is not None:
         canary = Canary(
             base=job.version, version=changed.version, rule=command.canary, begun_us=(context.at,)
@@ -302,6 +305,7 @@ def delete(state: State, command: DeleteJob, context: Context) -> Decision:
     for backfill in running_of(state, job.id):
         yield cancelled(backfill, "the job was deleted", context.at)
     yield JobDeleted(job=job)
+    yield from disown(state, job.id)
     return Accepted(value=job.id)
 
 

@@ -30,6 +30,7 @@ from engine.state.messages.resources import (
     ResourceSaved,
 )
 from engine.state.rules.callers import apply_user_edit, forget_identity
+from engine.state.rules.owners import disown, own_resource
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.shares import set_quotas
 from engine.state.rules.subscriptions import LISTENERS, follow
@@ -68,10 +69,12 @@ def apply(state: State, command: ApplyResources, context: Context) -> Decision:
                 comment=command.comment,
                 before=known,
             )
+            yield from own_resource(state, resource, known, context)
             known = resource
         versions.append(known.version)
     for key in command.delete:
         yield ResourceDeleted(resource=state.resources[key], comment=command.comment)
+        yield from disown(state, key)
     return Accepted(value=versions)
 
 

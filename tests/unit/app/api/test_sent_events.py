@@ -48,7 +48,8 @@ def start(door: Door) -> None:
     view = door.store.view
     due = DueBatches(view)
     due.rebuild()
-    door.store.apply(StartBatches(epoch=view.epoch, batches=ready(due.take(door.store.now_us()))))
+    now = door.store.now_us()
+    door.store.apply(StartBatches(epoch=view.epoch, batches=ready(view, due.take(now), now)))
 
 
 @pytest.fixture

@@ -321,7 +321,8 @@ async def test_a_trace_links_to_the_span_of_its_caller(api, way):
             await create(client, "events", event | context)
         due = DueBatches(view)
         due.rebuild()
-        batches = ready(due.take(door.store.now_us()))
+        now = door.store.now_us()
+        batches = ready(door.store.view, due.take(now), now)
         door.store.apply(StartBatches(epoch=view.epoch, batches=batches))
     else:
         path = "workflows/default/inner" if way == "workflow" else "jobs/default/plain"

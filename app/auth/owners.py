@@ -1,0 +1,83 @@
+"""The current permissions of owners, who are known by name only."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from app.auth.callers import Callers
+from app.auth.keys import is_past
+from app.config import AuthSettings
+from engine.core.clock import Clock
+from engine.guard.access import FULL, Access
+from engine.guard.caller import ANONYMOUS, OF_KEYS
+from engine.guard.delegation import describe
+from engine.guard.repository import caller_of
+from engine.model.kinds.key import KeySpec
+from engine.model.kinds.repository import RepositorySpec
+from engine.model.ownership import REPOSITORY_PREFIX
+from engine.model.resource import REPOSITORY, key_of
+from engine.state.view import View
+
+_TRUSTED_PREFIXES: Final = ("region:", "baseline:")
+"""Names under which the cluster itself writes."""
+_NO_ACCESS: Final = Access()
+
+
+class Owners:
+    """Looks up what the owners of jobs and resources may do.
+
+    Args:
+        settings: has the keys of the configuration, which may do everything.
+        callers: has the directory of users, teams and roles.
+        view: the whole state, not a caller's part of it.
+        clock: decides whether a key has expired.
+    """
+
+    def __init__(self, settings: AuthSettings, callers: Callers, view: View, clock: Clock):
+        self.is_enforced = settings.type != "none"
+        self._trusted = {ANONYMOUS, *(key.name for key in settings.keys)}
+        self._callers = callers
+        self._view = view
+        self._clock = clock
+
+    def missing(self, owner: str, key: str) -> str:
+        """A delegated permission of a job or resource that `owner` lacks; empty if none."""
+        access = self._access(owner)
+        if access is FULL:
+            return ""
+        needs = self._view.delegations(key)
+        return next((describe(need) for need in needs if not access.permits(need)), "")
+
+    def _access(self, owner: str) -> Access:
+        if not self.is_enforced or owner in self._trusted or owner.startswith(_TRUSTED_PREFIXES):
+            return FULL
+        if owner.startswith(OF_KEYS):
+            return self._key_access(owner.removeprefix(OF_KEYS))
+        if owner.startswith(REPOSITORY_PREFIX):
+            return self._repository_access(owner.removeprefix(REPOSITORY_PREFIX))
+        return self._user_access(owner)
+
+    def _user_access(self, name: str) -> Access:
+        """A deleted user has no permissions, even if a team still lists the name."""
+        directory = self._callers.directory
+        exists = (
+            name in directory.users
+            or self._view.identity(name) is not None
+            or any(key.spec.owner == name for key in directory.keys.values())
+        )
+        return directory.current_access(name) if exists else _NO_ACCESS
+
+    def _key_access(self, name: str) -> Access:
+        key = self._view.resource(key_of("key", "", name))
+        if key is None:
+            return _NO_ACCESS
+        spec = KeySpec.model_validate(key.body)
+        if not spec.enabled or is_past(spec.expires_at, self._clock.now_us()):
+            return _NO_ACCESS
+        return self._callers.directory.access_of_key(spec)
+
+    def _repository_access(self, name: str) -> Access:
+        repository = self._view.resource(key_of(REPOSITORY, "", name))
+        if repository is None or self._view.suspension(repository.key):
+            return _NO_ACCESS
+        return caller_of(name, RepositorySpec.model_construct(None, **repository.body)).access

@@ -1,0 +1,55 @@
+"""`chronosctl owner`: whose permissions jobs and resources use."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+import typer
+
+from app.cli.output import Form, Output, rows, show
+from app.cli.session import connected
+
+app = typer.Typer(help="Owners of what acts across namespaces.", no_args_is_help=True)
+
+COLUMNS: Final = ("resource", "owner", "state", "permissions")
+
+
+@app.command("list")
+def list_owned(
+    context: typer.Context,
+    owner: Annotated[str, typer.Option(help="Only those of this owner.")] = "",
+    suspended: Annotated[bool, typer.Option("--suspended", help="Only suspended ones.")] = False,
+    output: Form = Output.TABLE,
+) -> None:
+    """List the jobs and resources that act with their owner's permissions."""
+    with connected(context) as client:
+        data = client.owned_resources(owner=owner, suspended=suspended)
+    _show(data, output)
+
+
+@app.command()
+def transfer(
+    context: typer.Context,
+    to: Annotated[str, typer.Option(help="The new owner: a user, key:NAME or client:NAME.")],
+    resources: Annotated[
+        list[str] | None, typer.Argument(help="Such as job/web/deploy or trigger/web/push.")
+    ] = None,
+    previous: Annotated[str, typer.Option("--from", help="Everything of this owner.")] = "",
+    output: Form = Output.TABLE,
+) -> None:
+    """Give jobs and resources to a new owner, and resume them."""
+    with connected(context) as client:
+        data = client.transfer_ownership(to, resources=resources or (), previous=previous)
+    _show(data, output)
+
+
+def _show(data: dict[str, Any], output: Output) -> None:
+    lines = [
+        entry
+        | {
+            "state": entry["suspended_reason"] or "active",
+            "permissions": ", ".join(entry["permissions"]),
+        }
+        for entry in data["resources"]
+    ]
+    show(data, output, rows(lines, COLUMNS))

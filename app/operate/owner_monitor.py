@@ -1,0 +1,118 @@
+"""Leader task that suspends jobs and resources whose owner lacks a permission, and resumes them."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterator
+from typing import Final
+
+import structlog
+
+from app.auth.owners import Owners
+from engine.core.clock import SECOND_US, Clock
+from engine.core.containment import contained
+from engine.core.errors import ChronosError
+from engine.guard.caller import behind
+from engine.guard.delegation import is_job_takeover, is_resource_takeover
+from engine.model.ownership import Ownership
+from engine.raft.store import Store
+from engine.state.messages.owners import LEVEL, Review, ReviewOwners
+
+log = structlog.get_logger(__name__)
+
+POLL_S: Final = 0.25
+REVIEW_US: Final = 30 * SECOND_US
+"""How often owners are reviewed when nothing was edited, because keys expire and runs end."""
+BATCH_MAX: Final = 1_000
+
+
+class OwnerMonitor:
+    """Reviews all owners after each change to a job, user, team, role, key or other resource.
+
+    Args:
+        node: this node's id, the actor of its proposals.
+        owners: returns the lookup of permissions.
+        epoch: returns the leadership of this node.
+    """
+
+    def __init__(
+        self,
+        node: str,
+        store: Store,
+        clock: Clock,
+        owners: Callable[[], Owners],
+        epoch: Callable[[], int],
+    ):
+        self._node = node
+        self._store = store
+        self._view = store.view
+        self._clock = clock
+        self._owners = owners
+        self._epoch = epoch
+
+    async def run(self) -> None:
+        """Review until cancelled."""
+        reviewed, due_us = None, 0
+        while True:
+            await asyncio.sleep(POLL_S)
+            edition = self._view.resource_changes, self._view.job_changes
+            began_us = self._clock.monotonic_us()
+            if (edition == reviewed and began_us < due_us) or self._view.level() < LEVEL:
+                continue
+            try:
+                await self.review(adopts=reviewed is None)
+            except ChronosError as error:
+                log.warning("owners not reviewed", error=str(error))
+                continue
+            reviewed, due_us = edition, began_us + REVIEW_US
+            # Reviews of many owners take at most half of the time.
+            await asyncio.sleep((self._clock.monotonic_us() - began_us) / SECOND_US)
+
+    async def review(self, *, adopts: bool = True) -> None:
+        """Record what has changed. With `adopts`, first look for what has no owner on record."""
+        owners = self._owners()
+        if adopts and owners.is_enforced:
+            await self._propose(self._unrecorded())
+        if owners.is_enforced or self._view.suspensions():
+            await self._propose(self._changes(owners))
+
+    async def _propose(self, reviews: Iterator[Review]) -> None:
+        found: list[Review] = await asyncio.to_thread(list, reviews)
+        for start in range(0, len(found), BATCH_MAX):
+            batch = tuple(found[start : start + BATCH_MAX])
+            command = ReviewOwners(epoch=self._epoch(), reviews=batch)
+            await self._store.propose(command, actor=self._node)
+
+    def _unrecorded(self) -> Iterator[Review]:
+        """The jobs and resources that earlier releases stored without the owner that they need."""
+        recorded, unowned = self._view.ownerships(), Ownership(owner="")
+        for job in self._view.jobs():
+            if job.id not in recorded:
+                with contained("job", job.id):
+                    if is_job_takeover(job.spec):
+                        yield Review(job.id, None, unowned)
+        for resource in self._view.resources():
+            if resource.key not in recorded:
+                with contained("resource", resource.key):
+                    if is_resource_takeover(resource):
+                        yield Review(resource.key, None, unowned)
+
+    def _changes(self, owners: Owners) -> Iterator[Review]:
+        for key, known in self._view.ownerships().items():
+            with contained("owner", key):
+                if known.owner:
+                    current = Ownership(owner=known.owner, missing=owners.missing(known.owner, key))
+                else:
+                    current = Ownership(owner=self._adopter(owners, key))
+                if current != known:
+                    log.info(
+                        "ownership changed", key=key, owner=current.owner, missing=current.missing
+                    )
+                    yield Review(key, known, current)
+
+    def _adopter(self, owners: Owners, key: str) -> str:
+        """The last editor, if they have the permissions. An upgrade must not stop anything."""
+        stored = self._view.resource(key) or self._view.job(key)
+        editor = behind(self._view, stored.updated_by) if stored else ""
+        is_needed = editor and self._view.delegations(key)
+        return editor if is_needed and not owners.missing(editor, key) else ""

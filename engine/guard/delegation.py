@@ -1,0 +1,120 @@
+"""Delegated permissions: those that a job or resource uses later, on behalf of its owner.
+
+They cover what crosses a namespace, and passing inputs to another job. Whatever else a job does in
+its own namespace belongs to the team, and continues when its author leaves.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from operator import attrgetter
+from typing import Any, Final
+
+from engine.guard.need import Known, Need, of_target
+from engine.model.inputs import takes_values
+from engine.model.job import JobSpec
+from engine.model.job_references import job_started_by
+from engine.model.kinds import KINDS, Kind
+from engine.model.resource import REPOSITORY, Resource
+from engine.model.workflow import job_run_by
+
+OWNED_KINDS: Final = frozenset(
+    {"channel", "experiment", REPOSITORY, "rule", "scaler", "subscription", "trigger"}
+)
+"""The kinds that can have an owner. Backups, regions and the like belong to the cluster."""
+_ACTIONS: Final = attrgetter(
+    *("namespace", "webhook", "report", "target", "steps", "secrets", "semaphores", "depends_on")
+)
+_HARMLESS_FIELDS: Final = ("enabled", "description")
+
+
+def job_delegations(spec: JobSpec, known: Known) -> Iterator[Need]:
+    """The delegated permissions of a job or workflow."""
+    yield from _crossing(spec, of_target(spec))
+    for ref in _jobs_given_inputs(spec):
+        yield from _input_needs(ref, known)
+
+
+def is_job_takeover(spec: JobSpec, before: JobSpec | None = None) -> bool:
+    """Whether the caller who saves a job becomes its owner.
+
+    Other edits leave the owner alone. So an administrator who changes the schedule does not
+    unknowingly lend their own permissions to the job.
+    """
+    if before is not None and _ACTIONS(before) == _ACTIONS(spec):
+        return False
+    return any(_crossing(spec, of_target(spec, before))) or any(_jobs_given_inputs(spec))
+
+
+def action_needs(kind: Kind, namespace: str, body: Mapping[str, Any]) -> Iterator[Need]:
+    """The permissions for what a resource reads, starts and connects to, in any namespace."""
+    spec = kind.spec.model_construct(**body)
+    yield from (Need("execution:read", other) for other in spec.reads(namespace))
+    yield from (Need("job:trigger", other) for other in spec.starts(namespace))
+    yield from (Need("connection:use", other) for other in spec.uses(namespace))
+    yield from map(Need, spec.asks())
+
+
+def resource_delegations(resource: Resource, known: Known) -> Iterator[Need]:
+    """The delegated permissions of a resource."""
+    yield from _fixed_delegations(resource)
+    if ref := job_started_by(resource):
+        yield from _input_needs(ref, known)
+
+
+def is_resource_takeover(resource: Resource, before: Resource | None = None) -> bool:
+    """Whether the caller who saves a resource becomes its owner; see `is_job_takeover`."""
+    if before is not None and not _acts_differently(resource, before):
+        return False
+    return bool(job_started_by(resource)) or any(_fixed_delegations(resource))
+
+
+def describe(need: Need) -> str:
+    """A permission and where it applies.
+
+    >>> describe(Need("job:trigger", "etl")), describe(Need("admin:cluster"))
+    ('job:trigger in the namespace etl', 'admin:cluster in the whole cluster')
+    """
+    where = f"the namespace {need.namespace}" if need.namespace else "the whole cluster"
+    return f"{need.permission} in {where}"
+
+
+def _crossing(spec: JobSpec, needs: Iterable[Need]) -> Iterator[Need]:
+    """Those needs of a job that concern other namespaces. The node's own secrets are in none."""
+    for need in needs:
+        if need.namespace != spec.namespace and need != Need("secret:use"):
+            yield need
+
+
+def _jobs_given_inputs(spec: JobSpec) -> Iterator[str]:
+    if spec.target is not None and spec.is_workflow:
+        for step, node in spec.target.options["nodes"].items():
+            if (ref := job_run_by(spec, step)) and node["config"].get("inputs"):
+                yield ref
+
+
+def _input_needs(ref: str, known: Known) -> Iterator[Need]:
+    """What a manual trigger with inputs would need, for each version of a job that is in use."""
+    job = known.job(ref)
+    if job is not None:
+        for spec in (job.spec, known.asked(job).spec):
+            if not spec.is_workflow and takes_values(spec):
+                yield from of_target(spec)
+
+
+def _fixed_delegations(resource: Resource) -> Iterator[Need]:
+    """The delegated permissions that follow from the resource's own document."""
+    if resource.kind not in OWNED_KINDS:
+        return
+    kind = KINDS[resource.kind]
+    if kind.guard:
+        yield Need(kind.guard)
+    needs = action_needs(kind, resource.namespace, resource.body)
+    yield from (need for need in needs if need.namespace != resource.namespace)
+
+
+def _acts_differently(resource: Resource, before: Resource) -> bool:
+    fields = (resource.body.keys() | before.body.keys()).difference(_HARMLESS_FIELDS)
+    return any(resource.body.get(field) != before.body.get(field) for field in fields) or any(
+        before.sealed.get(field) != value for field, value in resource.sealed.items()
+    )

@@ -1,0 +1,26 @@
+"""Puts the values of events and workflow steps into a job's request, subject to policies."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from engine.core.ids import Instant
+from engine.model.change import changed
+from engine.model.execution import Change
+from engine.model.expression import Faulty
+from engine.model.inputs import with_values
+from engine.model.job import Job
+from engine.state.view import View
+
+
+def allowed_change(view: View, job: Job, values: Mapping[str, Any], now: Instant) -> Change | None:
+    """The job's request with these values; None if it takes none.
+
+    Raises:
+        Faulty: a value does not fit, or a policy forbids the resulting request.
+    """
+    change = with_values(job.spec, values)
+    if change is not None and (reason := view.denial_of_change(job, changed(job, change), now)):
+        raise Faulty(reason)
+    return change

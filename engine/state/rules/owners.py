@@ -1,0 +1,105 @@
+"""Records who owns the jobs and resources that use delegated permissions."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec import structs
+
+from engine.guard.caller import person_behind
+from engine.guard.delegation import is_job_takeover, is_resource_takeover
+from engine.model.job import Job
+from engine.model.ownership import REPOSITORY_PREFIX, Ownership
+from engine.model.resource import REPOSITORY, Resource
+from engine.state.messages import Accepted, Event, Rejected
+from engine.state.messages.owners import (
+    LEVEL,
+    OwnershipChanged,
+    OwnershipTransferred,
+    ReviewOwners,
+    TransferOwnership,
+)
+from engine.state.rules.cluster import fenced
+from engine.state.rules.registry import Context, Decision, decides, evolves
+from engine.state.state import State
+
+
+def own_job(state: State, job: Job, before: Job | None, context: Context) -> Iterator[Event]:
+    """Make the caller the owner of a job that they saved, if the change calls for it."""
+    if context.level >= LEVEL and is_job_takeover(job.spec, before.spec if before else None):
+        yield _taken_over(state, job.id, context.actor)
+
+
+def own_resource(
+    state: State, resource: Resource, before: Resource | None, context: Context
+) -> Iterator[Event]:
+    """Make the caller the owner of a resource that they saved, if the change calls for it."""
+    if context.level >= LEVEL and is_resource_takeover(resource, before):
+        yield _taken_over(state, resource.key, context.actor)
+
+
+def _taken_over(state: State, key: str, actor: str) -> Event:
+    """A suspension stays until the leader's review: open runs of older versions may need more."""
+    known = state.ownerships.get(key)
+    owner = person_behind(state.resources.get, actor) or actor
+    ownership = Ownership(owner=owner, missing=known.missing if known else "")
+    return OwnershipChanged(key=key, ownership=ownership)
+
+
+def disown(state: State, key: str) -> Iterator[Event]:
+    """Forget the owner of what is being deleted. A repository's owner inherits its documents."""
+    known = state.ownerships.get(key)
+    if known is None:
+        return
+    kind, _, name = key.partition("//")
+    if kind == REPOSITORY:
+        for other, ownership in list(state.ownerships.items()):
+            if ownership.owner == REPOSITORY_PREFIX + name:
+                inherited = structs.replace(ownership, owner=known.owner)
+                yield OwnershipChanged(key=other, ownership=inherited)
+    yield OwnershipChanged(key=key, ownership=None)
+
+
+@decides(ReviewOwners)
+def review(state: State, command: ReviewOwners, context: Context) -> Decision:
+    """Reviews that were overtaken by an edit, a transfer or a deletion are left out."""
+    if refusal := fenced(state, command.epoch):
+        return refusal
+    for key, expected, ownership in command.reviews:
+        exists = key in state.jobs or key in state.resources
+        if exists and state.ownerships.get(key) == expected:
+            yield OwnershipChanged(key=key, ownership=ownership)
+    return Accepted()
+
+
+@decides(TransferOwnership)
+def transfer(state: State, command: TransferOwnership, context: Context) -> Decision:
+    """All or nothing."""
+    for key in command.keys:
+        if key not in state.ownerships:
+            message = f"{key} was deleted, or needs no owner"
+            return Rejected(code="NOT_FOUND", message=message, field="resources")
+    for key in command.keys:
+        job = state.jobs.get(key)
+        yield OwnershipTransferred(
+            key=key,
+            name=f"job/{job.namespace}/{job.name}" if job else key,
+            previous=state.ownerships[key].owner,
+            owner=command.owner,
+        )
+    return Accepted(value=len(command.keys))
+
+
+@evolves(OwnershipChanged)
+def changed(state: State, event: OwnershipChanged) -> None:
+    """Store or remove an ownership."""
+    if event.ownership is None:
+        del state.ownerships[event.key]
+    else:
+        state.ownerships[event.key] = event.ownership
+
+
+@evolves(OwnershipTransferred)
+def transferred(state: State, event: OwnershipTransferred) -> None:
+    """The proposer has checked the new owner's permissions, so a suspension ends at once."""
+    state.ownerships[event.key] = Ownership(owner=event.owner)
