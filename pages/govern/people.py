@@ -9,6 +9,7 @@ import streamlit as st
 from app.console.page import Page
 from app.console.people.keys import keys
 from app.console.people.members import members
+from app.console.people.owners import owners
 from app.console.people.roles import roles
 from app.console.session import Console
 from app.console.widgets.layout import header
@@ -19,11 +20,12 @@ PAGE = Page(
     0,
     "Govern",
     with_logins=True,
-    keywords="users teams roles permissions access accounts passwords api keys who can colleague",
+    keywords="users teams roles permissions access accounts passwords api keys who can owners",
 )
 PEOPLE: Final = "People"
 ROLES: Final = "Roles"
 KEYS: Final = "Keys"
+OWNERS: Final = "Owners"
 
 
 def render(console: Console) -> None:
@@ -34,7 +36,7 @@ def render(console: Console) -> None:
         if is_admin:
             view = st.segmented_control(
                 "View",
-                [PEOPLE, ROLES, KEYS],
+                [PEOPLE, ROLES, KEYS, OWNERS],
                 default=PEOPLE,
                 required=True,
                 label_visibility="collapsed",
@@ -45,5 +47,7 @@ def render(console: Console) -> None:
         members(console)
     elif view == ROLES:
         roles(console)
+    elif view == OWNERS:
+        owners(console)
     else:
         keys(console, is_admin=is_admin)

@@ -29,6 +29,7 @@ from app.console.widgets.repairs import repairs
 from app.console.widgets.reporting import reporting
 from app.console.widgets.rows import table_to_open
 from app.console.widgets.started_by import started_by
+from app.console.widgets.suspension import suspension_notice
 from app.console.widgets.versions import earlier_version
 from app.console.widgets.why import why
 
@@ -60,6 +61,7 @@ def render(console: Console) -> None:
     placed(console, job)
     if not job.get("ping"):
         started_by(console, job)
+    suspension_notice(job)
     pause_banner(console, job)
     if job.get("ping"):
         reporting(console, job)

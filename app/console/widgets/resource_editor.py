@@ -15,6 +15,7 @@ from app.console.widgets.layout import card, confirmed, header
 from app.console.widgets.named import named_things
 from app.console.widgets.schema_form import EMPTY, MUST, faults, schema_form
 from app.console.widgets.started_by import unwatched
+from app.console.widgets.suspension import suspension_notice
 from app.console.widgets.versions import earlier_version
 from app.console.writing import Writing, new_writing, writing_of
 from app.files.document import write_yaml
@@ -81,6 +82,7 @@ def resource_editor(console: Console, kind: Json, key: str) -> None:
         save = st.button("Save", type="primary", icon=":material/check:", shortcut="Ctrl+Enter")
     with st.container():  # always: what comes after it must stay in its place while somebody types
         _notes(writing, stored, kind)
+        suspension_notice(stored or {})
         if stored and stored.get("unwatched"):
             unwatched(stored)
     form, text = st.columns([3, 2])

@@ -1,0 +1,50 @@
+"""The jobs and resources that act with their owner's permissions, and their transfer."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Any
+
+import pandas as pd
+import streamlit as st
+
+from app.console.session import Console
+from app.console.widgets.format import counted
+from app.console.widgets.layout import card, empty_state
+
+
+def owners(console: Console) -> None:
+    """The list, with suspended resources first, and the form that transfers them."""
+    entries = console.client.owned_resources()["resources"]
+    if not entries:
+        text = "Workflows, triggers and subscriptions that cross namespaces are listed here."
+        empty_state("Nothing needs an owner", text, key="owners")
+        return
+    entries.sort(key=lambda entry: not entry["suspended_reason"])
+    with card("Owners", counted(len(entries), "resource"), key="owners_list"):
+        table = pd.DataFrame(
+            {
+                "resource": entry["resource"],
+                "owner": entry["owner"] or "none",
+                "state": "suspended" if entry["suspended_reason"] else "active",
+                "permissions": ", ".join(entry["permissions"]),
+            }
+            for entry in entries
+        )
+        st.dataframe(table, hide_index=True, alt="Resources, their owners and their permissions")
+    _transfer_form(console, entries)
+
+
+def _transfer_form(console: Console, entries: list[dict[str, Any]]) -> None:
+    with card("Transfer ownership", key="owners_transfer"):
+        names = st.multiselect(
+            "Resources", [entry["resource"] for entry in entries], key="owners_selected"
+        )
+        owner = st.text_input(
+            "New owner", key="owners_to", placeholder="a user, key:NAME or client:NAME"
+        ).strip()
+        if st.button("Transfer resources", type="primary", disabled=not (names and owner)):
+            transfer = partial(console.client.transfer_ownership, owner, resources=names)
+            intent = f"transfer_{owner}_{','.join(names)}"
+            if console.carry_out(intent, lambda key: transfer(idempotency_key=key), "Transferred"):
+                st.rerun()

@@ -1,0 +1,19 @@
+"""The notice on a job or resource whose owner lacks a permission."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import streamlit as st
+
+from app.console.widgets.format import plain
+
+
+def suspension_notice(document: dict[str, Any]) -> None:
+    """Show why a job or resource is suspended, if it is."""
+    if reason := document.get("suspended_reason"):
+        st.warning(
+            f"{plain(document['name'])} is {plain(reason)}. An administrator can restore the "
+            "permission, or transfer it under People › Owners.",
+            icon=":material/person_off:",
+        )
