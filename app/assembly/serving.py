@@ -152,7 +152,12 @@ class Serving:
             vaults=sending.vaults,
             sender=sending.sender,
             desk=writing.desk,
-            target_reports=TargetReports(writing.gate.proposer),
+            target_reports=TargetReports(
+                writing.gate.proposer,
+                base.store.view,
+                sending.opener.secret,
+                sending.opener.connection,
+            ),
             lending=Lending(
                 base.peers.urls,
                 tokens=base.tokens,

@@ -2,27 +2,82 @@
 
 from __future__ import annotations
 
+from functools import partial
+
+import structlog
+
 from app.gate.gathering import Gathering
 from app.gate.proposer import Proposer
-from engine.core.ids import new_request_id
+from engine.core.errors import ChronosError
+from engine.core.ids import ExecutionId, new_request_id
+from engine.dispatch.redactor import credentials_of, redact, redact_result
+from engine.dispatch.secrets import OpenConnection, OpenSecret, settled
+from engine.model.change import changed
 from engine.model.execution import AttemptResult
 from engine.state.messages.workers import ReportAttempts, Said
+from engine.state.view import View
+
+log = structlog.get_logger(__name__)
 
 
 class TargetReports:
     """Takes reports on any node; thousands at once are a few entries of the log."""
 
-    def __init__(self, proposer: Proposer):
+    def __init__(
+        self,
+        proposer: Proposer,
+        view: View,
+        open_secret: OpenSecret,
+        open_connection: OpenConnection,
+    ):
         self._proposer = proposer
+        self._view = view
+        self._open_secret = open_secret
+        self._open_connection = open_connection
         self._gathering = Gathering(self._propose)
 
-    async def take(self, report: AttemptResult | Said) -> bool:
-        """Whether the attempt was under way, and has the report now.
+    async def take(self, report: AttemptResult | Said, token: str) -> bool:
+        """Redact and record a report, and return whether its attempt was still running.
+
+        Args:
+            report: the attempt's result, or text for its log.
+            token: the attempt's callback token, which is redacted too.
 
         Raises:
             ChronosError: there is no leader; the report is to be sent again.
         """
+        if isinstance(report, Said):
+            if report.text:
+                secrets = (token, *await self._secrets(report.execution_id))
+                report = report._replace(text=redact(report.text, secrets))
+        elif report.error or report.response:
+            report = redact_result(report, (token, *await self._secrets(report.execution_id)))
         return await self._gathering.take(report)
+
+    async def _secrets(self, execution_id: ExecutionId) -> list[str]:
+        """The current values of the secrets that a run has sent to its target."""
+        if self._view.execution(execution_id) is None:  # a follower may not know the run yet
+            await self._proposer.barrier()
+        execution = self._view.execution(execution_id)
+        if execution is None or (job := self._view.sent_by(execution)) is None:
+            return []
+        spec = changed(job, execution.change).spec
+        readers = [partial(self._secret, name) for name in spec.secrets]
+        if spec.webhook.connection:
+            readers.append(partial(self._credentials, spec.webhook.connection))
+        values: list[str] = []
+        for read in readers:
+            try:
+                values += await settled(read)
+            except ChronosError as error:  # refusing the report would lose the result of the work
+                log.warning("cannot read a secret to redact it", run=execution_id, error=str(error))
+        return values
+
+    def _secret(self, name: str) -> tuple[str, ...]:
+        return (self._open_secret(name).value,)
+
+    def _credentials(self, name: str) -> tuple[str, ...]:
+        return credentials_of(self._open_connection(name))
 
     async def _propose(self, reports: list[AttemptResult | Said]) -> list[bool]:
         results = [place for place, one in enumerate(reports) if isinstance(one, AttemptResult)]

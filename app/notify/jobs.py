@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from typing import Final
 
 import msgspec
@@ -21,6 +22,7 @@ from engine.model.targets import options_of
 from engine.model.targets.notification import Notification
 
 CHANNEL: Final = "channel"
+_URL: Final = re.compile(r"https?://[\w.~:/?#&+,;=%-]+", re.ASCII)
 
 
 class NotificationDispatcher(Looped):
@@ -95,7 +97,8 @@ def _note(request: Request) -> Note:
     }
     # What is over wakes nobody.
     news = News.OPENED if said.urgent else News.RESOLVED
-    return Note(run.id, run.id, news, said.title, said.text, "", document)
+    links = tuple(_URL.findall(said.text))  # passing on a link is a purpose of such jobs
+    return Note(run.id, run.id, news, said.title, said.text, "", document, links=links)
 
 
 def notification_protocol(sender: Sender) -> MakeDispatcher:

@@ -120,6 +120,7 @@ class Mentions:
             title=title,
             text="\n".join(filter(None, (comment["text"], link))),
             link=link,
+            links=(link,),
             document={
                 "event": "comment.mentioned",
                 "message_id": comment["id"],

@@ -17,7 +17,7 @@ from engine.core.clock import rfc3339
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId, incident_id
 from engine.core.registry import Registry
-from engine.dispatch.hiding import without_values
+from engine.dispatch.redactor import redact
 from engine.model.incident import AlertKind, Incident, Message, News
 from engine.model.job import Document
 from engine.model.kinds.channel import EVERYBODYS
@@ -60,6 +60,8 @@ class Note(NamedTuple):
         output: the end of the run's output or response, which `text` also ends with. It is
             untrusted, so a channel that renders markup must escape it.
         is_shared: further jobs may join the incident.
+        links: the URLs in `text` that may be shown as links. The rest of `text`, and `title`, can
+            come from users and targets; `markup.py` escapes them.
     """
 
     id: str
@@ -73,6 +75,7 @@ class Note(NamedTuple):
     command: str = ""
     output: str = ""
     is_shared: bool = False
+    links: tuple[str, ...] = ()
 
     @property
     def summary(self) -> str:
@@ -155,7 +158,7 @@ class Sender:
         try:
             carrier_of(address)(address, note)
         except Exception as error:  # a server may repeat what it was asked for
-            said = without_values(str(error) or type(error).__name__, _hidden_in(address))
+            said = redact(str(error) or type(error).__name__, _hidden_in(address))
             is_final = isinstance(error, Undelivered) and error.is_final
             raise Undelivered(said, is_final=is_final) from None
 
@@ -192,6 +195,7 @@ class Sender:
         answer = answer_path(self._keyring, incident, message.channel) if incident.is_open else ""
         joined = [names[job] for job in message.jobs if job in names]
         recovered = [name for job, name in names.items() if incident.recovered_us(job)][:JOBS_SHOWN]
+        help_lines = [] if is_over else list(self._help(incident, run, answer))
         lines = [
             printable(incident.cause)[:CAUSE_SHOWN],
             f"Newly affected: {', '.join(joined)}" if message.news is News.UPDATED else "",
@@ -199,7 +203,7 @@ class Sender:
             f"Recovered: {', '.join(recovered)}" if recovered and not is_over else "",
             f"Since {_to_the_second(incident.opened_us)}",
             f"Over at {_to_the_second(incident.resolved_us)}" if incident.resolved_us else "",
-            *(() if is_over else self._help(incident, run, answer)),
+            *help_lines,
             link,
         ]
         text = "\n".join(line for line in lines if line)
@@ -223,6 +227,7 @@ class Sender:
             command=f"ack {incident.id}" if has_slack else "",
             output=output,
             is_shared=is_shared(incident),
+            links=(link, *(word for line in help_lines for word in line.split() if "://" in word)),
         )
 
     def _help(self, incident: Incident, run: ExecutionId, answer: str) -> Iterator[str]:

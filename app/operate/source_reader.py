@@ -23,7 +23,7 @@ from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import ChronosError
 from engine.dispatch.carrier import check_addresses
 from engine.dispatch.dispatcher import WorkerLimits
-from engine.dispatch.hiding import without_values
+from engine.dispatch.redactor import credentials_of, redact
 from engine.dispatch.replies import reason_of
 from engine.dispatch.secrets import OpenConnection, settled
 from engine.dispatch.source import BACK_US, Came, Source, Wanted, event_in, sources
@@ -98,7 +98,7 @@ class SourceReader:
         reading, namespace = self._reading, self._trigger.namespace
         name = self._spec.connection_in(namespace)
         server: Connection = await settled(lambda: reading.open_connection(name))
-        self._secrets = server.password, server.private_key, *(text for _, text in server.vaulted)
+        self._secrets = credentials_of(server)
         await self._check(server)
         source, states = await self._opened(server), reading.states
         try:
@@ -183,6 +183,6 @@ class SourceReader:
         return events, skipped
 
     def _fail(self, fault: Exception) -> None:
-        text = without_values(reason_of(fault), self._secrets)
+        text = redact(reason_of(fault), self._secrets)
         log.warning("source not read, tried again", trigger=self._name, error=text)
         self._reading.states.fail(self._name, text)

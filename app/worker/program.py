@@ -13,6 +13,7 @@ from functools import partial
 from typing import Final
 
 import structlog
+from msgspec import structs
 
 from app.leases.exchange import (
     CLAIM_MAX,
@@ -35,6 +36,7 @@ from engine.core.supervisor import Work, spawn
 from engine.core.version import VERSION
 from engine.dispatch.commands import Order, Ran, RunOrder
 from engine.dispatch.commands.shim import GRACE_S
+from engine.dispatch.redactor import log_exception, redact
 
 log = structlog.get_logger(__name__)
 
@@ -304,10 +306,14 @@ class WorkerProgram:
             if running.is_ending:  # a cancelled run stays open until this is reported
                 self._note(held, began_us, Ran(began=True, error="terminated", output=running.end))
         except Exception as error:
-            log.exception("a command could not be run", run=held.execution_id)
-            self._note(held, began_us, Ran(began=False, error=f"{type(error).__name__}: {error}"))
+            secrets = order.secrets.values()
+            log_exception("a command could not be run", error, secrets, run=held.execution_id)
+            reason = redact(f"{type(error).__name__}: {error}", secrets)
+            self._note(held, began_us, Ran(began=False, error=reason))
         else:
-            self._note(held, began_us, ran)
+            # The output is redacted as it is read. The node does not redact a worker's report.
+            reason = redact(ran.error, order.secrets.values())
+            self._note(held, began_us, structs.replace(ran, error=reason))
         finally:
             del self._running[held]
             self._freed.set()

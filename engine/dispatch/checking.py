@@ -9,8 +9,8 @@ from typing import Final, NamedTuple, Protocol, runtime_checkable
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError
 from engine.dispatch.dispatcher import WorkerLimits, dispatchers
-from engine.dispatch.hiding import without_values
 from engine.dispatch.reactor import Reactor
+from engine.dispatch.redactor import credentials_of, redact
 from engine.dispatch.replies import NotSent
 from engine.dispatch.tls import tls_context
 from engine.model.connection import Connection
@@ -51,8 +51,8 @@ def try_server(server: Connection, limits: WorkerLimits, clock: Clock) -> Tried:
             warning = _log_in(server, limits, clock)
     except (ChronosError, NotSent, OSError, ValueError) as error:
         fault = str(error) or type(error).__name__
-    secrets = (server.password, server.private_key)
-    return Tried(clock.monotonic_us() - begun_us, without_values(fault, secrets), warning)
+    took_us, secrets = clock.monotonic_us() - begun_us, credentials_of(server)
+    return Tried(took_us, redact(fault, secrets), redact(warning, secrets))
 
 
 def _log_in(server: Connection, limits: WorkerLimits, clock: Clock) -> str:

@@ -14,8 +14,8 @@ from engine.core.ids import ExecutionId, Instant
 from engine.dispatch.asking import remaining
 from engine.dispatch.deadlines import Deadlines
 from engine.dispatch.dispatcher import Ended, MaySend, Request, Unsendable, result_of
-from engine.dispatch.hiding import without_secrets
 from engine.dispatch.reactor import Reactor
+from engine.dispatch.redactor import redact_result
 from engine.dispatch.redirects import joined
 from engine.dispatch.tokens import Ask, Tokens, Wanted
 from engine.model.execution import AttemptOutcome, AttemptResult
@@ -108,7 +108,7 @@ class Logins:
         login = self._sent.pop((ended.execution_id, ended.attempt), None)
         if login is None:
             return ended
-        result = without_secrets(result_of(ended), (login.token,))
+        result = redact_result(result_of(ended), (login.token,))
         if login.first is not None:
             return joined(login.first, result)
         is_refused = result.status_code == REFUSED and result.outcome is AttemptOutcome.FAILED

@@ -7,16 +7,13 @@ from abc import ABC, abstractmethod
 from collections import deque
 from typing import Final
 
-import structlog
-
 from engine.core.ids import ExecutionId
 from engine.core.supervisor import critical_thread, spawn
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.reactor import Reactor
+from engine.dispatch.redactor import log_protocol_failure, secrets_of
 from engine.model.execution import AttemptResult
 from engine.model.job import Job
-
-log = structlog.get_logger(__name__)
 
 LEAVE_S: Final = 4.0
 """So long what is cancelled has to end when the node stops."""
@@ -128,8 +125,8 @@ class Looped(ABC):
         key = request.execution.id, request.execution.attempt
         try:
             result = await self.carry(request)
-        except Exception:  # the worker ends it, once its time is over
-            log.exception("a protocol failed", protocol=request.job.spec.protocol)
+        except Exception as error:  # the worker ends it, once its time is over
+            log_protocol_failure(request, error, secrets_of(request))
             return
         if self._running.pop(key, None) is not None:
             self._ended.append(result)

@@ -155,7 +155,10 @@ def _refusal(received: Received, prepared: Prepared, settings: HttpSettings) -> 
         return f"HTTP {code}"
     is_followed = follows(prepared.webhook, settings)
     followed = "it was not followed" if is_followed else "redirects are not followed"
-    return f"HTTP {code} to {redacted_url(location)[:LOCATION_SHOWN]}; {followed}"
+    location = redacted_url(location)
+    if len(location) > LOCATION_SHOWN:  # a truncated secret is recognised best at the end of a text
+        return f"HTTP {code}; {followed}: {location[:LOCATION_SHOWN]}"
+    return f"HTTP {code} to {location}; {followed}"
 
 
 def timed_out(total_us: int, *, reached: bool) -> Fault:

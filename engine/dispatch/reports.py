@@ -6,7 +6,6 @@ from collections.abc import Callable
 from itertools import islice
 from typing import Final
 
-import structlog
 from msgspec import structs
 
 from engine.core.clock import Clock
@@ -14,12 +13,10 @@ from engine.core.containment import report_item_failure
 from engine.core.ids import ExecutionId
 from engine.dispatch.dispatcher import Ended, Request, Unsendable, result_of
 from engine.dispatch.guards.guard import Guards
-from engine.dispatch.hiding import without_secrets
+from engine.dispatch.redactor import log_protocol_failure, redact_result
 from engine.dispatch.resolver import Resolver
 from engine.dispatch.waiting import Taken
 from engine.model.execution import AttemptOutcome, AttemptResult
-
-log = structlog.get_logger(__name__)
 
 REPORT_US: Final = 300_000
 """So long what has ended waits for its report while attempts can be begun: sending comes first."""
@@ -82,7 +79,7 @@ class Reports:
         try:
             result = self._resolver.shown(taken, result_of(ended))
         except Exception as error:
-            log.exception("a protocol failed", protocol=taken.request.job.spec.protocol)
+            log_protocol_failure(taken.request, error, taken.secrets)
             reason = f"its protocol failed to report: {type(error).__name__}: {error}"
             return self.failed(taken, reason)
         if taken.target.guard is not None or result.outcome is not _SUCCESS:
@@ -98,14 +95,14 @@ class Reports:
         self, taken: Taken, reason: str, outcome: AttemptOutcome = AttemptOutcome.FAILED
     ) -> AttemptResult:
         """An attempt that its protocol could not carry, or did not end."""
-        return without_secrets(self._ended(taken.request, outcome, reason), taken.secrets)
+        return redact_result(self._ended(taken.request, outcome, reason), taken.secrets)
 
     def unsendable(
         self, request: Request, error: Exception, secrets: tuple[str, ...] = ()
     ) -> AttemptResult:
         """An attempt that never left."""
         reason = f"the request cannot be sent: {error}"
-        ended = without_secrets(self._ended(request, AttemptOutcome.FAILED, reason), secrets)
+        ended = redact_result(self._ended(request, AttemptOutcome.FAILED, reason), secrets)
         is_final = isinstance(error, Unsendable) and error.is_final
         return structs.replace(ended, reached=False, retry_after_us=None if is_final else 0)
 

@@ -8,8 +8,8 @@ from typing import Final
 from msgspec import UNSET, structs
 
 from engine.dispatch.dispatcher import Unsendable
-from engine.dispatch.hiding import without_secrets
 from engine.dispatch.later import Callbacks, NoCallbacks, sealed, with_callback
+from engine.dispatch.redactor import redact_result
 from engine.dispatch.secrets import (
     OpenConnection,
     OpenSecret,
@@ -87,7 +87,7 @@ class Resolver:
         # Only a success needs its output. It is dropped here, after plugins have set the outcome.
         if result.output and (result.outcome is not AttemptOutcome.SUCCESS or result.lease):
             result = structs.replace(result, output=UNSET)
-        result = without_secrets(result, taken.secrets)
+        result = redact_result(result, taken.secrets)
         if result.lease is not UNSET:
             return sealed(result, self._callbacks)
         if taken.secrets and result.status_code in REFUSED:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Final, NamedTuple, TypeVar
 
@@ -11,6 +11,7 @@ from msgspec import structs
 
 from engine.core.errors import ChronosError
 from engine.dispatch.dispatcher import Request, Unsendable
+from engine.dispatch.redactor import credentials_of
 from engine.dispatch.through import auth_of, through
 from engine.model.connection import Connection, connection_of
 from engine.model.hosts import Bound, place_of, withheld
@@ -90,7 +91,7 @@ def with_secrets(
         webhook = structs.replace(webhook, auth=auth_of(server))
     job = structs.replace(job, spec=structs.replace(spec, webhook=webhook))
     request = structs.replace(request, job=job, bounds=bounds, server=server)
-    return request, (*values.values(), *_secrets_of(server))
+    return request, (*values.values(), *credentials_of(server))
 
 
 def with_server(
@@ -132,13 +133,7 @@ def with_server(
             raise Unsendable(reason, is_final=True)
         if reason := withheld(bounds, f"http://{place}/"):
             raise Unsendable(reason, is_final=True)
-    return structs.replace(request, server=server), (*values.values(), *_secrets_of(server))
-
-
-def _secrets_of(server: Connection | None) -> Iterator[str]:
-    if server is not None:
-        yield from filter(None, (server.password, server.private_key))
-        yield from (value for _, value in server.vaulted)
+    return structs.replace(request, server=server), (*values.values(), *credentials_of(server))
 
 
 def from_vaults(server: Connection, name: str, open_secret: OpenSecret) -> Connection:

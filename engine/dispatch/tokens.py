@@ -8,16 +8,14 @@ from functools import partial
 from typing import Final
 
 import msgspec
-import structlog
 
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError
 from engine.core.supervisor import supervised_thread
 from engine.dispatch.grants import Token
+from engine.dispatch.redactor import credentials_of, log_exception
 from engine.model.connection import Connection
 from engine.model.reach import Reach
-
-log = structlog.get_logger(__name__)
 
 THREADS_MAX: Final = 4
 KEPT_MAX: Final = 10_000
@@ -101,7 +99,7 @@ class Tokens:
             except ChronosError as error:
                 fault = str(error)
             except Exception as error:
-                log.exception("a token was not got")
+                log_exception("a token was not got", error, credentials_of(wanted[0]))
                 fault = type(error).__name__
             self._order(partial(self._answer, wanted, token, fault))
 

@@ -34,8 +34,8 @@ from engine.dispatch.dispatcher import (
 )
 from engine.dispatch.disturbing import Disturber, Fault
 from engine.dispatch.guards.guard import Guards
-from engine.dispatch.hiding import without_secrets
 from engine.dispatch.reactor import Reactor
+from engine.dispatch.redactor import log_protocol_failure, redact_result
 from engine.dispatch.reports import Attempt, Reports
 from engine.dispatch.resolver import Resolver
 from engine.dispatch.secrets import Awaited
@@ -339,7 +339,7 @@ class Worker:
                 self._waiting.done(taken)
                 refused.append(self._reports.unsendable(taken.request, error, taken.secrets))
             except Exception as error:
-                log.exception("a protocol failed", protocol=spec.protocol)
+                log_protocol_failure(request, error, taken.secrets)
                 self._abort(taken)
                 reason = f"its protocol failed while sending: {type(error).__name__}: {error}"
                 refused.append(self._reports.failed(taken, reason))
@@ -424,7 +424,7 @@ class Worker:
                 self._take_ended([result], is_judged=True)
 
         self._judged.add(attempt)
-        seen = without_secrets(result, taken.secrets)
+        seen = redact_result(result, taken.secrets)
         self._between.judge(
             taken.request, seen, lambda said: self._reactor.order(lambda: judged(said))
         )
@@ -460,6 +460,6 @@ class Worker:
                 self._judged.remove(attempt)
             elif not self._disturber.abort(taken.request):
                 self._dispatcher(taken.request.job.spec.protocol).abort(taken.request)
-        except Exception:
-            log.exception("a protocol failed", protocol=taken.request.job.spec.protocol)
+        except Exception as error:
+            log_protocol_failure(taken.request, error, taken.secrets)
         self._waiting.done(taken)

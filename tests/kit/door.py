@@ -223,7 +223,9 @@ class Door:
             vaults=self.vaults,
             sender=Sender(self.store.view, self.keyring),
             desk=self.desk,
-            target_reports=TargetReports(self.gate.proposer),
+            target_reports=TargetReports(
+                self.gate.proposer, view, opener.secret, opener.connection
+            ),
             attempts=self.attempts,
             audit_tree=self.audit_tree,
             decider=Decider(view, self.history),

@@ -76,6 +76,8 @@ def _pressed(payload: Any) -> Heard:
 
 def written(answer: Answer) -> Document:
     """An answer that only whoever asked is shown."""
+    from app.notify.markup import slack_fallback  # not needed at start-up
+
     text = "\n".join(map(plain, answer.lines))
     blocks: list[Document] = [
         {
@@ -88,8 +90,7 @@ def written(answer: Answer) -> Document:
     return {
         "response_type": "ephemeral",
         "replace_original": False,
-        # For notifications; in it there is markup.
-        "text": text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;"),
+        "text": slack_fallback(text),
         "blocks": blocks,
     }
 

@@ -88,9 +88,8 @@ def written(answer: Answer, zone: tzinfo) -> Document:
 
 
 def _runs(line: Line, zone: tzinfo) -> Iterator[Document]:
+    from app.notify.markup import teams_text_run  # not needed at start-up
+
     for piece in line:
         if text := plain((piece,), zone):
-            run: Document = {"type": "TextRun", "text": text}
-            if isinstance(piece, Link) and piece.url:
-                run["selectAction"] = {"type": "Action.OpenUrl", "url": piece.url}
-            yield run
+            yield teams_text_run(text, piece.url if isinstance(piece, Link) else "")

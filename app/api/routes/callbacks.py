@@ -66,7 +66,7 @@ async def complete_execution(request: Request, execution_id: str) -> Response:
     execution = services.view.execution(execution_id)
     if execution is None or execution.captures_output:  # a follower may not know the run yet
         result = with_output(result, reply_output(told.get("output", "")))
-    if await services.target_reports.take(result):
+    if await services.target_reports.take(result, _token(request)):
         return _noted(attempt, status)
     return await _late(services, attempt, status)
 
@@ -93,9 +93,15 @@ async def log_execution(request: Request, execution_id: str) -> Response:
 
 async def _say(request: Request, execution_id: str, text: str) -> Response:
     services, attempt = node_services(request), _attempt(request, execution_id)
-    if await services.target_reports.take(Said(execution_id, attempt.number, text)):
+    if await services.target_reports.take(
+        Said(execution_id, attempt.number, text), _token(request)
+    ):
         return _noted(attempt, "running")
     return await _late(services, attempt, "")
+
+
+def _token(request: Request) -> str:
+    return request.headers.get(TOKEN_HEADER) or shown(Headers(scope=request.scope))
 
 
 def _attempt(request: Request, execution_id: str) -> Attempt:
@@ -104,7 +110,7 @@ def _attempt(request: Request, execution_id: str) -> Attempt:
     Raises:
         Refusal: UNAUTHENTICATED: it is none, or for another execution.
     """
-    token = request.headers.get(TOKEN_HEADER) or shown(Headers(scope=request.scope))
+    token = _token(request)
     attempt = attempt_of(token, node_services(request).keyring) if token else None
     if attempt is None or attempt.execution_id != execution_id:
         reason = "is for another execution" if attempt else "is missing, or none of this cluster"

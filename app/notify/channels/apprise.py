@@ -11,12 +11,15 @@ import subprocess
 import sys
 from typing import Final
 
+from app.notify.markup import break_mentions_and_links, escape_markdown
 from app.notify.sending import CARRIERS, Note, Undelivered
 from engine.core.extras import lacks
 from engine.core.program import program
 from engine.model.incident import News
 
 TIMEOUT_S: Final = 180.0
+MARKDOWN_SCHEMES: Final = frozenset({"discord", "guilded", "mmost", "mmosts", "revolt", "zulip"})
+"""Services that render Markdown although Apprise passes plain text to them unescaped."""
 
 
 @CARRIERS.register("apprise")
@@ -25,7 +28,7 @@ def send(address: str, note: Note) -> None:
     if lacking := lacks("notify"):
         raise Undelivered(lacking)
     kind = "success" if note.news is News.RESOLVED else "failure"
-    given = json.dumps({"address": address, "title": note.title, "body": note.text, "kind": kind})
+    given = json.dumps({"address": address, "kind": kind, **escaped_message(address, note)})
     command = program(__name__)
     try:
         done = subprocess.run(
@@ -35,6 +38,13 @@ def send(address: str, note: Note) -> None:
         raise Undelivered(f"no end after {TIMEOUT_S:.0f} s") from None
     if done.returncode:
         raise Undelivered(done.stderr.strip().rpartition("\n")[2] or "the service did not take it")
+
+
+def escaped_message(address: str, note: Note) -> dict[str, str]:
+    """The title and body. Apprise escapes formatting for most services, but never mentions."""
+    is_markdown = address.partition(":")[0].lower() in MARKDOWN_SCHEMES
+    escape = escape_markdown if is_markdown else break_mentions_and_links
+    return {"title": escape(note.title), "body": escape(note.text, note.links)}
 
 
 def _main() -> None:

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from typing import Final, TypeAlias
 from urllib.parse import parse_qsl, urlsplit
 
+from app.notify import markup
 from app.notify.posting import post
 from app.notify.sending import CARRIERS, Carry, Note
 from engine.model.incident import News
@@ -37,39 +38,32 @@ Form: TypeAlias = Callable[[str, Note], tuple[str, Document]]
 """Of an address and a note: where to post what."""
 
 
-def _escaped(text: str) -> str:
-    return text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
-
-
-def _code_block(text: str, length_max: int) -> str:
-    """The end of a text as a Markdown code block that the text cannot close."""
-    fence = "```"
-    text = text.replace("``", "`\u200b`\u200b")[-(length_max - 2 * len(fence) - 2) :]
-    return f"{fence}\n{text}\n{fence}"
-
-
 def _slack(url: str, note: Note) -> tuple[str, Document]:
-    heading = {"type": "plain_text", "text": note.title[:HEADING_MAX]}
-    blocks: list[Document] = [
-        {"type": "header", "text": heading},
-        {"type": "section", "text": {"type": "mrkdwn", "text": _escaped(note.summary)[:TEXT_MAX]}},
+    sections = [
+        {"type": kind, "elements": elements}
+        for kind, elements in (
+            ("rich_text_section", markup.slack_elements(note.summary[:TEXT_MAX], note.links)),
+            ("rich_text_preformatted", markup.slack_elements(note.output)),
+        )
+        if elements
     ]
-    if note.output:  # `verbatim` keeps a bare @channel from becoming a mention
-        code = _code_block(_escaped(note.output), TEXT_MAX)
-        output = {"type": "mrkdwn", "text": code, "verbatim": True}
-        blocks.append({"type": "section", "text": output})
+    heading = {"type": "plain_text", "text": note.title[:HEADING_MAX]}
+    blocks: list[Document] = [{"type": "header", "text": heading}]
+    if sections:
+        blocks.append({"type": "rich_text", "elements": sections})
     if note.command:
         label = {"type": "plain_text", "text": "I look after it"}
         button = {"type": "button", "action_id": "0", "text": label, "value": note.command}
         blocks.append({"type": "actions", "elements": [button]})
-    return url, {"text": _escaped(note.title), "blocks": blocks}
+    return url, {"text": markup.slack_fallback(note.title), "blocks": blocks}
 
 
 def _discord(url: str, note: Note) -> tuple[str, Document]:
-    text = f"**{note.title}**\n{note.summary}"[:TEXT_MAX]
+    title = markup.escape_markdown(" ".join(note.title.split()))
+    text = f"**{title}**\n{markup.escape_markdown(note.summary, note.links)}"[:TEXT_MAX]
     if note.output:
         text = text[: TEXT_MAX - OUTPUT_MIN]
-        text += "\n" + _code_block(note.output, TEXT_MAX - len(text))
+        text += "\n" + markup.code_block(note.output, TEXT_MAX - len(text))
     return url, {"content": text, "username": "Chronos", "allowed_mentions": {"parse": []}}
 
 
@@ -78,7 +72,9 @@ def _telegram(url: str, note: Note) -> tuple[str, Document]:
     place, _, query = url.partition("?")
     is_silent = note.news is News.RESOLVED
     text = f"{note.title}\n{note.text}"
-    return place, {"text": text, "disable_notification": is_silent, **dict(parse_qsl(query))}
+    options = {name: value for name, value in parse_qsl(query) if name != "parse_mode"}
+    entities = markup.telegram_entities(text, note.links)
+    return place, {"text": text, "entities": entities, "disable_notification": is_silent, **options}
 
 
 def _ntfy(url: str, note: Note) -> tuple[str, Document]:
@@ -89,18 +85,19 @@ def _ntfy(url: str, note: Note) -> tuple[str, Document]:
 
 
 def _teams(url: str, note: Note) -> tuple[str, Document]:
-    body: list[Document] = [
-        {"type": "TextBlock", "size": "Medium", "weight": "Bolder", "text": note.title},
-        {"type": "TextBlock", "wrap": True, "text": note.summary.replace("\n", "\n\n")},
-    ]
-    if note.output:  # unlike a TextBlock, a TextRun is not read as Markdown
-        output = {"type": "TextRun", "fontType": "Monospace", "text": note.output}
-        body.append({"type": "RichTextBlock", "inlines": [output]})
+    paragraphs = [[markup.teams_text_run(note.title) | {"size": "Medium", "weight": "Bolder"}]]
+    for line in filter(None, note.summary.splitlines()):
+        pieces = markup.split_links(line, note.links)
+        paragraphs.append(
+            [markup.teams_text_run(text, text if link else "") for text, link in pieces]
+        )
+    if note.output:
+        paragraphs.append([markup.teams_text_run(note.output) | {"fontType": "Monospace"}])
     card = {
         "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
         "type": "AdaptiveCard",
         "version": "1.4",
-        "body": body,
+        "body": [{"type": "RichTextBlock", "inlines": runs} for runs in paragraphs],
     }
     kind = "application/vnd.microsoft.card.adaptive"
     return url, {"type": "message", "attachments": [{"contentType": kind, "content": card}]}

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from typing import Final, Protocol, cast
 
 from engine.dispatch.commands.order import OnOutput
-from engine.dispatch.hiding import Hiding
+from engine.dispatch.redactor import StreamRedactor
 
 SHOWN_EVERY_S: Final = 0.25
 SHOWN_MAX: Final = 16 * 1024
@@ -40,7 +40,7 @@ class Output(asyncio.Protocol):
     def __init__(self, kept_max: int, on_output: OnOutput, secrets: Iterable[str]):
         self._kept_max = kept_max
         self._on_output = on_output
-        self._hiding = Hiding(secrets)
+        self._redactor = StreamRedactor(secrets)
         self._decode = codecs.getincrementaldecoder("utf-8")(errors="replace").decode
         self._loop = asyncio.get_running_loop()
         self._source: Source | None = None
@@ -65,7 +65,7 @@ class Output(asyncio.Protocol):
         """As in `asyncio.Protocol`."""
         self.throttle(self._source, len(data))
         if not self._is_over:  # background processes may still write, and their pipe must not break
-            self.append(self._hiding.take(self._decode(data)), len(data))
+            self.append(self._redactor.feed(self._decode(data)), len(data))
 
     def connection_lost(self, exc: Exception | None) -> None:
         """As in `asyncio.Protocol`."""
@@ -111,7 +111,7 @@ class Output(asyncio.Protocol):
 
     def over(self) -> str:
         """What is kept, once the command is over; what its leftovers write is read and dropped."""
-        self._take(self._hiding.take(self._decode(b"", final=True)) + self._hiding.rest())
+        self._take(self._redactor.feed(self._decode(b"", final=True)) + self._redactor.flush())
         self._is_over = True
         if self._showing is not None:
             self._showing.cancel()

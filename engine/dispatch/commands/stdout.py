@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from typing import cast
 
 from engine.dispatch.commands.output import Output, Source
-from engine.dispatch.hiding import Hiding, without_whole_values
+from engine.dispatch.redactor import StreamRedactor, redact_data
 from engine.model.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, text_output
 
 
@@ -34,7 +34,7 @@ class StdoutBuffer:
         if self.is_overflowing:
             return TOO_LARGE
         text = self._data.decode(errors="replace").replace("\x00", "\ufffd")
-        return text_output(without_whole_values(text, self._secrets).strip())
+        return text_output(redact_data(text, self._secrets).strip())
 
 
 class StdoutReader(asyncio.Protocol):
@@ -50,7 +50,7 @@ class StdoutReader(asyncio.Protocol):
         secrets = tuple(secrets)
         self._log = log
         self._buffer = StdoutBuffer(secrets)
-        self._hiding = Hiding(secrets)
+        self._redactor = StreamRedactor(secrets)
         self._decode = codecs.getincrementaldecoder("utf-8")(errors="replace").decode
         self._source: Source | None = None
         self.closed = asyncio.Event()
@@ -66,7 +66,7 @@ class StdoutReader(asyncio.Protocol):
         # A pause within the limit could leave the end of the output unread when the command exits.
         if self._buffer.is_overflowing:
             self._log.throttle(self._source, len(data))
-        self._log.append(self._hiding.take(self._decode(data)), len(data))
+        self._log.append(self._redactor.feed(self._decode(data)), len(data))
 
     def connection_lost(self, exc: Exception | None) -> None:
         """As in `asyncio.Protocol`."""
@@ -74,5 +74,7 @@ class StdoutReader(asyncio.Protocol):
 
     def finish(self) -> str:
         """Flush the rest to the log and return the step's output. Call it before `Output.over`."""
-        self._log.append(self._hiding.take(self._decode(b"", final=True)) + self._hiding.rest(), 0)
+        self._log.append(
+            self._redactor.feed(self._decode(b"", final=True)) + self._redactor.flush(), 0
+        )
         return self._buffer.step_output()

@@ -20,7 +20,7 @@ from engine.core.clock import Clock
 from engine.core.errors import ChronosError
 from engine.core.supervisor import critical_thread, spawn
 from engine.dispatch.grants import Own
-from engine.dispatch.hiding import without_values
+from engine.dispatch.redactor import redact
 from engine.dispatch.secrets import Awaited, Secret
 from engine.dispatch.vaults.calls import Calls, NoSecret, Silent
 from engine.dispatch.vaults.kept import Kept, value_of
@@ -231,7 +231,7 @@ class Vaults:
             kind, reason = Silent if isinstance(error, Silent) else NoSecret, str(error)
         except Exception as error:  # what it says may hold a secret
             reason = f"its answer is none that we know ({type(error).__name__})"
-        return None, kind(f"the vault {vault}: {without_values(reason, (access.password,))}")
+        return None, kind(f"the vault {vault}: {redact(reason, (access.password,))}")
 
     def _provider(self, vault: str, access: Access) -> Provider:
         if (known := self._open.get(access)) is not None:

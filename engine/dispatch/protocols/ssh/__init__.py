@@ -17,6 +17,7 @@ from engine.dispatch.protocols.ssh.login import log_in
 from engine.dispatch.protocols.ssh.script import script_of
 from engine.dispatch.protocols.ssh.sessions import Session, SshClient
 from engine.dispatch.reactor import Reactor
+from engine.dispatch.redactor import secrets_of
 from engine.dispatch.replies import NotSent, Refusal, reason_of
 from engine.model.connection import Connection
 from engine.model.execution import AttemptResult
@@ -62,7 +63,7 @@ class SshDispatcher(Keeper[SshClient]):
 
     async def _ran(self, request: Request, order: Order, options: Options) -> Ran:
         assert request.server is not None
-        secrets = (*order.secrets.values(), request.server.password)
+        secrets = secrets_of(request)
         output = Output(
             options.output, partial(self._on_live, order.execution_id, order.attempt), secrets
         )

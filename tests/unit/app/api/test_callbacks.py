@@ -15,10 +15,12 @@ from tests.kit.door import Door
 ACCEPTED = {"timeout": "2h", "silence": "10m"}
 
 
-async def working(door: Door, client: httpx.AsyncClient) -> tuple[str, dict[str, str]]:
+async def working(
+    door: Door, client: httpx.AsyncClient, body: str = ""
+) -> tuple[str, dict[str, str]]:
     """A run whose target works on, and the header that it was given."""
     await door.keyring.ready()
-    webhook = {"url": "http://127.0.0.1:9/", "accepted": ACCEPTED}
+    webhook = {"url": "http://127.0.0.1:9/", "accepted": ACCEPTED, "body": body}
     retry = {"max_attempts": 2, "initial_interval": "1ms"}
     job = {"name": "a", "schedule": "@daily", "webhook": webhook, "retry_policy": retry}
     made = await client.post("/api/v1/jobs", json=job)
@@ -48,6 +50,17 @@ async def test_a_target_says_how_it_goes_and_how_it_went(
     assert ended.json()["data"]["status"] == "success"
     execution = (await client.get(path)).json()["data"]
     assert (execution["status"], execution["response"]) == ("success", "half\nmore\nall")
+
+
+async def test_secrets_are_redacted_from_callbacks(door, client):
+    await door.keyring.ready()
+    await client.post("/api/v1/secrets", json={"name": "pw", "value": 'made-up "value"'})
+    run, headers = await working(door, client, body="${secret:pw}")
+    path = f"/api/v1/executions/{run}"
+    await client.post(f"{path}/log", content=f"got {headers[TOKEN_HEADER]}", headers=headers)
+    await client.post(f"{path}/log", content="got made-up%20%22value%22", headers=headers)
+    await client.post(f"{path}/complete", content='used made-up "value".', headers=headers)
+    assert (await client.get(path)).json()["data"]["response"] == "got ***\ngot ***\nused ***."
 
 
 async def test_what_comes_late_or_twice_is_answered_clearly(

@@ -142,7 +142,7 @@ async def test_an_incident_is_seen_and_acknowledged(pair: Pair) -> None:
     door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(failed,)))
     shown = (await from_slack(client, typed("status"))).json()
     assert "Jobs: 1, 1 enabled, 0 failing\nOpen runs: 0\n<!channel> *a* failed" in words(shown)
-    assert "&lt;!channel&gt; *a*" in shown["text"], "a notification would call everybody"
+    assert "&lt;\u200b!channel&gt; \\*a\\*" in shown["text"], "it would notify everybody"
     (button,) = shown["blocks"][1]["elements"]
     assert button["value"] == "ack inc_1"
     assert "nobody else is called" in await said(client, "ack inc_")

@@ -10,13 +10,14 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from typing import Any
 
 import pytest
 
 from app.notify.channels.chats import FORMS, form_at
-from app.notify.sending import OUTPUT_HEADING, Note, Undelivered, carrier_of
+from app.notify.sending import Note, Undelivered, carrier_of
 from engine.model.incident import News
 from tests.kit.mailbox import mailbox
 from tests.kit.push import Subscription, claims
@@ -91,6 +92,40 @@ def test_a_webhook_is_signed_as_the_standard_has_it() -> None:
     assert headers["webhook-id"] == "msg_1"
 
 
+TEXT_RUN = {"type": "TextRun", "text": str}
+STRUCTURED_TEXT = {
+    "slack": {
+        "blocks": [
+            {"type": "header", "text": {"type": "plain_text", "text": str}},
+            {
+                "type": "rich_text",
+                "elements": [
+                    {"type": "rich_text_section", "elements": [{"type": "text", "text": str}]}
+                ],
+            },
+        ]
+    },
+    "teams": {
+        "attachments": [
+            {
+                "contentType": "application/vnd.microsoft.card.adaptive",
+                "content": {
+                    "$schema": str,
+                    "type": "AdaptiveCard",
+                    "version": "1.4",
+                    "body": [
+                        {"type": "RichTextBlock", "inlines": [run]}
+                        for run in (TEXT_RUN | {"size": str, "weight": str}, TEXT_RUN, TEXT_RUN)
+                    ],
+                },
+            }
+        ]
+    },
+    "telegram": {"entities": []},
+}
+"""Where channels differ from the job templates for the same services, which send markup."""
+
+
 @pytest.mark.parametrize(
     ("service", "path"),
     [
@@ -104,7 +139,7 @@ def test_a_service_takes_its_message(service: str, path: str) -> None:
     """What it takes is written after its documentation."""
     with peer() as stand_in:
         wanted = SERVICES[f"notification/{service}-message"]
-        stand_in.expect(wanted)
+        stand_in.expect(replace(wanted, body=wanted.body | STRUCTURED_TEXT.get(service, {})))
         address = f"{service}+{stand_in.url}{path}"
         carrier_of(address)(address, NOTE)
         assert (stand_in.calls, stand_in.faults) == (1, [])
@@ -175,19 +210,3 @@ def test_an_address_that_no_phone_gave_is_refused_for_good() -> None:
         with pytest.raises(Undelivered, match="/phone") as caught:
             carrier_of(address)(address, NOTE)
         assert caught.value.is_final
-
-
-def test_chat_services_get_the_output_as_inert_text():
-    output = "x" * 1_400 + "\n```\n<!channel> [a](http://b)"
-    note = NOTE._replace(text="y" * 900 + OUTPUT_HEADING + output, output=output)
-    sent = {name: form("http://127.0.0.1/", note)[1] for name, form in FORMS.items()}
-    slack = sent["slack"]["blocks"][-1]["text"]
-    assert slack["verbatim"]
-    assert "<" not in slack["text"] + sent["slack"]["text"]
-    for text in (slack["text"], sent["discord"]["content"]):
-        assert text.count("```") == 2
-        assert text.endswith("[a](http://b)\n```")
-        assert len(text) <= 2_000
-    *markdown, verbatim = sent["teams"]["attachments"][0]["content"]["body"]
-    assert verbatim["inlines"][0]["text"] == output
-    assert "http://b" not in str(markdown)

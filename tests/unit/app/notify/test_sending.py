@@ -27,8 +27,9 @@ async def test_a_message_says_what_helps(tmp_path: Path) -> None:
     view = View(Log().with_jobs(new_job("a")).state, threading.Lock())
     sender = Sender(view, keyring, "http://c/", "http://api", lambda _: {"job_a": 60_000_000})
     told = incident(opened_us=90_000_000, jobs=("job_a",), jobs_total=1, execution_id="exe_1")
-    lines = sender.note(told, told.message("channel/default/ops", News.OPENED, 0)).text
-    cause, jobs, since, good, run, steps, again, answer, link = lines.splitlines()
+    note = sender.note(told, told.message("channel/default/ops", News.OPENED, 0))
+    cause, jobs, since, good, run, steps, again, answer, link = note.text.splitlines()
+    assert set(note.links) == {line.split()[-1] for line in (run, steps, again, answer, link)}
     assert (cause, jobs, since) == ("HTTP 500", "Jobs: default/a", "Since 1970-01-01T00:01:30Z")
     assert good == "Last good run: 1970-01-01T00:01:00Z"
     assert run == "The run: http://c/execution?id=exe_1"

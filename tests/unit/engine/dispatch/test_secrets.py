@@ -12,7 +12,7 @@ from msgspec import structs
 
 from engine.core.errors import ChronosError
 from engine.dispatch.dispatcher import Unsendable
-from engine.dispatch.hiding import without_secrets
+from engine.dispatch.redactor import redact_result
 from engine.dispatch.secrets import (
     Secret,
     from_vaults,
@@ -57,7 +57,7 @@ def report(text: str) -> AttemptResult:
     ],
 )
 def test_a_target_that_answers_with_a_secret_does_not_publish_it(text: str) -> None:
-    hidden = without_secrets(report(text), (VALUE,))
+    hidden = redact_result(report(text), (VALUE,))
     forms = (VALUE, VALUE[:9], "s3cret", b64encode(b"s3cret").decode()[:6])
     for said in (hidden.error, hidden.response, hidden.trace):
         assert "***" in said
@@ -70,14 +70,14 @@ def test_a_secret_is_found_whoever_wrote_the_steps_as_json() -> None:
     for text in (value, json.dumps([value])):
         steps = [["request", 0, {"body": text}]]
         for trace in (msgspec.json.encode(steps).decode(), json.dumps(steps)):
-            hidden = without_secrets(structs.replace(report(""), trace=trace), (value,))
+            hidden = redact_result(structs.replace(report(""), trace=trace), (value,))
             assert "s3cret" not in hidden.trace
 
 
 def test_what_holds_no_secret_stays_as_it_is() -> None:
     plain = report("nothing to hide")
-    assert without_secrets(plain, (VALUE,)) == plain
-    assert without_secrets(plain, ()) is plain
+    assert redact_result(plain, (VALUE,)) == plain
+    assert redact_result(plain, ()) is plain
 
 
 def test_a_request_without_its_secret_is_not_sent() -> None:

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from engine.dispatch.commands.live import KEPT_MAX, LiveOutput
 from engine.dispatch.commands.output import Output
-from engine.dispatch.hiding import Hiding
+from engine.dispatch.redactor import StreamRedactor
 
 SECRETS = ("abab", "ababab-key", "line one\nline two", 'qu"ote')
 PIECES = st.lists(st.sampled_from([*SECRETS, "a", "ab", "line one\n", "x", " ", "\n"]), max_size=12)
@@ -23,9 +23,9 @@ def test_no_secret_gets_through_however_its_text_is_divided(
 ) -> None:
     text = "".join(parts)
     places = sorted({min(cut, len(text)) for cut in cuts} | {0, len(text)})
-    hiding = Hiding(SECRETS)
+    redactor = StreamRedactor(SECRETS)
     pieces = [text[a:b] for a, b in pairwise(places)]
-    shown = "".join(hiding.take(piece) for piece in pieces) + hiding.rest()
+    shown = "".join(redactor.feed(piece) for piece in pieces) + redactor.flush()
     assert not any(secret in shown for secret in SECRETS)
     if not any(secret[:4] in text for secret in SECRETS):
         assert shown == text
