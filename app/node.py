@@ -204,7 +204,7 @@ class Node:
         if base.config.dispatcher.commands.modes:
             tasks.append(spawn("command-monitor", sending.commands.run, is_urgent=True))
             tasks.append(spawn("command-leases", sending.commands.renew_in_log, is_urgent=True))
-        if base.config.scheduler.watched_folders:
+        if base.config.scheduler.watched_folders or base.config.scheduler.namespace_folders:
             tasks.append(spawn("file-triggers", self._writing.new_files.run))
         if base.config.search.model:
             tasks.append(spawn("search-embeddings", serving.embedder.run))

@@ -59,6 +59,8 @@ def worker_limits(config: Config, connections_max: int) -> WorkerLimits:
         idle_connections_max=http.max_idle_conns,
         idle_connection_us_max=http.idle_conn_timeout_us,
         ca_file=http.ca_file,
+        proxy=http.proxy,
+        no_proxy=http.no_proxy,
     )
 
 

@@ -40,6 +40,7 @@ from app.workbench.search.finder import Finder
 from engine.core.clock import Clock
 from engine.core.lasting import Lasting
 from engine.dispatch.commands.live import LiveOutput
+from engine.dispatch.egress import Egress
 from engine.dispatch.vaults.vaults import Vaults
 from engine.history.audit_tree import AuditTree
 from engine.history.queries import Queries
@@ -173,6 +174,7 @@ class Services:
     tasks: TaskMonitor
     keyring: Keyring
     vaults: Vaults
+    egress: Egress
     sender: Sender
     desk: WorkerDesk
     target_reports: TargetReports

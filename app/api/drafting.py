@@ -141,7 +141,7 @@ async def _by_model(services: Services, asked: Asked, draft: Draft) -> tuple[str
     settings, now = services.config.assistant, services.clock.now_us()
     said = {"sentence": asked.sentence, "timezone": asked.timezone, "now": rfc3339(now) or ""}
     try:
-        answer = await ask_model(settings, services.config.dispatcher.http.ca_file, JOB_TASK, said)
+        answer = await ask_model(settings, services.egress.route(), JOB_TASK, said)
     except NoAnswer as error:
         return GRAMMAR, draft._replace(question=f"{draft.question} ({settings.model}: {error})")
     read = job_of(answer)

@@ -7,7 +7,7 @@ from collections import defaultdict
 import structlog
 
 from app.api.problems import not_found
-from app.operate.new_files import may_appear
+from app.operate.watched_folders import WatchedFolders
 from app.services import Services
 from engine.core.clock import rfc3339
 from engine.model.job import Document
@@ -56,8 +56,9 @@ def _add_derived_fields(
     elif kind.name == "bin":
         document["capture_path"] = BinSpec.address(resource)
     elif kind.name == "trigger":
-        files, folders = document["files"], services.config.scheduler.watched_folders
-        document["unwatched"] = bool(files) and not may_appear(files, folders)
+        files, settings = document["files"], services.config.scheduler
+        folders = WatchedFolders(settings.watched_folders, settings.namespace_folders)
+        document["unwatched"] = bool(files) and not folders.may_match(resource.namespace, files)
 
 
 def _sso_binding(services: Services, user: str) -> Document | None:

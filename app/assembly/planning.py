@@ -130,7 +130,11 @@ class Planning:
             "target-guards": targets.run,
         }
         if config.notifications.watcher_url:
-            watcher = Watcher(config.notifications.watcher_url, lambda: control().ailment() is None)
+            watcher = Watcher(
+                config.notifications.watcher_url,
+                lambda: control().ailment() is None,
+                sending.egress.route(),
+            )
             self._beside["external-watcher"] = watcher.run
         self.subscribers = (analyst, trainer, notifier, event_runs)
         lacking = lacks("analytics")

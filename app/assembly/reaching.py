@@ -43,9 +43,9 @@ class Reaching:
     def __init__(self, base: Replicated, sending: Sending, writing: Writing, scheduler: Scheduler):
         config, node, store, clock = base.config, base.id, base.store, base.clock
         data_dir, worker = config.cluster.data_dir, sending.worker
-        open_connection = sending.opener.connection
+        egress = sending.egress
         self.fleet = FleetStates(clock)
-        self.dialer = Dialer(open_connection, config.dispatcher.http.ca_file)
+        self.dialer = Dialer(egress)
         baselines = Keeper(base.view, writing.gate.resources, self.fleet, clock)
         wanted = config.dispatcher.concurrency.max_concurrent_jobs
         self.regions = Regions(
@@ -76,7 +76,7 @@ class Reaching:
             base.history,
             epoch=base.epoch,
             clock=clock,
-            open_connection=open_connection,
+            egress=egress,
             folder=data_dir / "repositories",
         )
         backups = Backups(
@@ -86,7 +86,7 @@ class Reaching:
             base.replica.tail,
             epoch=base.epoch,
             clock=clock,
-            open_connection=open_connection,
+            egress=egress,
             copy_state=partial(copy_state, base.raft),
             modules=sending.plugins.files,
             folder=data_dir / "copying",
@@ -98,7 +98,7 @@ class Reaching:
             base.history,
             leads=lambda: base.epoch() > 0,
             clock=clock,
-            open_connection=open_connection,
+            egress=egress,
             folder=data_dir / "moving",
             allowed=config.cluster.backup_folders,
         )

@@ -59,9 +59,15 @@ class Sending:
         self.reporter = Reporter(base.export_dir)
         self.outputs = LiveOutput()
         self.opener = Opener(
-            view, base.keyring, base.machine_clock, config.dispatcher, base.note_use
+            view,
+            base.keyring,
+            base.machine_clock,
+            config.dispatcher.secrets,
+            http_settings(config),
+            base.note_use,
         )
         self.vaults = self.opener.vaults
+        self.egress = self.opener.egress
         links = TraceLinks(config.traces)
         self.sender = Sender(
             view,
@@ -71,6 +77,7 @@ class Sending:
             base.queries.last_successes,
             lambda run: links.of(self.traces.ended.root_of(run) if self.traces else run),
             output=partial(recorded_output, base.history, view),
+            egress=self.egress,
             node_url=config.server.http.url(),
         )
         api_url = told.api_url or config.server.http.url()

@@ -150,6 +150,7 @@ class Serving:
             tasks=tasks,
             keyring=base.keyring,
             vaults=sending.vaults,
+            egress=sending.egress,
             sender=sending.sender,
             desk=writing.desk,
             target_reports=TargetReports(

@@ -16,6 +16,7 @@ from app.operate.new_files import NewFiles
 from app.operate.own_events import OwnEvents
 from app.operate.source_reader import Reading
 from app.operate.sources import Sources
+from app.operate.watched_folders import WatchedFolders
 from app.room_settings import job_defaults, worker_limits
 from engine.history.events import taken_before
 
@@ -55,7 +56,7 @@ class Writing:
         events = Events(self.gate.proposer, view, base.clock, find_taken, base.history.written_upto)
         self.new_files = NewFiles(
             base.id,
-            config.scheduler.watched_folders,
+            WatchedFolders(config.scheduler.watched_folders, config.scheduler.namespace_folders),
             view,
             events,
             checkpoints=config.cluster.data_dir / "file-triggers",
@@ -65,7 +66,7 @@ class Writing:
             view=view,
             events=events,
             clock=base.clock,
-            open_connection=sending.opener.connection,
+            egress=sending.egress,
             limits=worker_limits(config, 1),
             states=self.sources,
         )

@@ -17,6 +17,7 @@ class Place(msgspec.Struct, frozen=True, kw_only=True):
     key: str = ""
     secret: str = ""
     ca: str = ""
+    proxy: str = ""
 
     @property
     def is_bucket(self) -> bool:

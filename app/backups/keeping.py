@@ -29,7 +29,7 @@ from engine.core.containment import describe_error, report_item_failure, report_
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, NotReady
 from engine.core.ids import Instant
-from engine.dispatch.secrets import OpenConnection
+from engine.dispatch.egress import Egress
 from engine.history.store import History
 from engine.history.transfer import end_of
 from engine.model.archived import Archived
@@ -91,7 +91,7 @@ class Backups:
         tail: the latest entries.
         epoch: under which this node leads.
         clock: the cluster's time.
-        open_connection: gives what backups name.
+        egress: opens the connections that backups name.
         copy_state: gives what the log has come to.
         modules: those of plugins, of which the log has only the digests.
         folder: where this node keeps what is on its way.
@@ -107,7 +107,7 @@ class Backups:
         *,
         epoch: Callable[[], int],
         clock: Clock,
-        open_connection: OpenConnection,
+        egress: Egress,
         copy_state: CopyState,
         modules: ModuleFiles,
         folder: Path,
@@ -124,7 +124,7 @@ class Backups:
         self._sent: dict[str, tuple[str, set[str]]] = {}
         """The modules that the latest chain of a backup has."""
         self._folder = folder
-        self._places = Places(node, open_connection, allowed)
+        self._places = Places(node, egress, allowed)
         self._known: dict[str, int] = {}
         """Which edition of a backup this node has compared with its place."""
         self._tried: dict[str, Instant] = {}

@@ -9,8 +9,9 @@ from pathlib import Path
 
 from app.backups.asked import Place
 from engine.core.errors import ChronosError
-from engine.dispatch.secrets import OpenConnection, settled
+from engine.dispatch.egress import Egress
 from engine.model.kinds.placed import Placed
+from engine.model.targets.server import hosts_of
 
 
 class Places:
@@ -18,13 +19,13 @@ class Places:
 
     Args:
         node: this node's id, for what it says.
-        open_connection: gives what they name.
+        egress: opens the connections that they name.
         allowed: folders of this machine in which they may be, and nowhere else.
     """
 
-    def __init__(self, node: str, open_connection: OpenConnection, allowed: Sequence[Path]):
+    def __init__(self, node: str, egress: Egress, allowed: Sequence[Path]):
         self._node = node
-        self._open_connection = open_connection
+        self._egress = egress
         self._allowed = [Path(os.path.realpath(folder)) for folder in allowed]
 
     async def find(self, spec: Placed) -> Place:
@@ -35,14 +36,16 @@ class Places:
         """
         if not spec.connection:
             return Place(path=await asyncio.to_thread(self._permitted, spec.place))
-        server = await settled(lambda: self._open_connection(spec.connection))
+        server, route = await self._egress.open(spec.connection)
+        proxy = route.proxy_for(server.scheme, hosts_of(server)[0].host)
         return Place(
             path=spec.place,
             endpoint=server.url,
             region=server.scope.partition("/")[0],
             key=server.username,
             secret=server.password,
-            ca=server.ca,
+            ca=route.authorities(server) if server.scheme == "https" else "",
+            proxy=proxy,
         )
 
     def _permitted(self, folder: str) -> str:

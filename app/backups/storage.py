@@ -7,8 +7,10 @@ import shutil
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
+from hashlib import sha256
 from pathlib import Path, PurePosixPath
 from typing import Any, Final
+from urllib.parse import unquote, urlsplit
 
 from pyarrow import fs
 
@@ -18,6 +20,7 @@ from engine.core.errors import ChronosError
 PIECE_BYTES: Final = 8 << 20
 CONNECT_S: Final = 10
 REQUEST_S: Final = 60
+PROXY_PORTS: Final = {"http": 80, "https": 443}
 
 
 class PlaceFault(ChronosError):
@@ -114,6 +117,27 @@ def _bucket(place: Place, spare: Path) -> Any:
     if place.region:
         how["region"] = place.region
     if place.ca:
-        (spare / "ca.pem").write_text(place.ca)
-        how["tls_ca_file_path"] = str(spare / "ca.pem")
+        # Named by its content, because places with different authorities share the folder.
+        bundle = spare / f"ca-{sha256(place.ca.encode()).hexdigest()[:16]}.pem"
+        if not bundle.exists() or bundle.read_text() != place.ca:
+            bundle.write_text(place.ca)
+        how["tls_ca_file_path"] = str(bundle)
+    if place.proxy:
+        how["proxy_options"] = _proxy_options(place.proxy)
     return fs.S3FileSystem(**how)
+
+
+def _proxy_options(url: str) -> dict[str, Any]:
+    proxy = urlsplit(url)
+    if proxy.scheme not in PROXY_PORTS:
+        raise PlaceFault(
+            "a bucket cannot be reached through this type of proxy; use an HTTP proxy, or add the "
+            "storage's host to dispatcher.http.no_proxy"
+        )
+    return {
+        "scheme": proxy.scheme,
+        "host": proxy.hostname,
+        "port": proxy.port or PROXY_PORTS[proxy.scheme],
+        "username": unquote(proxy.username or ""),
+        "password": unquote(proxy.password or ""),
+    }

@@ -19,7 +19,7 @@ from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import describe_error, report_item_failure, report_item_success
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, NotReady
-from engine.dispatch.secrets import OpenConnection
+from engine.dispatch.egress import Egress
 from engine.history.retention import DAY_US, Settled
 from engine.history.store import History
 from engine.model.kinds.depot import DepotSpec
@@ -39,7 +39,7 @@ class Depots:
         node: this node's id.
         leads: whether this node is the leader.
         clock: the cluster's time.
-        open_connection: gives what depots name.
+        egress: opens the connections that depots name.
         folder: where this node keeps what is on its way.
         allowed: folders of this machine in which depots may be, and nowhere else.
     """
@@ -52,7 +52,7 @@ class Depots:
         *,
         leads: Callable[[], bool],
         clock: Clock,
-        open_connection: OpenConnection,
+        egress: Egress,
         folder: Path,
         allowed: Sequence[Path],
     ):
@@ -60,7 +60,7 @@ class Depots:
         self._history = history
         self._leads = leads
         self._clock = clock
-        self._places = Places(node, open_connection, allowed)
+        self._places = Places(node, egress, allowed)
         self._folder = folder
         self._settled = Settled(history.data_dir / "depots.json")
         self._depots: dict[str, Depot] = {}

@@ -3,22 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-import ssl
-import threading
 from collections.abc import Mapping
-from functools import lru_cache
-from pathlib import Path
 from typing import Any, Final, Self
 
 import httpx
 import msgspec
 
 from engine.core.errors import ChronosError
-from engine.core.hosts import is_this_machine
+from engine.dispatch.egress import Egress, Route
 from engine.dispatch.headers import auth_header
-from engine.dispatch.secrets import OpenConnection, settled
+from engine.dispatch.http_client import http_client
 from engine.dispatch.through import SCHEMES, auth_of
-from engine.dispatch.tls import authorities, tls_context
 from engine.model.connection import Connection
 from engine.model.job import WebhookAuth
 from engine.model.resource import Resource
@@ -27,9 +22,6 @@ from engine.model.targets.server import hosts_of
 ANSWER_MAX: Final = 8 << 20
 ANSWER_S: Final = 5.0
 """So long a node may be silent before the next one is asked."""
-_PLAIN: Final = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-"""Trusts nobody; for HTTP, where no certificate is shown."""
-_MAKING: Final = threading.Lock()
 
 
 class Unread(ChronosError):
@@ -52,23 +44,18 @@ class Calls:
 
     Args:
         server: where its nodes are, and how to log in there.
-        trusted: by which authorities they are known.
+        route: that of the connection.
 
     Raises:
         Unread: the connection is none for this.
     """
 
-    def __init__(self, server: Connection, trusted: ssl.SSLContext):
+    def __init__(self, server: Connection, route: Route):
         if not server.url.startswith(SCHEMES):
             raise Unread(f"its connection leads to {server.url}, which is no web server")
         path = f"/{server.path}".rstrip("/")
         self._nodes = [f"{server.scheme}://{place}{path}" for place in hosts_of(server)]
-        self._http = httpx.AsyncClient(
-            headers=_login(server),
-            timeout=ANSWER_S,
-            trust_env=not is_this_machine(self._nodes[0]),
-            verify=trusted,
-        )
+        self._http = http_client(route, server, headers=_login(server), timeout=ANSWER_S)
 
     async def __aenter__(self) -> Self:
         return self
@@ -139,13 +126,11 @@ class Dialer:
     """Opens the APIs of clusters.
 
     Args:
-        open_connection: gives what they name.
-        ca_file: authorities that this node trusts besides.
+        egress: opens the connections that they name.
     """
 
-    def __init__(self, open_connection: OpenConnection, ca_file: Path | None):
-        self._open_connection = open_connection
-        self._ca_file = ca_file
+    def __init__(self, egress: Egress):
+        self._egress = egress
 
     async def calls(self, cluster: Resource) -> Calls:
         """The API of a cluster, with the secrets of its connection as they are now.
@@ -154,26 +139,6 @@ class Dialer:
             ChronosError: they are not to be had, or it is no connection for this.
             ValueError: its certificate cannot be used.
         """
-        server = await settled(lambda: self._open_connection(cluster.body["connection"]))
-        return Calls(server, await asyncio.to_thread(_trusted_by, server, self._ca_file))
-
-
-def _trusted_by(server: Connection, ca_file: Path | None) -> ssl.SSLContext:
-    """The context for a server; blocks for a moment, and makes one for all that trust the same.
-
-    Raises:
-        ValueError: the certificate of the connection cannot be used.
-    """
-    if server.scheme != "https":
-        return _PLAIN
-    shown = Connection(
-        "", ca=server.ca, certificate=server.certificate, private_key=server.private_key
-    )
-    with _MAKING:
-        return _context(shown, ca_file, authorities(shown, ca_file))
-
-
-@lru_cache(maxsize=64)
-def _context(shown: Connection, ca_file: Path | None, _: str) -> ssl.SSLContext:
-    """Another one as soon as the node trusts others."""
-    return tls_context(shown, ca_file)
+        # Each node is checked when it is called, so one that is gone does not hide the others.
+        server, route = await self._egress.open(cluster.body["connection"], check=False)
+        return await asyncio.to_thread(Calls, server, route)  # it may load the authorities

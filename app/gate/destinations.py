@@ -17,6 +17,7 @@ from engine.model.change import changed
 from engine.model.connection import Connection, connection_of
 from engine.model.hosts import Bound, withheld
 from engine.model.job import JobSpec
+from engine.model.reach import reach_through
 from engine.model.references import in_vault
 from engine.model.resource import CONNECTION, SECRET, VAULT, key_of
 from engine.model.targets import options_of
@@ -38,7 +39,8 @@ def check_destinations(view: View, command: Command) -> None:
         Refused: its namespace may not call that host, or it names a secret which is not for it.
     """
     for spec in (part for one in _specs(view, command) for part in one.parts):
-        bounds, reach = _bounds(view, spec), view.reach(spec.namespace)
+        bounds = _bounds(view, spec)
+        reach = reach_through(view.reach, spec.namespace, spec.connection)
         if not bounds and reach is None and not spec.webhook.connection:
             continue
         webhook = spec.webhook

@@ -40,6 +40,10 @@ class ClusterLevel:
         """Whether all nodes can resume a workflow run from a checkpoint."""
         return self._level >= 4
 
+    def supports(self, command: Command) -> bool:
+        """Whether all nodes understand a command."""
+        return command.needed()[0] <= self._level
+
     def check(self, command: Command) -> None:
         """Let a command pass that all nodes understand.
 

@@ -77,6 +77,10 @@ class Proposer:
             await self._make_key()
         return await self._store.propose(command, actor=actor, request_id=request_id)
 
+    def is_supported(self, command: Command) -> bool:
+        """Whether all nodes understand a command."""
+        return self._level.supports(command)
+
     def check(self, command: Command, actor: str) -> None:
         """Let pass what whoever acts may do, and what sends no secret where it may not go.
 

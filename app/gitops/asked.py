@@ -13,7 +13,7 @@ class Checkout(msgspec.Struct, frozen=True, kw_only=True):
     `ref` is its whole name; with `onto`, another, it is read as that one would be after a merge. Of
     files that have one of the `digests`, only that is said. Who reads logs in by a `header` over
     HTTP, and by a `key` over SSH, where the server is one of `known_hosts`. Of `signers` one must
-    have signed.
+    have signed. `ca` holds all trusted certificate authorities, as PEM.
     """
 
     url: str
@@ -23,6 +23,7 @@ class Checkout(msgspec.Struct, frozen=True, kw_only=True):
     digests: list[str] = []  # a struct's default, made anew for each
     header: str = ""
     ca: str = ""
+    proxy: str = ""
     key: str = ""
     known_hosts: str = ""
     signers: str = ""

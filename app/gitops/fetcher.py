@@ -10,8 +10,11 @@ from typing import Any, Final
 from app.gitops.asked import Checkout, Found
 from app.gitops.reading import head_of
 from app.operate.worker_process import WorkerProcess
-from engine.dispatch.secrets import OpenConnection, settled
+from engine.dispatch.egress import Egress
+from engine.model.connection import Connection
+from engine.model.hosts import place_of
 from engine.model.kinds.repository import RepositorySpec
+from engine.model.targets.server import WEB
 
 READ: Final = "app.gitops.reading:read"
 
@@ -20,30 +23,34 @@ class Fetcher:
     """See the module.
 
     Args:
-        open_connection: gives what repositories name.
+        egress: opens the connections that repositories name.
         folder: where this node keeps what it fetched.
     """
 
-    def __init__(self, open_connection: OpenConnection, folder: Path):
-        self._open_connection = open_connection
+    def __init__(self, egress: Egress, folder: Path):
+        self._egress = egress
         self.folder = folder
 
     async def checkout(self, spec: RepositorySpec) -> Checkout:
         """What is read of a repository, and by which login.
 
         Raises:
-            ChronosError: its connection cannot be opened.
+            ChronosError: its connection cannot be opened, or its host is not allowed.
         """
         url, how = spec.url, dict[str, Any]()
+        server, route = Connection(url), self._egress.route()
         if spec.connection:
-            server = await settled(lambda: self._open_connection(spec.connection))
+            server, route = await self._egress.open(spec.connection)
             url = server.url.rstrip("/") + spec.url
-            how = {"ca": server.ca, "key": server.private_key, "known_hosts": server.host_keys}
+            how = {"key": server.private_key, "known_hosts": server.host_keys}
             if server.scheme == "ssh":
                 url = url.replace("://", f"://{server.username}@", 1)
             elif server.password:
                 pair = f"{server.username or 'chronos'}:{server.password}".encode()
                 how["header"] = f"Authorization: Basic {b64encode(pair).decode()}"
+        if server.scheme in WEB:
+            how["proxy"] = route.proxy_for(server.scheme, _host_of(url))
+            how["ca"] = route.authorities(server)
         return Checkout(
             url=url, ref=ref_of(spec.branch), path=spec.path, signers=spec.signers, **how
         )
@@ -67,6 +74,12 @@ class Fetcher:
             async for some in worker.ask(asked):
                 found += some
         return found[0].commit, found[1:]
+
+
+def _host_of(url: str) -> str:
+    """Empty for a malformed URL, which Git then reports."""
+    place = place_of(url)
+    return place.host if place else ""
 
 
 def ref_of(name: str) -> str:

@@ -14,7 +14,8 @@ import httpx
 import msgspec
 
 from engine.core.errors import ChronosError
-from engine.dispatch.tls import tls_context
+from engine.dispatch.egress import Route
+from engine.dispatch.http_client import http_client
 from engine.model.connection import Connection
 
 T = TypeVar("T")
@@ -127,6 +128,7 @@ class Forge:
     Args:
         server: where it is, with a token as its password.
         project: the path of the repository there.
+        route: that of the connection.
     """
 
     NAME = "GitHub"
@@ -136,9 +138,11 @@ class Forge:
         "X-GitHub-Api-Version": "2022-11-28",
     }
 
-    def __init__(self, server: Connection, project: str):
+    def __init__(self, server: Connection, project: str, route: Route):
         self._project = project
-        self._client = httpx.AsyncClient(
+        self._client = http_client(
+            route,
+            server,
             base_url=self.api_of(server.url.rstrip("/")),
             headers={
                 "Authorization": f"Bearer {server.password}",
@@ -146,7 +150,6 @@ class Forge:
                 **self.HEADERS,
             },
             timeout=PATIENCE_S,
-            verify=tls_context(server, None) if server.scheme == "https" else False,
         )
 
     @classmethod

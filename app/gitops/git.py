@@ -91,6 +91,8 @@ class Git:
         }
         if asked.header:
             settings[f"http.{asked.url}.extraHeader"] = asked.header
+        if asked.proxy:
+            settings["http.proxy"] = asked.proxy
         if asked.signers:
             settings["gpg.ssh.allowedSignersFile"] = self._file("signers", asked.signers)
         env = {
@@ -105,7 +107,7 @@ class Git:
             "GIT_CONFIG_COUNT": str(len(settings)),
         }
         if asked.ca:
-            env["GIT_SSL_CAINFO"] = self._file("ca", asked.ca)
+            env["GIT_SSL_CAINFO"] = env["GIT_PROXY_SSL_CAINFO"] = self._file("ca", asked.ca)
         for number, (name, value) in enumerate(settings.items()):
             env |= {f"GIT_CONFIG_KEY_{number}": name, f"GIT_CONFIG_VALUE_{number}": value}
         return env

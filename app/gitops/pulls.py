@@ -20,7 +20,7 @@ from engine.core.containment import report_item_failure
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
-from engine.dispatch.secrets import OpenConnection, settled
+from engine.dispatch.egress import Egress
 from engine.model.kinds.repository import RepositorySpec
 from engine.model.resource import REPOSITORY, Resource
 from engine.state.view import View
@@ -153,12 +153,12 @@ class Forges:
     """Opens where the pull requests of repositories are.
 
     Args:
-        open_connection: gives what repositories name.
+        egress: opens the connections that repositories name.
         fetcher: knows by which address Git reads them.
     """
 
-    def __init__(self, open_connection: OpenConnection, fetcher: Fetcher):
-        self._open_connection = open_connection
+    def __init__(self, egress: Egress, fetcher: Fetcher):
+        self._egress = egress
         self._fetcher = fetcher
 
     async def open(self, spec: RepositorySpec) -> Forge:
@@ -168,13 +168,13 @@ class Forges:
             ChronosError: its connection cannot be opened, or is none to an API.
         """
         name = spec.forge_connection or spec.connection
-        server = await settled(lambda: self._open_connection(name))
+        server, route = await self._egress.open(name, check=False)
         if server.scheme not in ("http", "https"):
             raise ChronosError(f"the connection {name} is not https://; write forge_connection")
         if not spec.forge_connection:
             server = server._replace(url=server.origin)
         url = (await self._fetcher.checkout(spec)).url
         try:
-            return FORGES[spec.forge](server, project_of(url, server.url))
+            return FORGES[spec.forge](server, project_of(url, server.url), route)
         except ValueError as error:  # of its certificates, or of signs that no header takes
             raise ChronosError(f"the connection {name} cannot be used: {error}") from None

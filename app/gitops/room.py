@@ -17,7 +17,7 @@ from app.gitops.pulls import Forges, PullPlans
 from app.gitops.syncing import Repositories
 from app.room_settings import job_defaults
 from engine.core.clock import Clock
-from engine.dispatch.secrets import OpenConnection
+from engine.dispatch.egress import Egress
 from engine.history.readable import Readable
 from engine.raft.store import Store
 
@@ -31,7 +31,7 @@ class GitOps:
         history: tells who changed what.
         epoch: under which this node leads.
         clock: the cluster's time.
-        open_connection: gives what repositories name.
+        egress: opens the connections that repositories name.
         folder: where this node keeps what it fetched.
 
     Attributes:
@@ -50,7 +50,7 @@ class GitOps:
         *,
         epoch: Callable[[], int],
         clock: Clock,
-        open_connection: OpenConnection,
+        egress: Egress,
         folder: Path,
     ):
         view = store.view
@@ -60,12 +60,12 @@ class GitOps:
             gate,
             epoch=epoch,
             clock=clock,
-            open_connection=open_connection,
+            egress=egress,
             folder=folder,
         )
         # Apart from what is synced, which need not wait for plans.
-        plans = Fetcher(open_connection, folder / "plans")
-        forges = Forges(open_connection, plans)
+        plans = Fetcher(egress, folder / "plans")
+        forges = Forges(egress, plans)
         offers = Offers(view, Drift(view, history), job_defaults(config), plans)
         self.planner = Planner(view, gate, clock, plans, history)
         self.promoter = Promoter(self.planner, forges, plans)

@@ -21,7 +21,7 @@ from engine.core.containment import report_item_failure
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, InvalidDocument, NotReady, OutcomeUnknown
 from engine.core.ids import Instant, new_request_id
-from engine.dispatch.secrets import OpenConnection
+from engine.dispatch.egress import Egress
 from engine.guard.repository import caller_of
 from engine.model.job_references import creation_order
 from engine.model.kinds import KINDS
@@ -48,7 +48,7 @@ class Repositories:
         gate: writes what the repositories say, within their namespaces and all policies.
         epoch: under which this node leads.
         clock: the cluster's time.
-        open_connection: gives what repositories name.
+        egress: opens the connections that repositories name.
         folder: where this node keeps what it fetched.
     """
 
@@ -60,7 +60,7 @@ class Repositories:
         *,
         epoch: Callable[[], int],
         clock: Clock,
-        open_connection: OpenConnection,
+        egress: Egress,
         folder: Path,
     ):
         self._node = node
@@ -68,7 +68,7 @@ class Repositories:
         self._gate = gate
         self._epoch = epoch
         self._clock = clock
-        self._fetcher = Fetcher(open_connection, folder)
+        self._fetcher = Fetcher(egress, folder)
         self._looked: dict[str, tuple[Instant, int]] = {}
         """When each was looked at last, and which edition of it."""
 

@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from contextlib import closing
 from typing import Any, Final
 
-import httpx
 import orjson
 
-from app.notify.sending import Undelivered
+from app.notify.sending import Undelivered, current_route
+from engine.core.clock import SystemClock
+from engine.core.errors import ChronosError
+from engine.dispatch.outbound import HostRefused
+from engine.dispatch.ways import Ways
+from engine.model.urls import sendable_url
 
 TIMEOUT_S: Final = 15.0
 _JSON: Final = {"Content-Type": "application/json"}
@@ -25,15 +30,18 @@ def deliver(
     """Post a body; by a status of `gone`, nobody is there any more and never will be.
 
     Raises:
-        Undelivered: no answer, or one that is no success.
+        Undelivered: the host is not allowed, there is no response, or it is not a success.
     """
-    own = {"User-Agent": "chronos"}
+    route, all_headers = current_route(), {"User-Agent": "chronos", **headers}
     try:
-        answer = httpx.post(url, content=body, headers=own | dict(headers), timeout=TIMEOUT_S)
-    except httpx.HTTPError as error:
-        raise Undelivered(str(error) or type(error).__name__) from error
-    except (httpx.InvalidURL, ValueError) as error:
-        raise Undelivered(f"the address is none: {error}", is_final=True) from error
-    if not answer.is_success:
-        reason = f"HTTP {answer.status_code}: {answer.text[:200]}"
-        raise Undelivered(reason, is_final=answer.status_code in gone)
+        with closing(Ways(route.settings, SystemClock())) as ways:
+            status, response = ways.request(
+                sendable_url(url), all_headers, body, route.reach, TIMEOUT_S
+            )
+    except ChronosError as error:
+        raise Undelivered(str(error), is_final=isinstance(error, HostRefused)) from error
+    except ValueError as error:
+        raise Undelivered(f"the address is not a valid URL: {error}", is_final=True) from error
+    if not 200 <= status < 300:
+        reason = f"HTTP {status}: {response.decode(errors='replace')[:200]}"
+        raise Undelivered(reason, is_final=status in gone)

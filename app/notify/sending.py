@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import Final, NamedTuple, TypeVar
 from urllib.parse import urlencode, urlsplit
 
@@ -17,6 +19,8 @@ from engine.core.clock import rfc3339
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId, incident_id
 from engine.core.registry import Registry
+from engine.dispatch.egress import Egress, Route
+from engine.dispatch.outbound import HostRefused, HttpSettings
 from engine.dispatch.redactor import redact
 from engine.model.incident import AlertKind, Incident, Message, News
 from engine.model.job import Document
@@ -84,7 +88,26 @@ class Note(NamedTuple):
 
 
 Carry = Callable[[str, Note], None]
-"""Delivers a note to an address. Raises `Undelivered`, or what the network raises."""
+"""Delivers a note to an address, by `current_route`. Raises `Undelivered` or a network error."""
+
+_route: Final[ContextVar[Route]] = ContextVar("route")
+"""Not an argument of `Carry`, because other packages implement that signature."""
+
+
+def current_route() -> Route:
+    """The route of the channel that is being sent to; outside of `using_route`, a default one."""
+    return _route.get(None) or Route()
+
+
+@contextmanager
+def using_route(route: Route) -> Iterator[None]:
+    """Send the messages within this context by a route."""
+    token = _route.set(route)
+    try:
+        yield
+    finally:
+        _route.reset(token)
+
 
 CARRIERS: Final[Registry[Carry]] = Registry(
     "channel", package="app.notify.channels", group="chronos.channels"
@@ -106,6 +129,7 @@ class Sender:
         trace: the page of a run's trace; empty where there is none.
         output: the recorded output or response of a run, in which secrets are already masked.
         node_url: the URL of this node's API, for links when no other URL is configured.
+        egress: provides the routes; by default with the proxies of the environment.
     """
 
     def __init__(
@@ -118,6 +142,7 @@ class Sender:
         trace: Callable[[ExecutionId], str] = lambda _: "",
         output: Callable[[ExecutionId], str] = lambda _: "",
         node_url: str = "",
+        egress: Egress | None = None,
     ):
         self._view = view
         self._keyring = keyring
@@ -127,6 +152,7 @@ class Sender:
         self._trace = trace
         self._output = output
         self._node_url = node_url
+        self._egress = egress or Egress(HttpSettings(), view.reach)
 
     def send(self, incident: Incident, message: Message) -> None:
         """Send one message; returns when its channel has taken it.
@@ -156,10 +182,13 @@ class Sender:
             raise Undelivered("the channel was deleted", is_final=True)
         address = self._keyring.open(resource.sealed["address"], f"{channel}.address")
         try:
-            carrier_of(address)(address, note)
+            with using_route(self._egress.route(resource.namespace)):
+                carrier_of(address)(address, note)
         except Exception as error:  # a server may repeat what it was asked for
             said = redact(str(error) or type(error).__name__, _hidden_in(address))
-            is_final = isinstance(error, Undelivered) and error.is_final
+            is_final = (
+                error.is_final if isinstance(error, Undelivered) else isinstance(error, HostRefused)
+            )
             raise Undelivered(said, is_final=is_final) from None
 
     def test(self, channel: str, actor: str, now: Instant) -> None:

@@ -9,6 +9,10 @@ from typing import Final
 import httpx
 import structlog
 
+from engine.dispatch.egress import Route
+from engine.dispatch.http_client import http_client
+from engine.model.connection import Connection
+
 PACE_S: Final = 60.0
 TIMEOUT_S: Final = 10.0
 log = structlog.get_logger(__name__)
@@ -20,15 +24,17 @@ class Watcher:
     Args:
         url: such as that of a check at Healthchecks, or of a heartbeat of another cluster.
         is_well: whether this node can serve.
+        route: the node's proxies and certificate authorities.
     """
 
-    def __init__(self, url: str, is_well: Callable[[], bool]):
+    def __init__(self, url: str, is_well: Callable[[], bool], route: Route):
         self._url = url
+        self._route = route
         self._is_well = is_well
 
     async def run(self) -> None:
         """Call until cancelled."""
-        async with httpx.AsyncClient(timeout=TIMEOUT_S) as client:
+        async with http_client(self._route, Connection(self._url), timeout=TIMEOUT_S) as client:
             while True:
                 if self._is_well():
                     try:

@@ -7,15 +7,14 @@ and so starts a thing once; so does one that is there when a node starts.
 from __future__ import annotations
 
 import asyncio
-import errno
 import os
 import stat
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import cache
-from glob import has_magic, iglob
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache, partial
+from glob import iglob
 from hashlib import sha256
-from itertools import islice, takewhile
+from itertools import islice
 from pathlib import Path
 from typing import Final
 
@@ -24,6 +23,7 @@ import structlog
 
 from app.gate.events import Events
 from app.operate.file_tracker import File, FileTracker, TrackedFile
+from app.operate.watched_folders import WatchedFolders
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.containment import contained, report_item_failure, report_item_success
 from engine.core.durations import parse_duration
@@ -42,29 +42,6 @@ AT_ONCE: Final = 1_000
 TYPE: Final = f"{OWN}file.appeared"
 
 
-def may_appear(pattern: str, folders: Iterable[Path]) -> bool:
-    """Whether files of a pattern can lie in a folder that may be watched."""
-    prefix = Path(*takewhile(lambda part: not has_magic(part), Path(pattern).parts))
-    if "\0" in pattern or _has_symlink_loop(prefix):
-        return False
-    target = _real_path(prefix)
-    watched = map(_real_path, folders)
-    return any(target.is_relative_to(folder) or folder.is_relative_to(target) for folder in watched)
-
-
-def _has_symlink_loop(path: Path) -> bool:
-    try:
-        path.stat()
-    except OSError as error:
-        return error.errno == errno.ELOOP
-    return False
-
-
-def _real_path(path: str | Path) -> Path:
-    """Like `Path.resolve`, but without an error for a symlink loop."""
-    return Path(os.path.realpath(path))
-
-
 class NewFiles:
     """Looks at the folders while the node runs.
 
@@ -80,7 +57,7 @@ class NewFiles:
     def __init__(
         self,
         node: str,
-        folders: Sequence[Path],
+        folders: WatchedFolders,
         view: View,
         events: Events,
         now: Callable[[], float] = time.monotonic,
@@ -88,7 +65,7 @@ class NewFiles:
         checkpoints: Path,
     ):
         self._node = node
-        self._folders = [_real_path(folder) for folder in folders]
+        self._folders = folders
         self._view = view
         self._events = events
         self._now = now
@@ -181,11 +158,12 @@ class NewFiles:
 
     def _find(self, trigger: Resource) -> list[File]:
         """The files that a trigger watches; at most one more than `FILES_MAX`."""
-        return list(islice(self._matching(trigger.body["files"]), FILES_MAX + 1))
+        return list(islice(self._matching(trigger.namespace, trigger.body["files"]), FILES_MAX + 1))
 
-    def _matching(self, pattern: str) -> Iterator[File]:
-        """The regular files that match a pattern and lie in a folder that may be watched."""
-        is_watched_folder = cache(self._is_watched)
+    def _matching(self, namespace: str, pattern: str) -> Iterator[File]:
+        """The regular files that match a pattern and lie in a folder of the namespace."""
+        allows = partial(self._folders.allows, namespace)
+        is_watched_folder = cache(allows)
         for path in iglob(str(Path(pattern))):
             try:
                 status = os.lstat(path)
@@ -194,13 +172,9 @@ class NewFiles:
             except OSError:  # it is gone already, or not readable
                 continue
             is_watched = not is_link and is_watched_folder(path.rpartition("/")[0] or "/")
-            if stat.S_ISREG(status.st_mode) and (is_watched or self._is_watched(path)):
+            if stat.S_ISREG(status.st_mode) and (is_watched or allows(path)):
                 times = status.st_mtime_ns, status.st_ctime_ns
                 yield File(path, status.st_size, *times, status.st_ino)
-
-    def _is_watched(self, path: str) -> bool:
-        target = _real_path(path)
-        return any(target.is_relative_to(folder) for folder in self._folders)
 
     def _event(self, file: File, *, is_redelivery: bool = False) -> Event:
         try:

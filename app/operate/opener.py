@@ -8,9 +8,10 @@ from functools import partial
 from app.gate.resources import open_connection, open_secret, open_vault
 from app.keyring import Keyring
 from app.local_secrets import LocalSecrets
-from app.settings.sections import DispatcherSettings
+from app.settings.sections import LocalSecretSettings
 from engine.core.clock import Clock
-from engine.dispatch.grants import Own
+from engine.dispatch.egress import Egress
+from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.secrets import Secret, from_vaults
 from engine.dispatch.vaults.vaults import Vaults
 from engine.model.connection import Connection
@@ -25,8 +26,12 @@ class Opener:
         view: where secrets, connections and vaults are.
         keyring: opens what is sealed.
         clock: of this node.
-        settings: which secrets of this machine jobs may have, and how vaults are reached.
+        allowed: which secrets of this machine jobs may have.
+        http: the node's proxies and certificate authorities.
         on_local: told each time that one of this machine is used.
+
+    Attributes:
+        egress: opens connections for everything but jobs.
     """
 
     def __init__(
@@ -34,21 +39,16 @@ class Opener:
         view: View,
         keyring: Keyring,
         clock: Clock,
-        settings: DispatcherSettings,
+        allowed: LocalSecretSettings,
+        http: HttpSettings,
         on_local: Callable[[str], None] = lambda _: None,
     ):
-        allowed, http = settings.secrets, settings.http
         self._view = view
         self._keyring = keyring
         self._local = LocalSecrets(allowed.env, allowed.files)
         self._on_local = on_local
-        self.vaults = Vaults(
-            partial(open_vault, view, keyring),
-            self._of_this_machine,
-            clock,
-            http.ca_file,
-            Own(http.google_identity, http.azure_identity),
-        )
+        self.vaults = Vaults(partial(open_vault, view, keyring), self._of_this_machine, clock, http)
+        self.egress = Egress(http, view.reach, self.connection)
 
     def secret(self, name: str) -> Secret:
         """A secret, as `OpenSecret` says it."""

@@ -21,11 +21,10 @@ from app.observe.sources import SourceStates
 from engine.core.clock import Clock, rfc3339
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import ChronosError
-from engine.dispatch.carrier import check_addresses
 from engine.dispatch.dispatcher import WorkerLimits
+from engine.dispatch.egress import Egress
 from engine.dispatch.redactor import credentials_of, redact
 from engine.dispatch.replies import reason_of
-from engine.dispatch.secrets import OpenConnection, settled
 from engine.dispatch.source import BACK_US, Came, Source, Wanted, event_in, sources
 from engine.model.connection import Connection
 from engine.model.event import EVENT_BYTES_MAX, Event
@@ -54,10 +53,10 @@ class Reading:
     """What all sources are read with.
 
     Attributes:
-        view: knows where the jobs of a namespace may call.
+        view: has the triggers.
         events: give them to triggers.
         clock: the cluster's time.
-        open_connection: gives what triggers name.
+        egress: opens the connections that triggers name.
         limits: how long connecting may take, and whom to trust.
         states: told how each source does.
     """
@@ -65,7 +64,7 @@ class Reading:
     view: View
     events: Events
     clock: Clock
-    open_connection: OpenConnection
+    egress: Egress
     limits: WorkerLimits
     states: SourceStates
 
@@ -97,13 +96,13 @@ class SourceReader:
     async def _read(self) -> None:
         reading, namespace = self._reading, self._trigger.namespace
         name = self._spec.connection_in(namespace)
-        server: Connection = await settled(lambda: reading.open_connection(name))
+        server, _ = await reading.egress.open(name, namespace)
         self._secrets = credentials_of(server)
-        await self._check(server)
         source, states = await self._opened(server), reading.states
         try:
             while True:
-                await self._check(server)  # a name may lead elsewhere by now
+                # The rules or the server's addresses may have changed.
+                await reading.egress.route(namespace, name).check_server(server)
                 async with asyncio.timeout(ANSWER_S):
                     came = await source.read()
                 if came:
@@ -119,11 +118,6 @@ class SourceReader:
             with contextlib.suppress(Exception):  # it may be gone
                 async with asyncio.timeout(CLOSE_S):
                     await source.close()
-
-    async def _check(self, server: Connection) -> None:
-        """Let nothing be read from where the jobs of the namespace may not call."""
-        if (reach := self._reading.view.reach(self._trigger.namespace)) is not None:
-            await check_addresses(reach, server)
 
     async def _opened(self, server: Connection) -> Source:
         reading = self._reading

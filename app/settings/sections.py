@@ -160,6 +160,7 @@ class SchedulerSettings(Section):
     missed_run_policy: Literal["ignore", "execute_one", "execute_all"] = "execute_one"
     default_retry_policy: RetryPolicySettings = RetryPolicySettings()
     watched_folders: Paths = ()
+    namespace_folders: dict[str, Paths] = Field(default_factory=dict)
 
 
 class HttpDispatchSettings(Section):

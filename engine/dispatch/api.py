@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Final, TypeVar
 
 import httpx
@@ -12,14 +13,14 @@ from engine.core.clock import Clock
 from engine.dispatch.answer import READ_BYTES_MAX
 from engine.dispatch.carrier import Carrier
 from engine.dispatch.dispatcher import MaySend, WorkerLimits
+from engine.dispatch.egress import Route
 from engine.dispatch.headers import USER_AGENT
-from engine.dispatch.outbound import HttpSettings, is_direct
+from engine.dispatch.http_client import http_client
+from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.tls import tls_context
 from engine.dispatch.vaults.calls import Answer
 from engine.dispatch.ways import Ways
 from engine.model.connection import Connection
-from engine.model.reach import Reach
 from engine.model.targets.server import Server, hosts_of
 
 NOT_CONNECTED: Final = (httpx.ConnectError, httpx.ConnectTimeout)
@@ -86,7 +87,9 @@ class ApiCarrier(Carrier[Wanted]):
         settings: HttpSettings | None = None,
     ):
         self.clock = clock
-        self.ways = Ways(settings or HttpSettings(), clock)
+        settings = settings or HttpSettings()
+        self.ways = Ways(settings, clock)
+        self._route = Route(replace(settings, ca_file=limits.ca_file))
         super().__init__(reactor, limits, clock, may_send)
 
     def api(self, server: Connection, answer_s: float | None = None) -> Api:
@@ -99,37 +102,23 @@ class ApiCarrier(Carrier[Wanted]):
         Raises:
             ValueError: the connection's certificate cannot be used, or it names several hosts.
         """
-        transport = httpx.AsyncHTTPTransport(
-            verify=tls_context(server, self.limits.ca_file),
+        if len(hosts_of(server)) > 1:
+            raise ValueError("it names several hosts, and an API has one")
+        client = http_client(
+            self._route,
+            server,
             limits=httpx.Limits(
                 max_keepalive_connections=IDLE_MAX,
                 keepalive_expiry=self.limits.idle_connection_us_max / 1e6,
             ),
-            proxy=self._proxy(server) or None,
             socket_options=_KEPT_ALIVE,
+            timeout=httpx.Timeout(answer_s, connect=self.limits.connect_us_max / 1e6),
+            headers={"User-Agent": USER_AGENT},
         )
-        waits = httpx.Timeout(answer_s, connect=self.limits.connect_us_max / 1e6)
-        named = {"User-Agent": USER_AGENT}
-        return Api(server, httpx.AsyncClient(transport=transport, timeout=waits, headers=named))
+        return Api(server, client)
 
-    def _proxy(self, server: Connection) -> str:
-        """The proxy through which a server is called; empty where it is called directly.
-
-        Raises:
-            ValueError: it is more than one server.
-        """
-        (host, _), *others = hosts_of(server)
-        if others:
-            raise ValueError("it names several hosts, and an API has one")
-        proxies = self.ways.proxies
-        if is_direct(host, proxies.direct):
-            return ""
-        return proxies.https if server.scheme == "https" else proxies.http
-
-    async def _check_addresses(self, reach: Reach, server: Connection) -> None:
-        """As in `Carrier`; what a proxy looks up is judged by its name alone."""
-        if not self._proxy(server):
-            await super()._check_addresses(reach, server)
+    def _proxy_settings(self) -> HttpSettings:
+        return self._route.settings
 
     async def leave(self) -> None:
         """As in `Looped`."""

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import socket
 from abc import abstractmethod
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager
@@ -21,15 +20,17 @@ from engine.core.clock import Clock
 from engine.core.supervisor import Work, spawn
 from engine.dispatch.cloudevents import message_event
 from engine.dispatch.dispatcher import Answered, MaySend, Request, WorkerLimits
+from engine.dispatch.egress import Route
 from engine.dispatch.headers import named_identity
 from engine.dispatch.looped import Looped
+from engine.dispatch.outbound import HostRefused, HttpSettings
 from engine.dispatch.reached import reached_by
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.replies import NOTHING, NotSent, Progress, Refusal, Reply, reason_of
 from engine.model.connection import Connection
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.reach import Reach
-from engine.model.targets.server import HEADERS_BYTES_MAX, Server, bytes_of, hosts_of
+from engine.model.targets.server import HEADERS_BYTES_MAX, Server, bytes_of
 
 log = structlog.get_logger(__name__)
 
@@ -186,8 +187,15 @@ class Keeper(Looped, Generic[K]):
         return kept
 
     async def _check_addresses(self, reach: Reach, server: Connection) -> None:
-        """As `check_addresses`."""
-        await check_addresses(reach, server)
+        """Raise `Refusal` if any address of the server is not allowed."""
+        try:
+            await Route(self._proxy_settings(), reach).check_server(server)
+        except HostRefused as refusal:
+            raise Refusal(str(refusal), is_final=True) from None
+
+    def _proxy_settings(self) -> HttpSettings:
+        """Which hosts the clients call through a proxy; only the names of those are checked."""
+        return HttpSettings(no_proxy="*")
 
     async def _connected(self, server: Connection) -> K:
         try:
@@ -271,19 +279,6 @@ class Carrier(Keeper[Client[Wanted]], Generic[Wanted]):
             attempt.reached = True
             headers = own | named_identity(request)
             return await client.send(options, headers, request)  # type: ignore[arg-type]  # of its protocol
-
-
-async def check_addresses(reach: Reach, server: Connection) -> None:
-    """Refuse names of which any address may not be called: its library chooses one itself.
-
-    Raises:
-        Refusal: that is so.
-    """
-    loop = asyncio.get_running_loop()
-    for host, port in hosts_of(server):
-        for *_, where in await loop.getaddrinfo(host, port, type=socket.SOCK_STREAM):
-            if reason := reach.refusal(host, port, str(where[0])):
-                raise Refusal(reason, is_final=True)
 
 
 async def first_of(

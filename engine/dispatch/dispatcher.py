@@ -8,7 +8,7 @@ the bounds, the lease and the life of an attempt; a dispatcher only carries it.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from types import MappingProxyType
 from typing import Any, Final, Protocol
@@ -64,7 +64,7 @@ class WorkerLimits:
 
     `per_target_max` counts attempts at one target as its protocol names it, for HTTP a host and
     port. `per_job_max` 0 means no bound beyond the job's own concurrency policy. `ca_file` has
-    authorities that are trusted besides.
+    authorities that are trusted besides; `proxy` and `no_proxy` are as in `HttpSettings`.
     """
 
     in_flight_max: int = 1000
@@ -75,6 +75,8 @@ class WorkerLimits:
     idle_connections_max: int = 100
     idle_connection_us_max: int = 90_000_000
     ca_file: Path | None = None
+    proxy: str = field(default="", repr=False)
+    no_proxy: str = ""
 
     def kept_of(self, execution: Execution) -> int:
         """How many bytes of a response to read into memory for an execution."""

@@ -9,8 +9,14 @@ from pathlib import Path
 from typing import Final
 from urllib.request import getproxies_environment
 
+from engine.core.errors import ChronosError
+
 LOOPBACK: Final = "localhost,127.0.0.0/8,::1"
 """What is on this machine is never asked for through a proxy."""
+
+
+class HostRefused(ChronosError):
+    """A namespace may not call a host; the message names the host and the rule."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

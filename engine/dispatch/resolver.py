@@ -21,7 +21,7 @@ from engine.dispatch.secrets import (
 from engine.dispatch.waiting import Taken
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.job import Job
-from engine.model.reach import Reach
+from engine.model.reach import Reach, reach_through
 
 NO_CALLBACKS: Final = NoCallbacks()
 REFUSED: Final = (401, 403)
@@ -68,7 +68,11 @@ class Resolver:
         spec = taken.request.job.spec
         if reason := self._barred(taken.request.job):
             raise Unsendable(reason, is_final=True)
-        if (reach := self._reach_of(spec.namespace)) is not None:
+        if spec.target is None and not spec.webhook.connection:
+            reach = self._reach_of(spec.namespace)
+        else:
+            reach = reach_through(self._reach_of, spec.namespace, spec.connection)
+        if reach is not None:
             taken.request = structs.replace(taken.request, reach=reach)
         if spec.target is not None:
             taken.request, taken.secrets = with_server(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import ssl
+import threading
 from functools import lru_cache
 from pathlib import Path
 from typing import IO
@@ -14,6 +15,7 @@ from engine.core.authorities import trusted_certificates
 from engine.model.connection import Connection
 
 log = structlog.get_logger(__name__)
+_context_lock = threading.Lock()
 
 
 def tls_context(server: Connection, ca_file: Path | None) -> ssl.SSLContext:
@@ -31,6 +33,21 @@ def tls_context(server: Connection, ca_file: Path | None) -> ssl.SSLContext:
             except ssl.SSLError as error:
                 raise ValueError(f"its client certificate cannot be used: {error}") from None
     return context
+
+
+def shared_context(server: Connection, ca_file: Path | None) -> ssl.SSLContext:
+    """Like `tls_context`, but cached, because loading the authorities is slow. Do not modify it."""
+    identity = Connection(
+        "", ca=server.ca, certificate=server.certificate, private_key=server.private_key
+    )
+    with _context_lock:
+        return _cached_context(identity, ca_file, _trusted(ca_file).text())
+
+
+@lru_cache(maxsize=64)
+def _cached_context(identity: Connection, ca_file: Path | None, _pem: str) -> ssl.SSLContext:
+    """`_pem` is part of the cache key, so that a changed file takes effect."""
+    return tls_context(identity, ca_file)
 
 
 def context_by_scheme(

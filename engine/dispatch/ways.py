@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import socket
 import threading
-from io import BytesIO
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from typing import IO, Any, Final
 from urllib.parse import urlencode
 
@@ -13,7 +14,7 @@ import pycurl
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError
 from engine.dispatch.grants import Call, Own, Token, token_of
-from engine.dispatch.outbound import HttpSettings, is_direct, proxies_of
+from engine.dispatch.outbound import HostRefused, HttpSettings, is_direct, proxies_of
 from engine.dispatch.tls import Trusted, in_memory, path_of
 from engine.model.connection import Connection
 from engine.model.hosts import place_of
@@ -127,33 +128,65 @@ class Ways:
         )
 
     def _call(self, call: Call, server: Connection, reach: Reach | None) -> tuple[int, bytes]:
-        """Ask for a token, and wait for the answer.
+        """Request a token; as `request`."""
+        body = None if call.form is None else urlencode(call.form).encode()
+        headers = {**call.headers, "Accept": "application/json"}
+        return self.request(call.url, headers, body, reach, CALL_S, server)
+
+    def request(
+        self,
+        url: str,
+        headers: Mapping[str, str],
+        body: bytes | None,
+        reach: Reach | None,
+        timeout_s: float,
+        server: Connection | None = None,
+    ) -> tuple[int, bytes]:
+        """POST a body, or GET without one. Blocks, and does not follow redirects.
+
+        Returns:
+            The status and the first `ANSWER_MAX` bytes of the response.
 
         Raises:
-            ChronosError: none came.
+            HostRefused: the host is not allowed.
+            ChronosError: there is no response.
         """
-        handle, answer, refusals = pycurl.Curl(), BytesIO(), list[str]()
+        response = bytearray()
 
-        def write(data: bytes) -> int:
-            return answer.write(data) if answer.tell() + len(data) <= ANSWER_MAX else 0
+        def write(data: bytes) -> None:
+            response.extend(data[: ANSWER_MAX - len(response)])
 
-        try:
-            if reach is not None and (reason := reach.refusal_of(call.url)):
-                raise ChronosError(reason)
-            self.set_up(handle, call.url, server, reach, refusals)
-            handle.setopt(pycurl.TIMEOUT, CALL_S)
+        with self._handle(url, server, reach, timeout_s) as handle:
             handle.setopt(pycurl.WRITEFUNCTION, write)
-            lines = [f"{name}: {value}" for name, value in call.headers.items()]
-            handle.setopt(pycurl.HTTPHEADER, [*lines, "Accept: application/json", "Expect:"])
-            if call.form is not None:
-                handle.setopt(pycurl.COPYPOSTFIELDS, urlencode(call.form))
+            lines = [f"{name}: {value}" for name, value in headers.items()]
+            handle.setopt(pycurl.HTTPHEADER, [*lines, "Expect:"])
+            if body is not None:
+                handle.setopt(pycurl.POSTFIELDS, body)
             handle.perform()
-            return int(handle.getinfo(pycurl.RESPONSE_CODE)), answer.getvalue()
+            return int(handle.getinfo(pycurl.RESPONSE_CODE)), bytes(response)
+
+    def connect(self, url: str, server: Connection, reach: Reach | None, timeout_s: float) -> None:
+        """Connect to a URL and disconnect without a request; raises as `request` does."""
+        with self._handle(url, server, reach, timeout_s) as handle:
+            handle.setopt(pycurl.CONNECT_ONLY, 1)
+            handle.perform()
+
+    @contextmanager
+    def _handle(
+        self, url: str, server: Connection | None, reach: Reach | None, timeout_s: float
+    ) -> Iterator[Any]:
+        """A curl handle for one blocking call, whose errors become a `ChronosError`."""
+        if reach is not None and (reason := reach.refusal_of(url)):
+            raise HostRefused(reason)
+        handle, refusals = pycurl.Curl(), list[str]()
+        try:
+            self.set_up(handle, url, server, reach, refusals)
+            handle.setopt(pycurl.TIMEOUT_MS, int(timeout_s * 1000))
+            yield handle
         except pycurl.error as error:
-            place = place_of(call.url)
-            is_barred = bool(refusals) and all(refusals)
-            said = refusals[-1] if is_barred else f"no answer from {place}: {error.args[1]}"
-            raise ChronosError(said) from None
+            if refusals and all(refusals):
+                raise HostRefused(refusals[-1]) from None
+            raise ChronosError(f"no answer from {place_of(url)}: {error.args[1]}") from None
         finally:
             handle.close()
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from app.gitops.forges import FORGES, PENDING, SUCCESS, ForgeError
+from engine.dispatch.egress import Route
 from engine.model.connection import Connection
 from tests.kit.forges import MARK, SHA, recorded
 
@@ -13,7 +14,7 @@ from tests.kit.forges import MARK, SHA, recorded
 async def test_a_plan_is_told_in_a_status_and_one_comment(name: str) -> None:
     with recorded(name) as peer:
         server = Connection(peer.url, password="t0ken")
-        async with FORGES[name](server, "ops/jobs") as forge:
+        async with FORGES[name](server, "ops/jobs", Route()) as forge:
             (pull,) = await forge.pulls("main")
             assert (pull.number, pull.head) == (7, SHA)
             own = await forge.say(pull, PENDING, "chronos/ops", "wait", "http://console/x")
@@ -27,7 +28,9 @@ async def test_a_plan_is_told_in_a_status_and_one_comment(name: str) -> None:
 @pytest.mark.parametrize("name", ["github", "gitlab"])
 async def test_a_branch_is_proposed_once(name: str) -> None:
     with recorded(name) as peer:
-        async with FORGES[name](Connection(peer.url, password="t0ken"), "ops/jobs") as forge:
+        async with FORGES[name](
+            Connection(peer.url, password="t0ken"), "ops/jobs", Route()
+        ) as forge:
             (old,) = await forge.pulls("main", "new")
             assert not old.is_open
             pull = await forge.propose("new", "main", "title", "text")
@@ -38,6 +41,8 @@ async def test_a_branch_is_proposed_once(name: str) -> None:
 
 async def test_a_server_that_says_no_is_named() -> None:
     with recorded("gitlab") as peer:
-        async with FORGES["github"](Connection(peer.url, password="t0ken"), "ops/jobs") as forge:
+        async with FORGES["github"](
+            Connection(peer.url, password="t0ken"), "ops/jobs", Route()
+        ) as forge:
             with pytest.raises(ForgeError, match=r"GitHub answered GET .* with 422"):
                 await forge.pulls("main")

@@ -42,7 +42,7 @@ class Copying:
             door.replica.tail,
             epoch=lambda: door.store.view.epoch,
             clock=door.clock,
-            open_connection=door.opener.connection,
+            egress=door.opener.egress,
             copy_state=self.copy_state,
             modules=door.plugins.files,
             folder=folder,

@@ -53,7 +53,7 @@ class Node:
             door.history,
             leads=lambda: self.leads,
             clock=self.clock,
-            open_connection=door.opener.connection,
+            egress=door.opener.egress,
             folder=folder / "moving",
             allowed=[folder],
         )

@@ -40,9 +40,9 @@ class Project(WorkTree):
         url = f"{server.url}/{USER}/{name}.git".replace("://", f"://{USER}:{server.token}@")
         self.git("remote", "add", "origin", url)
         door = keeper.door
-        view, fetcher = door.store.view, Fetcher(door.opener.connection, folder / "plans")
+        view, fetcher = door.store.view, Fetcher(door.opener.egress, folder / "plans")
         offers = Offers(view, Drift(view, door.history), Defaults(), fetcher)
-        forges = Forges(door.opener.connection, fetcher)
+        forges = Forges(door.opener.egress, fetcher)
         how = (door.planner, forges, offers, "http://console")
         self.plans = PullPlans(view, door.clock, *how)
 

@@ -42,6 +42,7 @@ from app.plugins.calling import Plugins
 from app.plugins.gathering import Gathering
 from app.plugins.spreading import Spreading
 from app.regions.room import Regions
+from app.room_settings import http_settings
 from app.scaling.deciding import Decider
 from app.services import Services
 from app.studio.sending import CaptureSender
@@ -179,13 +180,19 @@ class Door:
             confirm=self.modules.confirm,
         )
         view = self.store.view
-        self.opener = opener = Opener(view, self.keyring, self.clock, self.config.dispatcher)
+        self.opener = opener = Opener(
+            view,
+            self.keyring,
+            self.clock,
+            self.config.dispatcher.secrets,
+            http_settings(self.config),
+        )
         self.vaults = opener.vaults
         self.desk = WorkerDesk(self.gate.proposer, view, self.clock, opener.secret)
         self.replica.subscribe(self.desk.take)
         sessions = Sessions(self.keyring, self.clock)
         callers = Callers(self.config.auth, self.store, self.clock, sessions)
-        plans = Fetcher(opener.connection, data_dir / "plans")
+        plans = Fetcher(opener.egress, data_dir / "plans")
         self.planner = Planner(view, self.gate, self.clock, plans, self.history)
         self.studio = Studio(data_dir, "chronos-1", self.clock, view=view, keyring=self.keyring)
         self.services = Services(
@@ -204,7 +211,7 @@ class Door:
             run_metrics=self.run_metrics,
             sources=SourceStates(self.clock),
             fleet=FleetStates(self.clock),
-            dialer=(dialer := Dialer(opener.connection, None)),
+            dialer=(dialer := Dialer(opener.egress)),
             regions=Regions(
                 "chronos-1",
                 self.store,
@@ -221,7 +228,8 @@ class Door:
             tasks=TaskMonitor("chronos-1", Supervisor()),
             keyring=self.keyring,
             vaults=self.vaults,
-            sender=Sender(self.store.view, self.keyring),
+            egress=opener.egress,
+            sender=Sender(self.store.view, self.keyring, egress=opener.egress),
             desk=self.desk,
             target_reports=TargetReports(
                 self.gate.proposer, view, opener.secret, opener.connection
@@ -230,7 +238,7 @@ class Door:
             audit_tree=self.audit_tree,
             decider=Decider(view, self.history),
             planner=self.planner,
-            promoter=Promoter(self.planner, Forges(opener.connection, plans), plans),
+            promoter=Promoter(self.planner, Forges(opener.egress, plans), plans),
             finder=Finder(view, Meanings()),
             studio=self.studio,
             capture_sender=CaptureSender(self._make_worker, self.clock),

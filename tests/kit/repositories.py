@@ -28,7 +28,7 @@ class Keeper:
             door.gate,
             epoch=lambda: door.store.view.epoch,
             clock=door.clock,
-            open_connection=door.opener.connection,
+            egress=door.opener.egress,
             folder=folder,
         )
 

@@ -97,10 +97,10 @@ async def _by_model(services: Services, question: str, found: Document) -> Docum
     """What a language model writes, if the sandbox would run it; else what was found without."""
     settings, sandbox = services.config.assistant, services.sandbox
     task = SQL_TASK + tables_text(await run_in_threadpool(sandbox.schema))
-    ca_file, now = services.config.dispatcher.http.ca_file, services.clock.now_us()
+    route, now = services.egress.route(), services.clock.now_us()
     said = {"question": question, "now": rfc3339(now) or ""}
     try:
-        written = await ask_model(settings, ca_file, task, said)
+        written = await ask_model(settings, route, task, said)
     except NoAnswer as error:
         return found | {"message": f"{found['message']} ({settings.model}: {error})"}
     if asked_back := question_of(written):

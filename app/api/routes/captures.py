@@ -25,6 +25,7 @@ from app.api.deps import (
     timeout_us,
 )
 from app.api.problems import answer, fetched, invalid, not_found
+from app.api.quota import count_test_request
 from app.api.resources import find_resource, shown_resource
 from app.api.routing import ApiRouter, check, needs
 from app.api.schemas.captures import (
@@ -253,6 +254,7 @@ async def send_capture(request: Request, ref: str, capture: str) -> Response:
         )
     except ValueError as error:
         raise invalid("secret", str(error), "whsec_ and a key in base64") from None
+    await count_test_request(request, one.namespace)
     return answer(await services.capture_sender.send(one.namespace, webhook, lines))
 
 
@@ -277,6 +279,7 @@ async def send_test_request(request: Request) -> Response:
     timeout = said.get("timeout") or TIMEOUT_US * 1000
     if not isinstance(timeout, int) or not 0 < timeout <= TIMEOUT_NS_MAX:
         raise invalid("timeout", "is out of range", "nanoseconds, up to 5 minutes")
+    await count_test_request(request, namespace)
     sender = node_services(request).capture_sender
     return answer(await sender.send(namespace, webhook, timeout_us=max(1, timeout // 1000)))
 

@@ -12,7 +12,6 @@ from typing import Any, Final, TypeVar
 
 import orjson
 from fastapi import APIRouter
-from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 
@@ -29,7 +28,7 @@ from app.audit.attempts import Noted
 from app.auth.chats import Signed
 from app.auth.jwks import Untrusted
 from app.notify.posting import post
-from app.notify.sending import Undelivered
+from app.notify.sending import Undelivered, using_route
 from engine.core.errors import ChronosError, Problem
 from engine.core.ids import RequestId
 
@@ -64,15 +63,15 @@ async def take_from_slack(request: Request) -> Response:
     heard = _heard(slack.heard, body)
     answering = _begin(_answer(request, heard, key))
     if heard.is_pressed:
-        _begin(_send(heard.answer_at, answering))
+        _begin(_send(request, heard.answer_at, answering))
         return Response()
     await asyncio.wait({answering}, timeout=slack.PATIENCE_S)
     if not answering.done():
-        _begin(_send(heard.answer_at, answering))
+        _begin(_send(request, heard.answer_at, answering))
         return JSONResponse(slack.written(_FOLLOWS))
     answer = answering.result()
     if answer.later is not None:
-        _begin(_send(heard.answer_at, _said(answer.later())))
+        _begin(_send(request, heard.answer_at, _said(answer.later())))
     return JSONResponse(slack.written(answer))
 
 
@@ -162,14 +161,15 @@ def _begin(work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
     return task
 
 
-async def _send(url: str, answering: Awaitable[Answer]) -> None:
+async def _send(request: Request, url: str, answering: Awaitable[Answer]) -> None:
     """Send Slack this answer, and those that follow it."""
     while True:
         answer = await answering
         if not slack.HOOKS.fullmatch(url):
             return
         try:
-            await run_in_threadpool(post, url, slack.written(answer))
+            with using_route(node_services(request).egress.route()):
+                await asyncio.to_thread(post, url, slack.written(answer))
         except Undelivered as error:
             _LOG.warning("an answer did not reach the chat: %s", error)
             return

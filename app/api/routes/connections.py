@@ -8,15 +8,14 @@ from starlette.responses import Response
 
 from app.api.deps import services_of
 from app.api.problems import Refusal, answer
+from app.api.quota import count_test_request
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter, check
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.protocols import WorkingConnection
-from app.gate.resources import open_connection
 from app.room_settings import worker_limits
 from engine.core.errors import ChronosError
 from engine.dispatch.checking import try_server
-from engine.dispatch.secrets import from_vaults, settled
 from engine.model.kinds import KINDS
 from engine.model.resource import CONNECTION
 
@@ -36,13 +35,13 @@ async def test_connection(request: Request, ref: str) -> Response:
     found = find_resource(services, KINDS[CONNECTION], ref)
     check(request, "connection:use", found.namespace)
     name = f"{found.namespace}/{found.name}"
-    written = open_connection(services.view, services.keyring, name)
+    await count_test_request(request, found.namespace)
     try:
-        server = await settled(lambda: from_vaults(written, name, services.vaults.open))
+        server, route = await services.egress.open(name)
     except ChronosError as error:
         raise Refusal("CONFLICT", f"{name} does not work: {error}") from error
     limits = worker_limits(services.config, 1)
-    tried = await run_in_threadpool(try_server, server, limits, services.clock)
+    tried = await run_in_threadpool(try_server, server, limits, services.clock, route)
     node = services.config.cluster.node_id
     if tried.fault:
         raise Refusal("CONFLICT", f"{name} does not work from {node}: {tried.fault}")

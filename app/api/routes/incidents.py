@@ -11,6 +11,7 @@ from starlette.responses import Response
 
 from app.api.deps import Key, Limit, actor_of, confirm_read, services_of
 from app.api.problems import Refusal, answer, fetched, not_found
+from app.api.quota import count_test_request
 from app.api.routing import ApiRouter, check, needs
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.incidents import Incident as IncidentShape
@@ -91,6 +92,7 @@ async def test_channel(request: Request, ref: str) -> Response:
     if (channel := services.view.resource(key)) is None:
         raise not_found("channel", ref, "a name of GET /api/v1/channels")
     check(request, "channel:update", channel.namespace)
+    await count_test_request(request, channel.namespace)
     try:
         now = services.clock.now_us()
         await run_in_threadpool(services.sender.test, key, actor_of(request), now)

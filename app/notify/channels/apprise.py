@@ -5,21 +5,36 @@ It runs as a process of its own: to load all that it knows takes seconds.
 
 from __future__ import annotations
 
-import json
 import logging
 import subprocess
 import sys
+from pathlib import Path
 from typing import Final
 
+import msgspec
+
 from app.notify.markup import break_mentions_and_links, escape_markdown
-from app.notify.sending import CARRIERS, Note, Undelivered
+from app.notify.sending import CARRIERS, Note, Undelivered, current_route
 from engine.core.extras import lacks
 from engine.core.program import program
+from engine.dispatch.egress import Route
 from engine.model.incident import News
 
 TIMEOUT_S: Final = 180.0
 MARKDOWN_SCHEMES: Final = frozenset({"discord", "guilded", "mmost", "mmosts", "revolt", "zulip"})
 """Services that render Markdown although Apprise passes plain text to them unescaped."""
+HOST_REFUSED: Final = 3
+"""The exit status if the namespace may not call the service."""
+
+
+class _Order(msgspec.Struct):
+    """What the process reads from its standard input."""
+
+    address: str
+    title: str
+    body: str
+    kind: str
+    route: Route
 
 
 @CARRIERS.register("apprise")
@@ -28,7 +43,8 @@ def send(address: str, note: Note) -> None:
     if lacking := lacks("notify"):
         raise Undelivered(lacking)
     kind = "success" if note.news is News.RESOLVED else "failure"
-    given = json.dumps({"address": address, "kind": kind, **escaped_message(address, note)})
+    order = _Order(address, kind=kind, route=current_route(), **escaped_message(address, note))
+    given = msgspec.json.encode(order, enc_hook=str).decode()
     command = program(__name__)
     try:
         done = subprocess.run(
@@ -37,7 +53,8 @@ def send(address: str, note: Note) -> None:
     except subprocess.TimeoutExpired:
         raise Undelivered(f"no end after {TIMEOUT_S:.0f} s") from None
     if done.returncode:
-        raise Undelivered(done.stderr.strip().rpartition("\n")[2] or "the service did not take it")
+        reason = done.stderr.strip().rpartition("\n")[2] or "the service did not take it"
+        raise Undelivered(reason, is_final=done.returncode == HOST_REFUSED)
 
 
 def escaped_message(address: str, note: Note) -> dict[str, str]:
@@ -49,22 +66,35 @@ def escaped_message(address: str, note: Note) -> dict[str, str]:
 
 def _main() -> None:
     """Send what stands at standard input; the last line of standard error says why not."""
+    from app.notify.confinement import Confinement
+
+    order = msgspec.json.decode(sys.stdin.read(), type=_Order, dec_hook=lambda _, path: Path(path))
+    confinement = Confinement(order.route)
+    with confinement.installed():
+        error = _notify(order)
+    if error and confinement.refusal:
+        sys.stderr.write(f"{confinement.refusal}\n")
+        sys.exit(HOST_REFUSED)
+    sys.exit(error or 0)
+
+
+def _notify(order: _Order) -> str:
+    """Send a message; returns the error, or "" on success."""
     import apprise
 
-    given = json.load(sys.stdin)
     service = apprise.Apprise()
-    if not service.add(given["address"]):
-        sys.exit("Apprise knows no such address")
-    said = ["the service did not take it"]
+    if not service.add(order.address):
+        return "Apprise knows no such address"
+    errors = ["the service did not take it"]
     is_sent = service.notify(
-        title=given["title"],
-        body=given["body"],
+        title=order.title,
+        body=order.body,
         body_format=apprise.NotifyFormat.TEXT,  # escaped for services that expect HTML
-        notify_type=given["kind"],
-        log_callback=lambda entry, _: said.append(entry.message),
+        notify_type=order.kind,
+        log_callback=lambda entry, _: errors.append(entry.message),
         log_level=logging.WARNING,
     )
-    sys.exit(0 if is_sent else said[-1])
+    return "" if is_sent else errors[-1]
 
 
 if __name__ == "__main__":

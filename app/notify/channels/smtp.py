@@ -7,17 +7,31 @@ password is sent. All mails of an incident are one thread.
 from __future__ import annotations
 
 import smtplib
+import socket
 import ssl
 from email.message import EmailMessage
 from email.utils import formatdate
 from typing import Final
 from urllib.parse import parse_qs, unquote, urlsplit
 
-from app.notify.sending import CARRIERS, Note, Undelivered
+from app.notify.sending import CARRIERS, Note, Undelivered, current_route
+from engine.dispatch.tls import tls_context
+from engine.model.connection import Connection
 from engine.model.incident import News
 
 TIMEOUT_S: Final = 15.0
 PORTS: Final = {"smtp": 587, "smtps": 465}
+
+
+class _Smtp(smtplib.SMTP):
+    """Connects only to addresses that the channel's namespace may call."""
+
+    def _get_socket(self, host: str, port: int, timeout: float) -> socket.socket:
+        return current_route().connect(host, port, timeout)
+
+
+class _SmtpOverTls(smtplib.SMTP_SSL, _Smtp):
+    """`SMTP_SSL` wraps the socket that `_Smtp` opens."""
 
 
 @CARRIERS.register("smtp")
@@ -41,12 +55,12 @@ def send(address: str, note: Note) -> None:
     mail["Auto-Submitted"] = "auto-generated"
     mail["Importance"] = "normal" if note.news is News.RESOLVED else "high"
     mail.set_content(note.text)
-    context = ssl.create_default_context()
+    context = tls_context(Connection(address), current_route().settings.ca_file)
     port = parts.port or PORTS[parts.scheme]
     if parts.scheme == "smtps":
-        server: smtplib.SMTP = smtplib.SMTP_SSL(host, port, timeout=TIMEOUT_S, context=context)
+        server: smtplib.SMTP = _SmtpOverTls(host, port, timeout=TIMEOUT_S, context=context)
     else:
-        server = smtplib.SMTP(host, port, timeout=TIMEOUT_S)
+        server = _Smtp(host, port, timeout=TIMEOUT_S)
     with server:
         server.ehlo()
         if parts.scheme == "smtp" and server.has_extn("starttls"):

@@ -9,13 +9,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Mapping
-from pathlib import Path
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
 import orjson
 
 from app.settings.assistant import AssistantSettings
+from engine.dispatch.egress import Route
 from engine.dispatch.vaults.calls import Answer, Calls, NoSecret
 
 ANSWER_TOKENS: Final = 2_000
@@ -79,13 +79,13 @@ DIALECTS: Final = {
 
 
 async def ask_model(
-    settings: AssistantSettings, ca_file: Path | None, task: str, said: Mapping[str, str]
+    settings: AssistantSettings, route: Route, task: str, said: Mapping[str, str]
 ) -> dict[str, Any]:
     """The object that the model answers.
 
     Args:
         settings: which model, and where.
-        ca_file: authorities that the node trusts besides the usual ones.
+        route: the node's proxies and certificate authorities.
         task: what to do with what was said.
         said: what somebody asked, and what it is about.
 
@@ -95,7 +95,7 @@ async def ask_model(
     dialect = DIALECTS[settings.api]
     body = {"model": settings.model, **dialect.body(task + _DATA, json.dumps(dict(said)))}
     headers = {"Content-Type": "application/json", **dialect.headers(settings.key)}
-    calls = Calls(settings.url, "", ca_file, settings.timeout_us / 1e6)
+    calls = Calls(settings.url, "", route, settings.timeout_us / 1e6)
     try:
         url = dialect.url(settings.url.rstrip("/"))
         answer = await calls.call("POST", url, headers=headers, content=orjson.dumps(body))

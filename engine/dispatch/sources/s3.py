@@ -17,6 +17,7 @@ import orjson
 
 from engine.core.clock import SECOND_US, from_datetime, rfc3339
 from engine.core.ids import Instant
+from engine.dispatch.egress import Route
 from engine.dispatch.signing import aws_headers
 from engine.dispatch.source import AT_ONCE, BACK_US, WAIT_S, Came, Wanted, sources
 from engine.dispatch.vaults.calls import Calls
@@ -47,7 +48,9 @@ class S3Source:
         server, limits = wanted.server, wanted.limits
         self._wanted = wanted
         self._bucket, _, self._pattern = wanted.topic.partition("/")
-        self._calls = Calls(server.url, server.ca, limits.ca_file, limits.connect_us_max / 1e6)
+        self._calls = Calls(
+            server.url, server.ca, Route.of_node(limits), limits.connect_us_max / 1e6
+        )
         self._seen: set[_Object] = set()
         self._fresh: list[_Object] = []
         self._next_us = 0

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from pathlib import Path
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
@@ -12,7 +11,8 @@ import httpx
 import msgspec
 
 from engine.core.errors import ChronosError
-from engine.dispatch.tls import tls_context
+from engine.dispatch.egress import Route
+from engine.dispatch.http_client import http_client
 from engine.model.connection import Connection
 
 ANSWER_MAX: Final = 1 << 20
@@ -68,13 +68,14 @@ class Calls:
     Args:
         url: of the store.
         ca: authorities that are trusted besides, as PEM.
-        ca_file: those of the node.
+        route: the node's proxies and authorities.
         most_s: so long each step of a call may take.
     """
 
-    def __init__(self, url: str, ca: str, ca_file: Path | None, most_s: float):
-        self._client = httpx.AsyncClient(
-            verify=tls_context(Connection(url, ca=ca), ca_file),
+    def __init__(self, url: str, ca: str, route: Route, most_s: float):
+        self._client = http_client(
+            route,
+            Connection(url, ca=ca),
             limits=httpx.Limits(max_connections=AT_ONCE),
             timeout=most_s,
         )

@@ -11,7 +11,6 @@ import threading
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from pathlib import Path
 from typing import Any, Final, NamedTuple, TypeVar
 
 import structlog
@@ -19,7 +18,9 @@ import structlog
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError
 from engine.core.supervisor import critical_thread, spawn
+from engine.dispatch.egress import Route
 from engine.dispatch.grants import Own
+from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.redactor import redact
 from engine.dispatch.secrets import Awaited, Secret
 from engine.dispatch.vaults.calls import Calls, NoSecret, Silent
@@ -59,8 +60,7 @@ class Vaults:
         find: gives a vault by its name; a `ChronosError` says why there is none.
         open_local: gives `env:NAME` and `file:/path` of this node, by which vaults let it in.
         clock: of this node.
-        ca_file: authorities that are trusted besides.
-        own: how this node shows who it is itself.
+        settings: the node's proxies, authorities and cloud identities.
     """
 
     def __init__(
@@ -68,14 +68,15 @@ class Vaults:
         find: Callable[[str], Vault],
         open_local: Callable[[str], str],
         clock: Clock,
-        ca_file: Path | None = None,
-        own: Own = Own(),  # noqa: B008  # a value that nobody changes
+        settings: HttpSettings | None = None,
     ):
         self._find = find
         self._open_local = open_local
         self._clock = clock
-        self._ca_file = ca_file
-        self._own = own
+        settings = settings or HttpSettings()
+        self._own = Own(settings.google_identity, settings.azure_identity)
+        # Through a proxy, a metadata server would return the identity of the proxy's machine.
+        self._route = Route(settings).bypassing_proxy(self._own)
         self._lock = threading.Lock()
         self._kept: dict[Key, Kept] = {}
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -241,7 +242,7 @@ class Vaults:
             found = REFERENCE.fullmatch(access.password)
             return self._open_local(found[4]) if found and found[4] else access.password
 
-        calls = Calls(access.url, access.ca, self._ca_file, ASK_S)
+        calls = Calls(access.url, access.ca, self._route, ASK_S)
         tools = Tools(calls, self._clock, password, self._own)
         provider = providers.get(access.provider)(access, tools)
         self._open[access] = _Open(vault, provider, calls)

@@ -43,8 +43,9 @@ class NamespaceSpec(Spec):
         tuple[str, ...],
         Field(
             max_length=RULES_MAX,
-            description="What its jobs may call, such as api.example.com, *.example.com, "
-            "10.0.0.1:8443 or 10.0.0.0/8; anything if none is named.",
+            description="What its jobs, channels and connections may call, such as "
+            "api.example.com, *.example.com, 10.0.0.1:8443 or 10.0.0.0/8; "
+            "anything if none is named.",
         ),
     ] = ()
     denied_hosts: Annotated[

@@ -132,7 +132,11 @@ def move(state: State, before: Execution | None, after: Execution | None) -> Non
 
 def count_run(state: State, job_id: JobId) -> None:
     """One run more of the minute in which its namespace may begin it."""
-    namespace = state.jobs[workflow_id(job_id)].namespace
+    count_start(state, state.jobs[workflow_id(job_id)].namespace)
+
+
+def count_start(state: State, namespace: str) -> None:
+    """Count a run or a test request against the per-minute quota of a namespace."""
     if PER_MINUTE in state.shares.quotas.get(namespace, ()):
         at = minute_for(state, namespace, state.now)
         minute = at - at % MINUTE_US

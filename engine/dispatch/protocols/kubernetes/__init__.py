@@ -10,6 +10,7 @@ from msgspec import structs
 from engine.core.clock import SECOND_US, Clock
 from engine.dispatch.carrier import Carrier
 from engine.dispatch.dispatcher import Answered, MaySend, Request, WorkerLimits, dispatchers
+from engine.dispatch.egress import Egress, Route
 from engine.dispatch.followed import follow
 from engine.dispatch.protocols.command import OnLive
 from engine.dispatch.protocols.kubernetes.api import Api
@@ -46,7 +47,7 @@ class KubernetesDispatcher(Carrier[Options]):
 
     async def connect(self, server: Connection) -> _Client:
         """See that the cluster is there; whom it lets in, it says to each call."""
-        api = Api(server, self.limits.ca_file)
+        api = Api(server, Route.of_node(self.limits))
         try:
             with suppress(Refusal):
                 await api.get("version")

@@ -5,16 +5,16 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Callable, Coroutine
 from contextlib import asynccontextmanager, suppress
-from pathlib import Path
 from typing import Any, Final, TypeVar
 
 import httpx
 import msgspec
 
+from engine.dispatch.egress import Route
 from engine.dispatch.headers import USER_AGENT, auth_header
+from engine.dispatch.http_client import http_client
 from engine.dispatch.replies import Refusal, Reply
 from engine.dispatch.through import auth_of
-from engine.dispatch.tls import tls_context
 from engine.model.connection import Connection
 from engine.model.targets.kubernetes import Json
 
@@ -46,11 +46,12 @@ class Api:
     may do better.
     """
 
-    def __init__(self, server: Connection, ca_file: Path | None):
-        self._client = httpx.AsyncClient(
+    def __init__(self, server: Connection, route: Route):
+        self._client = http_client(
+            route,
+            server,
             base_url=server.url,
             headers={"User-Agent": USER_AGENT} | _login(server),
-            verify=tls_context(server, ca_file),
             limits=httpx.Limits(max_connections=None),  # a Job has two for as long as it runs
             timeout=CALL_S,
         )

@@ -92,9 +92,7 @@ async def test_a_namespace_says_what_its_jobs_may_call(client: httpx.AsyncClient
     assert "webhook.connection" in await faults(client, "jobs", JOB)
     url = {"webhook": {"url": "https://other.test/"}}
     reason = (await faults(client, "jobs", JOB | url))["webhook.url"]
-    assert reason == (
-        "other.test:443 is not among the hosts that jobs of the namespace default may call"
-    )
+    assert reason == ("other.test:443 is not among the hosts that the namespace default may call")
     dispatch = {"type": "nats", "nats": {"url": "nats://10.1.2.3", "subject": "a"}}
     elsewhere = {"webhook": None, "dispatch": dispatch}
     assert "dispatch.nats.url" in await faults(client, "jobs", JOB | elsewhere)

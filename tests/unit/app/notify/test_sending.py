@@ -13,6 +13,7 @@ from msgspec import structs
 from app.keyring import Keyring
 from app.notify.sending import Sender, Undelivered
 from app.notify.watcher import Watcher
+from engine.dispatch.egress import Route
 from engine.model.incident import AffectedJob, News
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.view import View
@@ -109,7 +110,7 @@ async def test_a_watcher_outside_hears_only_of_a_cluster_that_is_well() -> None:
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     url = f"http://127.0.0.1:{server.server_port}"
-    watchers = [Watcher(f"{url}/{well}", lambda well=well: well) for well in (False, True)]
+    watchers = [Watcher(f"{url}/{well}", lambda well=well: well, Route()) for well in (False, True)]
     tasks = [asyncio.create_task(watcher.run()) for watcher in watchers]
     try:
         await asyncio.to_thread(wait_for, lambda: calls)

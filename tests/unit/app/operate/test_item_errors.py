@@ -16,6 +16,7 @@ from app.notify import alerts, planning, routing
 from app.notify.planning import GATHERED_US
 from app.operate import canaries, spending
 from app.operate.new_files import NewFiles
+from app.operate.watched_folders import WatchedFolders
 from engine.model.execution import Status
 from engine.scheduler import events as event_runs
 from engine.state.messages.resources import ApplyResources, Draft
@@ -129,7 +130,11 @@ async def test_a_failing_file_trigger_does_not_stop_others(node, injector, tmp_p
     injector.fail(NewFiles, "_find", lambda _, trigger: trigger.name == "bad")
     (tmp_path / "new.a").write_text("1")
     watcher = NewFiles(
-        "n1", [tmp_path], door.store.view, door.gate.events, checkpoints=tmp_path / "seen"
+        "n1",
+        WatchedFolders([tmp_path]),
+        door.store.view,
+        door.gate.events,
+        checkpoints=tmp_path / "seen",
     )
     for _ in range(2):
         await watcher.look()
@@ -176,7 +181,7 @@ async def test_a_failing_repository_records_its_error_and_others_are_synced(
         door.gate,
         epoch=lambda: view.epoch,
         clock=door.clock,
-        open_connection=None,
+        egress=door.opener.egress,
         folder=tmp_path,
     )
     async with running(syncer.run()):

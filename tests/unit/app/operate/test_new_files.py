@@ -14,7 +14,8 @@ import pytest
 from app.config import load_config
 from app.operate import file_tracker
 from app.operate.file_tracker import File, FileTracker
-from app.operate.new_files import NewFiles, may_appear
+from app.operate.new_files import NewFiles
+from app.operate.watched_folders import WatchedFolders
 from engine.core.containment import RECOVERY_S, ItemFailures, item_failures
 from tests.kit.cluster import wait_for
 from tests.kit.door import Door, open_door
@@ -30,7 +31,13 @@ async def watching(door: Door, client: Any, pattern: Path) -> NewFiles:
 
 def again(door: Door, folder: Path) -> NewFiles:
     """As after a start of the node, or on another one."""
-    return NewFiles("n", [folder], door.store.view, door.gate.events, checkpoints=folder / "seen")
+    return NewFiles(
+        "n",
+        WatchedFolders([folder]),
+        door.store.view,
+        door.gate.events,
+        checkpoints=folder / "seen",
+    )
 
 
 def taken(door: Door) -> list[str]:
@@ -75,8 +82,8 @@ async def test_a_file_is_reported_once_when_it_grows_no_more(tmp_path: Path) -> 
     ],
 )
 def test_a_pattern_says_whether_its_files_may_be_watched(pattern: str, may: bool) -> None:
-    assert may_appear(pattern, [Path("/srv"), Path("/data/in")]) is may
-    assert not may_appear(pattern, [])
+    assert WatchedFolders([Path("/srv"), Path("/data/in")]).may_match("default", pattern) is may
+    assert not WatchedFolders([]).may_match("default", pattern)
 
 
 async def test_a_trigger_tells_that_no_file_will_start_it(tmp_path: Path) -> None:
@@ -129,6 +136,46 @@ async def test_a_symlink_loop_does_not_hide_other_files(tmp_path: Path) -> None:
         assert [json.loads(text)["subject"] for text in taken(door)] == ["good.csv"]
 
 
+async def test_a_folder_of_one_namespace_is_hidden_from_the_others(tmp_path):
+    inbox = tmp_path / "in"
+    for folder in ("alpha", "public"):
+        (inbox / folder).mkdir(parents=True)
+    shared, assigned = [str(inbox)], {"alpha": [str(inbox / "alpha")]}
+    settings = {"scheduler": {"watched_folders": shared, "namespace_folders": assigned}}
+    async with open_door(tmp_path / "node", load_config(None, settings)) as (door, client):
+        for namespace in ("alpha", "beta"):
+            job = {"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
+            assert (
+                await client.post("/api/v1/jobs", json=job | {"namespace": namespace})
+            ).is_success
+        for namespace, name, pattern, is_unwatched in (
+            ("alpha", "own", "alpha/*", False),
+            ("beta", "foreign", "alpha/*", True),
+            ("beta", "all", "*/*", False),
+        ):
+            trigger = {
+                "namespace": namespace,
+                "name": name,
+                "job": "a",
+                "files": f"{inbox}/{pattern}",
+            }
+            saved = await client.post("/api/v1/triggers", json=trigger)
+            assert saved.json()["data"]["unwatched"] is is_unwatched
+        later = time.time() + 60
+        for path in (inbox / "alpha" / "private.csv", inbox / "public" / "shared.csv"):
+            path.touch()
+            os.utime(path, (later, later))
+        (inbox / "public" / "link.csv").symlink_to(inbox / "alpha" / "private.csv")
+        folders = WatchedFolders([inbox], {"alpha": [inbox / "alpha"]})
+        watcher = NewFiles(
+            "n", folders, door.store.view, door.gate.events, checkpoints=tmp_path / "seen"
+        )
+        for _ in range(2):
+            await watcher.look()
+        events = sorted(json.loads(text)["subject"] for text in taken(door))
+        assert events == ["private.csv", "shared.csv"]
+
+
 async def test_a_symlink_loop_marks_only_its_own_trigger(tmp_path):
     (tmp_path / "loop").symlink_to("loop")
     config = load_config(None, {"scheduler": {"watched_folders": [str(tmp_path)]}})
@@ -141,13 +188,13 @@ async def test_a_symlink_loop_marks_only_its_own_trigger(tmp_path):
         assert (await client.delete("/api/v1/triggers/t")).is_success
         invalid = {"files": "/in/a\0b/*.txt"}
         assert (await client.patch("/api/v1/triggers/u", json=invalid)).status_code == 400
-    assert not may_appear(invalid["files"], [Path("/in")])
+    assert not WatchedFolders([Path("/in")]).may_match("default", invalid["files"])
 
 
 async def test_a_failing_derived_field_breaks_neither_list_nor_deletion(tmp_path, monkeypatch):
     async with open_door(tmp_path / "node") as (door, client):
         await watching(door, client, tmp_path / "*.csv")
-        monkeypatch.setattr("app.api.resources.may_appear", lambda *_: 1 / 0)
+        monkeypatch.setattr(WatchedFolders, "may_match", lambda *_: 1 / 0)
         assert (await client.get("/api/v1/triggers")).json()["data"]["total"] == 1
         assert (await client.delete("/api/v1/triggers/t")).is_success
 
@@ -216,7 +263,7 @@ async def test_a_file_is_complete_after_its_settle_time(tmp_path):
         wait_for_a_later_ctime(tmp_path)
         watcher = NewFiles(
             "n",
-            [tmp_path],
+            WatchedFolders([tmp_path]),
             door.store.view,
             door.gate.events,
             lambda: now,

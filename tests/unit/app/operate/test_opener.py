@@ -8,6 +8,7 @@ import pytest
 
 from app.config import load_config
 from app.operate.opener import Opener
+from engine.dispatch.outbound import HttpSettings
 from tests.kit.door import open_door
 
 
@@ -18,7 +19,9 @@ async def test_secrets_are_opened_wherever_they_are_kept(
     allowed = load_config(None, {"dispatcher": {"secrets": {"env": ["SLACK"]}}}).dispatcher
     used: list[str] = []
     async with open_door(tmp_path) as (door, client):
-        opener = Opener(door.store.view, door.keyring, door.clock, allowed, used.append)
+        opener = Opener(
+            door.store.view, door.keyring, door.clock, allowed.secrets, HttpSettings(), used.append
+        )
         await client.post("/api/v1/secrets", json={"name": "key", "value": "of-the-cluster"})
         server = {"name": "mq", "url": "https://mq.example", "password": "s3cret"}
         await client.post("/api/v1/connections", json=server)

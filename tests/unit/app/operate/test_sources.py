@@ -17,6 +17,8 @@ from app.operate.source_reader import LONG, Reading
 from app.operate.sources import Sources
 from engine.core.supervisor import Supervisor
 from engine.dispatch.dispatcher import WorkerLimits
+from engine.dispatch.egress import Egress
+from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.source import Came, Wanted, sources
 from engine.history.events import latest_events
 from engine.model.connection import Connection
@@ -82,7 +84,7 @@ async def reading(
             view=door.store.view,
             events=door.gate.events,
             clock=door.clock,
-            open_connection=lambda _: SERVER,
+            egress=Egress(HttpSettings(), door.store.view.reach, lambda _: SERVER),
             limits=WorkerLimits(),
             states=states,
         )

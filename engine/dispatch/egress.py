@@ -1,0 +1,160 @@
+"""The policy for outbound calls: a namespace's allowed hosts, and the node's proxies and CAs.
+
+Jobs receive it through `Resolver`. Everything else that calls out gets a `Route` from `Egress`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from urllib.parse import urlsplit
+
+from engine.core.errors import ChronosError
+from engine.dispatch.dispatcher import WorkerLimits
+from engine.dispatch.outbound import HostRefused, HttpSettings, Proxies, is_direct, proxies_of
+from engine.dispatch.secrets import OpenConnection, no_connections, settled
+from engine.dispatch.tls import authorities
+from engine.model.connection import Connection
+from engine.model.reach import Reach, reach_through
+from engine.model.targets.server import WEB, hosts_of
+
+
+@dataclass(frozen=True)
+class Route:
+    """How one caller reaches other hosts.
+
+    Attributes:
+        settings: the node's proxies and certificate authorities.
+        reach: the hosts that the caller may connect to; None if it may connect to any.
+    """
+
+    settings: HttpSettings = field(default_factory=HttpSettings)
+    reach: Reach | None = None
+
+    @classmethod
+    def of_node(cls, limits: WorkerLimits) -> Route:
+        """The route for a dispatcher or source, whose hosts have been checked by its caller."""
+        return cls(
+            HttpSettings(proxy=limits.proxy, no_proxy=limits.no_proxy, ca_file=limits.ca_file)
+        )
+
+    @cached_property
+    def _proxies(self) -> Proxies:
+        return proxies_of(self.settings)
+
+    def proxy_for(self, scheme: str, host: str) -> str:
+        """The URL of the proxy for a host, or "" for a direct connection. Only HTTP is proxied."""
+        if scheme not in WEB or is_direct(host, self._proxies.direct):
+            return ""
+        proxy = self._proxies.https if scheme == "https" else self._proxies.http
+        return proxy if not proxy or "://" in proxy else f"http://{proxy}"
+
+    def bypassing_proxy(self, urls: Iterable[str]) -> Route:
+        """A route on which the hosts of these URLs are called directly."""
+        hosts = [host for url in urls if (host := urlsplit(url).hostname)]
+        if not hosts or self._proxies.direct == "*":
+            return self
+        no_proxy = ",".join([self._proxies.direct, *hosts])
+        return replace(self, settings=replace(self.settings, no_proxy=no_proxy))
+
+    def authorities(self, server: Connection) -> str:
+        """The certificate authorities that are trusted for a server, as PEM."""
+        return authorities(server, self.settings.ca_file)
+
+    def check_host(self, host: str, port: int, address: str = "") -> None:
+        """Raise `HostRefused` if a name, or an address that it resolved to, is not allowed."""
+        if self.reach is not None and (reason := self.reach.refusal(host, port, address)):
+            raise HostRefused(reason)
+
+    async def check(self, scheme: str, host: str, port: int) -> None:
+        """Check a host and all its addresses, for a client that picks an address itself.
+
+        A proxy resolves names itself, so only the name of a proxied host is checked.
+
+        Raises:
+            HostRefused: it is not allowed.
+            ChronosError: its name cannot be resolved.
+        """
+        self.check_host(host, port)
+        if self.reach is None or not self.reach.needs_addresses or self.proxy_for(scheme, host):
+            return
+        loop = asyncio.get_running_loop()
+        try:
+            found = await loop.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+        except (OSError, UnicodeError) as error:
+            raise ChronosError(f"{host} cannot be resolved: {error}") from error
+        for *_, address in found:
+            self.check_host(host, port, str(address[0]))
+
+    async def check_server(self, server: Connection) -> None:
+        """Apply `check` to each host of a connection."""
+        for host, port in hosts_of(server) if self.reach is not None else ():
+            await self.check(server.scheme, host, port)
+
+    def connect(self, host: str, port: int, timeout_s: float) -> socket.socket:
+        """Open a direct TCP connection to an allowed address of a host. Blocks.
+
+        Raises:
+            HostRefused: none of its addresses is allowed.
+            OSError: none of the allowed addresses accepts a connection.
+        """
+        self.check_host(host, port)
+        errors: list[Exception] = []
+        for *_, address in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM):
+            try:
+                self.check_host(host, port, str(address[0]))
+                return socket.create_connection((str(address[0]), port), timeout_s)
+            except HostRefused as refusal:
+                errors.append(refusal)
+            except OSError as error:
+                errors.insert(0, error)
+        raise errors[0]
+
+
+class Egress:
+    """Provides the route for each outbound call that is not a job's.
+
+    Args:
+        settings: the node's proxies and certificate authorities.
+        reach_of: returns the hosts that a namespace may call.
+        open_connection: returns a connection with its credentials, by `namespace/name`.
+    """
+
+    def __init__(
+        self,
+        settings: HttpSettings,
+        reach_of: Callable[[str], Reach | None],
+        open_connection: OpenConnection = no_connections,
+    ):
+        self._settings = settings
+        self._reach_of = reach_of
+        self._open_connection = open_connection
+
+    def route(self, namespace: str = "", connection: str = "") -> Route:
+        """The route for a resource; a cluster-wide one has no namespace.
+
+        The rules of the resource's namespace and those of its connection's both apply.
+        """
+        return Route(self._settings, reach_through(self._reach_of, namespace, connection))
+
+    async def open(
+        self, connection: str, namespace: str = "", *, check: bool = True
+    ) -> tuple[Connection, Route]:
+        """Open a connection by `namespace/name`, and return it with its route.
+
+        Args:
+            connection: its name.
+            namespace: that of the resource that uses it.
+            check: False if the client checks each request, as those of `http_client` do.
+
+        Raises:
+            ChronosError: it cannot be opened, or one of its hosts is not allowed.
+        """
+        server = await settled(lambda: self._open_connection(connection))
+        route = self.route(namespace, connection)
+        if check:
+            await route.check_server(server)
+        return server, route

@@ -1,0 +1,77 @@
+"""A node calls out only through `engine/dispatch/egress.py`, which applies the namespace's rules.
+
+If this test fails for a new module, get a `Route` from `Egress` and use `http_client` or
+`Route.connect`. Add an exception only if no user can choose the host, or if it is checked already.
+"""
+
+import re
+from pathlib import Path
+
+ROOT = Path(__file__).parents[2]
+OTHER_PROGRAMS = ("app/cli/", "app/client/", "app/console/", "app/sdk/", "app/worker/")
+LIBRARIES = (
+    "aiohttp|aiormq|apprise|asyncmy|asyncssh|boto3|confluent_kafka|ftplib|grpc|http\\.client|"
+    "httpcore|huggingface_hub|nats|paho|psycopg|pycurl|redis|requests|smtplib|urllib3|websockets"
+)
+CONNECTS = re.compile(
+    rf"^\s*(?:import|from) (?:{LIBRARIES})\b"
+    r"|^\s*from (?:httpx|socket) import"
+    r"|httpx\.(?:\w*Client|\w*HTTPTransport|get|post|put|patch|delete|head|request|stream)\("
+    r"|socket\.socket\(|create_connection\(|asyncio\.open_connection\(|create_datagram_endpoint\("
+    r"|urlopen\(|S3FileSystem\(",
+    re.MULTILINE,
+)
+EXCEPTIONS = {
+    "is the shared path": (
+        "engine/dispatch/egress.py",
+        "engine/dispatch/http_client.py",
+        "engine/dispatch/ways.py",
+    ),
+    "sends jobs, whose hosts `Resolver` restricts": (
+        "engine/dispatch/curl.py",
+        "engine/dispatch/plain.py",
+        "engine/dispatch/protocols/",
+        "engine/dispatch/transfer.py",
+    ),
+    "receives a connection that `Egress.open` has checked": (
+        "app/backups/storage.py",
+        "engine/dispatch/sources/",
+    ),
+    "applies the channel's route to its library": (
+        "app/notify/channels/apprise.py",
+        "app/notify/channels/smtp.py",
+        "app/notify/confinement.py",
+    ),
+    "calls only nodes of this cluster": (
+        "app/feed.py",
+        "app/keyring.py",
+        "app/limits/lending.py",
+        "app/operate/leader_calls.py",
+        "app/plugins/spreading.py",
+        "app/request_guard/exposure.py",
+        "app/together/links.py",
+    ),
+    "calls only an address from the node's settings": (
+        "app/auth/jwks.py",
+        "app/observe/traces/senders.py",
+        "app/operate/embedding_worker.py",
+    ),
+    "does not connect to any host": (
+        "app/ports.py",
+        "app/request_guard/socket_owner.py",
+        "app/scaling/keda.py",
+        "app/studio/turned.py",
+    ),
+}
+
+
+def test_no_module_opens_connections_outside_the_shared_path():
+    clients = {
+        path.relative_to(ROOT).as_posix()
+        for package in ("analytics", "app", "engine")
+        for path in (ROOT / package).rglob("*.py")
+        if CONNECTS.search(path.read_text())
+    }
+    excepted = tuple(path for paths in EXCEPTIONS.values() for path in paths)
+    assert not {path for path in clients if not path.startswith(excepted + OTHER_PROGRAMS)}
+    assert not [path for path in excepted if not any(name.startswith(path) for name in clients)]
