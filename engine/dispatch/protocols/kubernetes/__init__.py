@@ -10,7 +10,7 @@ from msgspec import structs
 from engine.core.clock import SECOND_US, Clock
 from engine.dispatch.carrier import Carrier
 from engine.dispatch.dispatcher import Answered, MaySend, Request, WorkerLimits, dispatchers
-from engine.dispatch.egress import Egress, Route
+from engine.dispatch.egress import Route
 from engine.dispatch.followed import follow
 from engine.dispatch.protocols.command import OnLive
 from engine.dispatch.protocols.kubernetes.api import Api
