@@ -4366,8 +4366,8 @@ class Namespace(TypedDict):
     weight: NotRequired[float]
     """Its share of dispatch beside others, where it is short."""
     allowed_hosts: NotRequired[list[str]]
-    """What its jobs may call, such as api.example.com, *.example.com, 10.0.0.1:8443 or
-    10.0.0.0/8; anything if none is named.
+    """What its jobs, channels and connections may call, such as api.example.com, *.example.com,
+    10.0.0.1:8443 or 10.0.0.0/8; anything if none is named.
     """
     denied_hosts: NotRequired[list[str]]
     """What they may not call, whatever is allowed."""
@@ -4387,8 +4387,8 @@ class NamespaceRequest(TypedDict):
     weight: NotRequired[float]
     """Its share of dispatch beside others, where it is short."""
     allowed_hosts: NotRequired[list[str]]
-    """What its jobs may call, such as api.example.com, *.example.com, 10.0.0.1:8443 or
-    10.0.0.0/8; anything if none is named.
+    """What its jobs, channels and connections may call, such as api.example.com, *.example.com,
+    10.0.0.1:8443 or 10.0.0.0/8; anything if none is named.
     """
     denied_hosts: NotRequired[list[str]]
     """What they may not call, whatever is allowed."""
