@@ -7,7 +7,7 @@ from starlette.requests import Request
 from app.api.deps import node_services
 from engine.model.kinds.namespace import PER_MINUTE
 from engine.model.resource import key_of
-from engine.state.messages.quotas import CountTestRequest
+from engine.state.messages.executions import CountTestRequest
 
 
 async def count_test_request(request: Request, namespace: str) -> None:

@@ -270,3 +270,19 @@ class FiresSkipped(Event, frozen=True, kw_only=True):
         fires = f"{self.fires} fire times" if self.fires > 1 else "one fire time"
         fate = {"status": "skipped", "execution_id": self.id}
         return summary("skipped", f"{fires}: {self.reason}") | of_job(self.job) | fate
+
+
+class CountTestRequest(Command, frozen=True, kw_only=True):
+    """Counts a test request against a namespace's `max_executions_per_minute`."""
+
+    LEVEL = 4
+    FEATURE = "quotas for test requests"
+    IS_AUTOMATIC = True
+
+    namespace: str
+
+
+class TestRequestCounted(Event, frozen=True, kw_only=True):
+    """A test request took the place of one run in the current minute."""
+
+    namespace: str

@@ -12,8 +12,14 @@ from engine.model.job import Job, JobSpec
 from engine.model.kinds.namespace import JOBS, PER_MINUTE, RUNNING
 from engine.model.resource import Resource
 from engine.model.workflow import workflow_id
-from engine.state.messages import Rejected
-from engine.state.messages.executions import AttemptBegun, ExecutionAdded
+from engine.state.messages import Accepted, Rejected
+from engine.state.messages.executions import (
+    AttemptBegun,
+    CountTestRequest,
+    ExecutionAdded,
+    TestRequestCounted,
+)
+from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.shares import (
     MINUTE_US,
     Room,
@@ -196,3 +202,26 @@ def _spread_again(state: State, namespace: str, waiting: Sequence[Execution]) ->
         due_us = max(one.planned_us, minute_for(state, namespace, state.now))
         state.executions[one.id] = structs.replace(one, due_us=due_us)
         count_run(state, one.job_id)
+
+
+# ---- test requests -------------------------------------------------------------------------------
+
+
+@decides(CountTestRequest)
+def count_test_request(state: State, command: CountTestRequest, context: Context) -> Decision:
+    """Accept a test request if the current minute has room. Unlike a run, it does not wait."""
+    namespace = command.namespace
+    if minute_for(state, namespace, context.at) > context.at:
+        limit = state.shares.quotas[namespace][PER_MINUTE]
+        message = (
+            f"the test was not sent, because the namespace {namespace} has used up its quota "
+            f"{PER_MINUTE} of {limit:,}; try again later or raise the quota"
+        )
+        return Rejected(code="QUOTA_EXCEEDED", message=message)
+    yield TestRequestCounted(namespace=namespace)
+    return Accepted()
+
+
+@evolves(TestRequestCounted)
+def _counted(state: State, event: TestRequestCounted) -> None:
+    count_start(state, event.namespace)
