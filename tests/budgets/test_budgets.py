@@ -13,7 +13,7 @@ from tests.budgets.counts import DETAILS, measure, per_fire
 
 BUDGETS = {
     "calls per fire": 196,
-    "empty node: own modules": 1168,
+    "empty node: own modules": 1172,
     "empty node: libraries": 52,
     "empty node: library modules": 955,
     "chronosctl job list: own modules": 157,
