@@ -21,6 +21,7 @@ from engine.guard.caller import Caller
 from engine.model.canary import CanaryRule
 from engine.model.document import Defaults, parse_job
 from engine.model.job import Job, JobSpec
+from engine.model.request_checks import check_request
 from engine.model.targets.heartbeat import heartbeat_of, key_of
 from engine.model.workflow import jobs_run_by
 from engine.model.written import noted, toggles_retry_policy
@@ -161,6 +162,9 @@ class Jobs:
             # What the node does by itself, such as to balance, is no new text either.
             before = job if is_kept or not isinstance(actor, Caller) else None
             self._policies.check_jobs([(spec, enabled)], before)
+            is_new_text = before is None or not (is_kept or spec.calls_like(job.spec))
+            if is_new_text and shared is None:
+                check_request(spec)
             if before is None:
                 await asyncio.to_thread(self._check, [(spec, enabled)])
 
@@ -302,6 +306,7 @@ class Jobs:
                     own = shared[position]
                     spec = structs.replace(spec, written=own.written)
                 else:
+                    check_request(spec)
                     own = Shared(job_id(request_id, position), 1)
                     spec = self._noted(spec, document)
                 self._check_key(spec)

@@ -26,6 +26,7 @@ from engine.guard.need import of_target
 from engine.model.change import changed
 from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status
 from engine.model.job import Guarantee
+from engine.model.references import uses_level_4_syntax
 from engine.state.messages import Committed
 from engine.state.messages.executions import ExecutionAdded, ExecutionEnded, ExecutionQueued
 from engine.state.messages.pings import RunReported
@@ -46,6 +47,8 @@ HEARD_S: Final = 5.0
 """So often the log hears which workers are there."""
 RUN: Final = "worker:run"
 USE: Final = "secret:use"
+OUTDATED_VERSIONS: Final = ("", "0.1.0")
+"""Workers of these versions do not understand all of `engine/model/references.py`."""
 
 
 class WorkerDesk:
@@ -166,7 +169,7 @@ class WorkerDesk:
             if execution is None or not _is_with(execution, name):
                 continue  # it was cancelled since
             try:
-                orders.append(await self._order(execution, actor))
+                orders.append(await self._order(execution, name, actor))
             except ChronosError as error:
                 refused.append(self._unsendable(execution, error))
         if refused:
@@ -175,7 +178,7 @@ class WorkerDesk:
             )
         return given, tuple(orders)
 
-    async def _order(self, execution: Execution, actor: str) -> Order:
+    async def _order(self, execution: Execution, name: str, actor: str) -> Order:
         """What a worker gets, with the secrets that it may have, once they are here."""
         job = self._view.sent_by(execution)
         if job is None:
@@ -189,6 +192,10 @@ class WorkerDesk:
                 reason = f"its worker may have no secrets: its key needs {USE} {where}"
                 raise Unsendable(reason, is_final=True)
         request = Request(execution=execution, job=changed(job, execution.change))
+        worker = self._view.worker(name)
+        if worker and worker.version in OUTDATED_VERSIONS and uses_level_4_syntax(request.job.spec):
+            reason = "it has text that an outdated worker would pass on incorrectly"
+            raise Unsendable(f"{reason}; upgrade the worker {name}", is_final=True)
         return await settled(
             lambda: order_of(with_server(request, self._open_secret, no_connections)[0])
         )

@@ -82,7 +82,7 @@ def _options(job: Job) -> Notification:
     assert job.spec.target is not None
     options = options_of(job.spec.target)
     assert isinstance(options, Notification)
-    return options
+    return options.filled(job.namespace, {}) if job.spec.has_escapes else options
 
 
 def _note(request: Request) -> Note:

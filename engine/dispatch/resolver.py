@@ -78,7 +78,7 @@ class Resolver:
             taken.request, taken.secrets = with_server(
                 taken.request, self._open_secret, self._open_connection
             )
-        elif spec.secrets or spec.webhook.connection:
+        elif spec.secrets or spec.webhook.connection or spec.has_escapes:
             taken.request, taken.secrets = with_secrets(
                 taken.request, self._open_secret, self._open_connection
             )

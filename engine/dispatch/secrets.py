@@ -81,7 +81,7 @@ def with_secrets(
     if name := written.connection:
         server = _opened((name,), open_connection)[name]
         written = through(written, server)
-    webhook = filled(written, spec.namespace, values)
+    webhook = filled(written, spec.namespace, values) if values or spec.has_escapes else written
     # Here, as who sends it names the host, and this one is part of a secret.
     is_moved = bounds and place_of(webhook.url) != place_of(written.url)
     if is_moved and withheld(bounds, webhook.url):
@@ -109,7 +109,7 @@ def with_server(
         options = options.model_copy(update=dict(request.own))
     found = _secrets_of_job(spec, open_secret)
     values = {name: secret.value for name, secret in found.items()}
-    if isinstance(options, Server) and values:
+    if isinstance(options, Server) and (values or spec.has_escapes):
         options = options.filled(spec.namespace, values)
     request = structs.replace(request, options=options, secrets=values)
     if not isinstance(options, Server) or not options.has_server:
@@ -124,7 +124,7 @@ def with_server(
             raise Unsendable(f"the connection {spec.connection} is {meant}", is_final=True)
     else:
         server = connection_of(options.url)
-        if values:
+        if values or spec.has_escapes:
             server = server.filled(lambda text: with_values(text, spec.namespace, values))
     bounds = [Bound(name, secret.hosts) for name, secret in found.items() if secret.hosts]
     reach = request.reach

@@ -11,7 +11,7 @@ from engine.model.job import JobSpec
 TRIED: Final = frozenset(
     {
         *("webhook", "report", "target", "steps", "secrets", "written", "description"),
-        *("retry_policy", "timeout_us", "guarantee"),
+        *("retry_policy", "timeout_us", "guarantee", "has_escapes"),
     }
 )
 """Fields in which the two versions may differ: what a run does. All others are the job's."""

@@ -17,6 +17,7 @@ from engine.model.asked import APART, shown_options
 from engine.model.execution import Change
 from engine.model.job import Document, Job
 from engine.model.redaction import redacted_body, redacted_headers, redacted_url
+from engine.model.references import change_has_escapes
 
 REQUEST_FIELDS: Final = ("url", "method", "headers", "body")
 FIELDS: Final = (*REQUEST_FIELDS, "timeout")
@@ -45,13 +46,16 @@ def changed(job: Job, change: Change | None) -> Job:
     if change is None:
         return job
     timeout_us = job.spec.timeout_us if change.timeout_us is None else change.timeout_us
+    has_escapes = job.spec.has_escapes or change_has_escapes(change)
     if (target := job.spec.target) is not None:
         target = structs.replace(
             target,
             options=target.options | (change.options or {}),
             address=target.address if change.url is None else change.url,
         )
-        spec = structs.replace(job.spec, target=target, timeout_us=timeout_us)
+        spec = structs.replace(
+            job.spec, target=target, timeout_us=timeout_us, has_escapes=has_escapes
+        )
         return structs.replace(job, spec=spec)
     webhook = job.spec.webhook
     webhook = structs.replace(
@@ -61,7 +65,9 @@ def changed(job: Job, change: Change | None) -> Job:
         headers=webhook.headers if change.headers is None else change.headers,
         body=webhook.body if change.body is None else change.body,
     )
-    spec = structs.replace(job.spec, webhook=webhook, timeout_us=timeout_us)
+    spec = structs.replace(
+        job.spec, webhook=webhook, timeout_us=timeout_us, has_escapes=has_escapes
+    )
     return structs.replace(job, spec=spec)
 
 

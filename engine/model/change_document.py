@@ -12,11 +12,12 @@ from typing import Any, Final
 from msgspec import structs
 
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.change import FIELDS, REQUEST_FIELDS
+from engine.model.change import FIELDS, REQUEST_FIELDS, changed
 from engine.model.document import job_document, parse_job
 from engine.model.execution import Change
 from engine.model.job import Job
 from engine.model.redaction import revealed_body
+from engine.model.request_checks import malformed_references
 from engine.model.target_change import change_of_target
 
 _HINT: Final = 'e.g. {"body": "{}"}; any of ' + ", ".join(FIELDS)
@@ -33,6 +34,19 @@ def parse_change(document: Any, job: Job) -> Change:
     Raises:
         InvalidDocument: one problem per fault, its field beginning with `change`.
     """
+    change = _read_change(document, job)
+    stored = {*malformed_references(job.spec)}
+    problems = [
+        replace(problem, field=f"change.{problem.field}")
+        for problem in malformed_references(changed(job, change).spec)
+        if problem not in stored
+    ]
+    if problems:
+        raise InvalidDocument(problems)
+    return change
+
+
+def _read_change(document: Any, job: Job) -> Change:
     if not isinstance(document, Mapping):
         raise InvalidDocument([Problem("change", "is not an object", _HINT)])
     if job.spec.is_workflow:

@@ -39,9 +39,10 @@ from engine.model.job import (
     WindowStart,
 )
 from engine.model.reader import NAME, Reader, shown
-from engine.model.references import named_in, named_in_options
+from engine.model.references import has_escapes, is_level_4_name, named_in, named_in_options
 from engine.model.region_config import read_region_config, region_config_document
 from engine.model.target_document import read_target, target_document
+from engine.model.texts import texts_in, webhook_texts
 from engine.model.workflow_document import read_steps
 from engine.timing.closures import ClosedRule
 from engine.timing.cron import DstPolicy
@@ -132,6 +133,7 @@ def parse_job(
         description=reader.text("description"),
         webhook=webhook,
         secrets=_secrets(webhook, target, namespace, stored),
+        has_escapes=has_escapes(texts_in(target.options) if target else webhook_texts(webhook)),
         report=report,
         target=target,
         retry_policy=_retry_policy(reader, retries),
@@ -181,7 +183,9 @@ def _secrets(
         return tuple(sorted(named_in_options(target.options, namespace)))
     named = named_in(webhook, namespace)
     if stored is not None:
-        named -= named_in(stored.spec.webhook, stored.namespace).difference(stored.spec.secrets)
+        literal = named_in(stored.spec.webhook, stored.namespace).difference(stored.spec.secrets)
+        # A name with `!` was meant as a reference, but release 0.1.0 did not recognize it.
+        named -= {name for name in literal if not is_level_4_name(name)}
     return tuple(sorted(named))
 
 

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Mapping
 from datetime import datetime, timedelta
 from functools import cache, lru_cache, partial
 from typing import TYPE_CHECKING, Any, Final
-from urllib.parse import quote
+from urllib.parse import quote, unquote
 
 from engine.core.clock import from_datetime, rfc3339
 from engine.core.durations import format_duration
@@ -40,7 +40,7 @@ _REFERENCE: Final = re.compile(
 """A name, the path that follows it, and what shows that the path's last part may be a method."""
 _REFERENCE_PARTS: Final = re.compile(rf"{_PART}|\[(?:item|index)\]")
 _LOOPS: Final = re.compile(r"\.\s*(?:all|exists|exists_one|existsOne|map|filter|sortBy)\s*\(")
-_PLACE: Final = re.compile(r"\$\{\{(.*?)\}\}", re.DOTALL)
+EXPRESSION: Final = re.compile(r"\$\{\{(.*?)\}\}", re.DOTALL)
 _CODES: Final = re.compile(r"^([A-Z_]+: )+(<input>:[\d:]+ )?|\s*\[[A-Z_]+\]$| \(in container ''\)")
 _INTEGERS: Final = range(-(2**63), 2**63)
 
@@ -99,49 +99,69 @@ def evaluate(text: str, known: Mapping[str, Any]) -> Any:
     return _shown(value)
 
 
-def filled(text: str, known: Mapping[str, Any], written: Callable[[str], str] = str) -> str:
+def filled(text: str, known: Mapping[str, Any]) -> str:
     """A text with the values of its expressions in their places.
+
+    >>> filled("${{ inputs.day }}: ${{ inputs.rows }}", {"inputs": {"day": "Mon", "rows": [1]}})
+    'Mon: [1]'
+    """
+    return "".join(pieces_of(text, known))
+
+
+def pieces_of(
+    text: str, known: Mapping[str, Any], written: Callable[[str], str] = str
+) -> list[str]:
+    """A text split at its expressions: its own pieces at even indexes, their values at odd ones.
 
     Args:
         text: such as "/runs/${{ inputs.day }}".
         known: by name, what they may use.
         written: how a value, which is a text or JSON, stands in the text.
-
-    >>> filled("${{ inputs.day }}: ${{ inputs.rows }}", {"inputs": {"day": "Mon", "rows": [1]}})
-    'Mon: [1]'
     """
-    return _PLACE.sub(lambda place: written(as_text(evaluate(place[1], known))), text)
+    pieces = EXPRESSION.split(text)
+    pieces[1::2] = [written(as_text(evaluate(expression, known))) for expression in pieces[1::2]]
+    return pieces
 
 
-def filled_json(text: str, known: Mapping[str, Any]) -> str:
+def json_pieces_of(text: str, known: Mapping[str, Any]) -> list[str]:
     r"""The same for a text of JSON: what stands within quotes is escaped, what does not is a value.
 
-    >>> print(filled_json('{"a": "${{ item }}", "b": ${{ item }}}', {"item": 'say "hi"'}))
-    {"a": "say \"hi\"", "b": "say \"hi\""}
+    >>> print(*json_pieces_of('{"a": "${{ item }}", "b": ${{ item }}}', {"item": 'I "a"'}), sep="")
+    {"a": "I \"a\"", "b": "I \"a\""}
     """
-    pieces, since, is_within = [], 0, False
-    for place in _PLACE.finditer(text):
-        before = text[since : place.start()]
-        is_within ^= len(re.findall(r'(?<!\\)(?:\\\\)*"', before)) % 2 == 1
-        value = evaluate(place[1], known)
-        said = json.dumps(as_text(value) if is_within else value, ensure_ascii=False)
-        pieces += [before, said[1:-1] if is_within else said]
-        since = place.end()
-    return "".join([*pieces, text[since:]])
+    pieces, is_within = EXPRESSION.split(text), False
+    for index in range(1, len(pieces), 2):
+        is_within ^= len(re.findall(r'(?<!\\)(?:\\\\)*"', pieces[index - 1])) % 2 == 1
+        value = evaluate(pieces[index], known)
+        encoded = json.dumps(as_text(value) if is_within else value, ensure_ascii=False)
+        pieces[index] = encoded[1:-1] if is_within else encoded
+    return pieces
 
 
-def filled_url(text: str, known: Mapping[str, Any]) -> str:
-    """The same for a URL: a value is one part of it, whatever signs it has.
+def url_pieces_of(text: str, known: Mapping[str, Any]) -> list[str]:
+    """The same for a URL: a value stays within one path segment or query parameter.
 
-    >>> filled_url("http://h/${{ item }}?q=${{ item }}", {"item": "a/b&c"})
+    >>> "".join(url_pieces_of("http://h/${{ item }}?q=${{ item }}", {"item": "a/b&c"}))
     'http://h/a%2Fb%26c?q=a%2Fb%26c'
+
+    Raises:
+        Faulty: a value makes a path segment `.` or `..`, which no encoding can protect.
     """
-    return filled(text, known, partial(quote, safe=""))
+    pieces = pieces_of(text, known, partial(quote, safe=""))
+    actual, neutral = "".join(pieces), "x".join(pieces[::2])
+    for segment, written in zip(_segments(actual), _segments(neutral), strict=True):
+        if segment != written and unquote(re.split("[;#]", segment)[0]) in (".", ".."):
+            raise Faulty(f"a value would make {segment!r} a segment of the URL's path")
+    return pieces
+
+
+def _segments(url: str) -> list[str]:
+    return url.partition("?")[0].split("/")
 
 
 def expressions_in(text: str) -> list[str]:
     """The expressions that a text holds."""
-    return _PLACE.findall(text)
+    return EXPRESSION.findall(text)
 
 
 def as_text(value: Any) -> str:

@@ -2,7 +2,8 @@
 
 A step of a workflow and a run that an event began have such values; to all other runs the text is
 what it says. A value is never code and never says which server is called: it has no place in a line
-for a shell, in a statement of SQL and in the host of a URL.
+for a shell, in a statement of SQL and in the host of a URL. Values are escaped for their
+destination, and `join_values` keeps them from being read as secret references later.
 """
 
 from __future__ import annotations
@@ -19,21 +20,26 @@ from engine.model.asked import PLACE
 from engine.model.checked import problem_of
 from engine.model.execution import Change
 from engine.model.expression import (
+    EXPRESSION,
     Faulty,
     as_text,
     check,
     evaluate,
     expressions_in,
     filled,
-    filled_json,
-    filled_url,
+    json_pieces_of,
+    pieces_of,
+    url_pieces_of,
 )
-from engine.model.job import JobSpec
-from engine.model.references import writer_of
-from engine.model.targets import PROTOCOLS
+from engine.model.job import JobSpec, Target
+from engine.model.references import REFERENCE, join_values, writer_of
+from engine.model.targets import PROTOCOLS, Options
+from engine.model.texts import map_texts, request_texts, texts_in
 
 MARK: Final = "${{"
 _ALONE: Final = re.compile(r"\s*\$\{\{((?:(?!\}\}).)*)\}\}\s*", re.DOTALL)
+_PLACEHOLDER: Final = re.compile(f"{EXPRESSION.pattern}|{REFERENCE.pattern}", re.DOTALL)
+_CONTROL: Final = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 CODE: Final = {"run": "env, and use it as a variable", "statement": "parameters"}
 """Options that are code, and where a value belongs instead."""
 
@@ -61,6 +67,28 @@ def misplaced(spec: JobSpec) -> Iterator[Problem]:
                 yield Problem(field, str(error))
 
 
+def unsafe_expressions(spec: JobSpec) -> Iterator[Problem]:
+    """The expressions that a shell would run, or that expect their value to name a secret."""
+    texts = [(field, text) for field, text in _texts(spec) if MARK in text]
+    for field, text in texts:
+        if any(map(REFERENCE.search, expressions_in(text))):
+            reason = "has a secret reference inside an expression, where it is not resolved"
+            yield Problem(field, reason, "move the reference out of ${{ }}")
+    if not texts or spec.target is None:
+        return
+    from engine.model.command_lines import shell_scripts  # few jobs need it
+
+    try:
+        options = _with_split_lines(spec.target)
+    except Faulty as error:
+        yield Problem("command", f"cannot be split: {error}", "write the arguments as a list")
+        return
+    for field, script in shell_scripts(options):
+        if MARK in script:
+            reason = "has an expression in a shell script, which would run its value"
+            yield Problem(field, reason, f"give it under {CODE['run']}")
+
+
 def with_values(spec: JobSpec, known: Mapping[str, Any]) -> Change | None:
     """What a run sends otherwise than its job: the same with values; None where it takes none.
 
@@ -73,23 +101,25 @@ def with_values(spec: JobSpec, known: Mapping[str, Any]) -> Change | None:
     """
     if not takes_values(spec):
         return None
+    for problem in unsafe_expressions(spec):
+        raise Faulty(f"{problem.field} {problem.reason}; {problem.hint}")
     if spec.target is None:
         return _request(spec, known)
     kind = PROTOCOLS.get(spec.target.protocol)
     if kind is None:
         raise Faulty(f"this node does not know the protocol {spec.target.protocol}")
-    options = {
-        name: value if name in (*PLACE, *CODE) else _filled(value, known, name in kind.TYPED)
-        for name, value in spec.target.options.items()
+    written, fill = spec.target.options, partial(_filled, kind, known)
+    options = written | {
+        name: map_texts(value, fill, name)
+        for name, value in _with_split_lines(spec.target).items()
+        if name not in (*PLACE, *CODE) and any(MARK in text for _, text in texts_in(value))
     }
     try:
         checked = kind.model_validate(options)
     except ValidationError as error:
         fault = problem_of(error.errors()[0], kind)
         raise Faulty(f"{fault.field} {fault.reason}") from None
-    differing = {
-        name: value for name, value in options.items() if value != spec.target.options[name]
-    }
+    differing = {name: value for name, value in options.items() if value != written[name]}
     url = checked.address
     return Change(options=differing, url=None if url == spec.target.address else url)
 
@@ -113,11 +143,8 @@ def resolved(written: Any, known: Mapping[str, Any]) -> Any:
 
 def _request(spec: JobSpec, known: Mapping[str, Any]) -> Change:
     webhook = spec.webhook
-    headers = {name: filled(value, known) for name, value in webhook.headers.items()}
-    for name, value in headers.items():
-        if any(sign in value for sign in "\r\n\x00"):
-            raise Faulty(f"the header {name} would have a line break")
-    url = filled_url(webhook.url, known)
+    headers = {name: _header(name, text, known) for name, text in webhook.headers.items()}
+    url = join_values(url_pieces_of(webhook.url, known))
     return Change(
         url=None if url == webhook.url else url,
         headers=None if headers == webhook.headers else headers,
@@ -125,42 +152,52 @@ def _request(spec: JobSpec, known: Mapping[str, Any]) -> Change:
     )
 
 
+def _header(name: str, text: str, known: Mapping[str, Any]) -> str:
+    pieces = pieces_of(text, known)
+    if any(map(_CONTROL.search, pieces[1::2])):
+        raise Faulty(f"the header {name} would have a line break or another control character")
+    return join_values(pieces)
+
+
 def _body(body: str, headers: Mapping[str, str], known: Mapping[str, Any]) -> str:
     """A value in a body stands as its place wants it written."""
     if body.lstrip().startswith(("{", "[", '"')):
-        return filled_json(body, known)
-    return filled(body, known, writer_of(body, headers))
+        return join_values(json_pieces_of(body, known))
+    return join_values(pieces_of(body, known, writer_of(body, headers)))
 
 
-def _filled(value: Any, known: Mapping[str, Any], is_typed: bool = False) -> Any:
-    if isinstance(value, str):
-        if is_typed and (alone := _ALONE.fullmatch(value)) is not None:
-            result = evaluate(alone[1], known)
-            return result if result is None or isinstance(result, bool) else as_text(result)
-        return filled_json(value, known) if value.lstrip()[:1] in "{[" else filled(value, known)
-    if isinstance(value, Mapping):
-        return {name: _filled(one, known, is_typed) for name, one in value.items()}
-    if isinstance(value, list | tuple):
-        return [*map(partial(_filled, known=known), value)]
-    return value
+def _filled(kind: type[Options], known: Mapping[str, Any], field: str, text: str) -> Any:
+    """One string of a protocol's options, with its values."""
+    if MARK not in text:
+        return text
+    if field.partition(".")[0] in kind.TYPED and (alone := _ALONE.fullmatch(text)) is not None:
+        value = evaluate(alone[1], known)
+        is_typed = value is None or isinstance(value, bool)
+        return value if is_typed else join_values(["", as_text(value)])
+    if is_expanded := kind.expands_dollars(field):
+        from engine.model.dollar_expansion import escape_dollars, isolate  # few jobs need it
+
+        text = isolate(text, _PLACEHOLDER)
+    pieces = json_pieces_of(text, known) if text.lstrip()[:1] in "{[" else pieces_of(text, known)
+    if is_expanded:
+        pieces[1::2] = map(escape_dollars, pieces[1::2])
+    return join_values(pieces)
+
+
+def _with_split_lines(target: Target) -> dict[str, Any]:
+    """A target's options with their command lines split, so that a value cannot add arguments."""
+    from engine.model.command_lines import split_line  # few jobs need it
+
+    lines = PROTOCOLS.get(target.protocol, Options).COMMAND_LINES
+    return {
+        name: split_line(value) if name in lines and isinstance(value, str) else value
+        for name, value in target.options.items()
+    }
 
 
 def _texts(spec: JobSpec) -> Iterator[tuple[str, str]]:
-    """All texts of a request, and where each stands."""
+    """The strings of a request that can have expressions, which credentials cannot."""
+    texts = request_texts(spec)
     if spec.target is not None:
-        yield from _within("", spec.target.options)
-        return
-    webhook = spec.webhook
-    yield from (("url", webhook.url), ("body", webhook.body))
-    yield from _within("headers", webhook.headers)
-
-
-def _within(place: str, value: Any) -> Iterator[tuple[str, str]]:
-    if isinstance(value, str):
-        yield place, value
-    elif isinstance(value, Mapping):
-        for name, one in value.items():
-            yield from _within(f"{place}.{name}".lstrip("."), one)
-    elif isinstance(value, list | tuple):
-        for number, one in enumerate(value):
-            yield from _within(f"{place}.{number}", one)
+        return texts
+    return (pair for pair in texts if not pair[0].startswith(("auth.", "signing_keys.")))

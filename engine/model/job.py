@@ -199,7 +199,9 @@ class JobSpec(Value, frozen=True, kw_only=True):
     each run takes a permit. `dependencies` are other jobs that it waits for. `region_config` says
     in which regions it may run. `steps` are the requests of a workflow's own steps, by node.
     `written` says what the values do not tell of what somebody wrote; see
-    `engine/model/written.py`. The defaults are what an old log means by saying nothing.
+    `engine/model/written.py`. `has_escapes` is set if the request has literal text such as
+    `${!secret:NAME}`; see `engine/model/references.py`. The defaults are what an old log means by
+    saying nothing.
     """
 
     name: str
@@ -233,6 +235,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
     region_config: RegionConfig | None = None
     written: tuple[str, ...] = ()
     steps: dict[str, JobSpec] = field(default_factory=dict)
+    has_escapes: bool = False
 
     def fires(self, key: str, closures: Closures | None) -> Schedule:
         """When a job of this spec fires, whether it is enabled or not.

@@ -6,30 +6,45 @@ vault: the text alone tells, whatever names there are.
 
 Only names that the job's spec lists are filled in. So a text that was written before there were
 secrets goes on to mean itself.
+
+`${!` escapes what would otherwise start a reference or an expression: `${!secret:NAME}` is sent as
+`${secret:NAME}`, and `${!{` as `${{`. Run-time values enter a request only in this escaped form
+(`join_values`), and `with_values` resolves references and escapes together in a single pass.
 """
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 from urllib.parse import quote, quote_plus, unquote
 
 from msgspec import structs
 
+from engine.model.execution import Change
 from engine.model.job import JobSpec, Webhook
 from engine.model.redaction import changed_body, changed_url, is_sensitive, refers
+from engine.model.texts import texts_in, webhook_texts
 
 NAME: Final = r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}"
 _LOCAL: Final = r"env:[A-Za-z_][A-Za-z0-9_]*|file:/[^\s{}]+"
-_MARKS: Final = r"A-Za-z0-9_@+=:~\-"
+_MARKS: Final = r"A-Za-z0-9_@+=:~!\-"
 _PART: Final = rf"[{_MARKS}][{_MARKS}.]*"  # no "..": a path leads down only
 _VAULT: Final = rf"{NAME}/{_PART}(?:(?:/{_PART})*#[{_MARKS}./]*|(?:/{_PART})+)"
 REFERENCE: Final = re.compile(
     rf"\$\{{(?:secret:(?:(?:({NAME})/)?({NAME})|({_VAULT}))|({_LOCAL}))\}}"
 )
-_ESCAPE: Final = re.compile("%[0-9A-Fa-f]{2}")
+_EXPANSION: Final = r"[-=?+:]| +-|\d+:"
+"""What follows the colon in a shell's `${secret:-default}` or `${file:0:3}`."""
+_KIND: Final = rf" *(?:secret:|(?:env|file):(?!\d))(?!{_EXPANSION})"
+"""What follows `${` in every reference, and in text that is meant as one."""
+_REFERENCE_LIKE: Final = re.compile(rf"\$\{{(?={_KIND})")
+_NEEDS_ESCAPE: Final = re.compile(rf"\$\{{(?=!*{_KIND}|!+\{{)")
+_ESCAPE: Final = re.compile(rf"\$\{{!(?=!*(?:{_KIND}|\{{))")
+_REFERENCE_OR_ESCAPE: Final = re.compile(f"{REFERENCE.pattern}|{_ESCAPE.pattern}")
+_PERCENT_ESCAPE: Final = re.compile("%[0-9A-Fa-f]{2}")
+_EXCERPT_MAX: Final = 80
 SECRETS: Final = ("password", "token", "api_key")
 """Fields of credentials that are secret."""
 _OF_AUTH: Final = ("username", *SECRETS)
@@ -46,7 +61,7 @@ def named_in(webhook: Webhook, namespace: str) -> frozenset[str]:
     >>> sorted(named_in(Webhook(url="http://h", body=text), "x"))
     ['v/db', 'v/db#', 'v/kv/db#']
     """
-    return _named(_texts(webhook), namespace)
+    return _named(webhook_texts(webhook), namespace)
 
 
 def named_in_options(options: Mapping[str, Any], namespace: str) -> frozenset[str]:
@@ -55,21 +70,90 @@ def named_in_options(options: Mapping[str, Any], namespace: str) -> frozenset[st
     >>> sorted(named_in_options({"body": "${secret:a}", "headers": {"b": "${env:B}"}}, "x"))
     ['env:B', 'x/a']
     """
-    return _named(_texts_in(options), namespace)
+    return _named(texts_in(options), namespace)
 
 
-def _named(texts: Iterable[str], namespace: str) -> frozenset[str]:
-    found = (match for text in texts for match in REFERENCE.finditer(text))
+def _named(texts: Iterable[tuple[str, str]], namespace: str) -> frozenset[str]:
+    found = (match for _, text in texts for match in REFERENCE.finditer(text))
     return frozenset(_full(match, namespace) for match in found)
 
 
-def _texts_in(value: Any) -> Iterator[str]:
-    """All texts of a value of JSON."""
-    if isinstance(value, str):
-        yield value
-    elif isinstance(value, Mapping | list):
-        for one in value.values() if isinstance(value, Mapping) else value:
-            yield from _texts_in(one)
+def looks_like_reference(text: str) -> bool:
+    """Whether a text contains a secret reference, or something that starts like one."""
+    return _REFERENCE_LIKE.search(text) is not None
+
+
+def malformed_in(text: str) -> Iterator[str]:
+    """An excerpt of everything in a text that starts like a reference but is not one.
+
+    >>> list(malformed_in("${secret:a} ${secret:a b} ${!secret:a b} ${file:0:3}"))
+    ['${secret:a b}']
+    """
+    for match in _REFERENCE_LIKE.finditer(text):
+        if not REFERENCE.match(text, match.start()):
+            excerpt, brace, _ = text[match.start() : match.start() + _EXCERPT_MAX].partition("}")
+            yield excerpt + brace
+
+
+def escape(text: str) -> str:
+    """The text that a job must contain to send `text` unchanged.
+
+    >>> escape("${secret:a} ${!env:B} ${{ item }} ${HOME}")
+    '${!secret:a} ${!!env:B} ${!{ item }} ${HOME}'
+    """
+    return _escape_references(text).replace("${{", "${!{")
+
+
+def _escape_references(text: str) -> str:
+    return _NEEDS_ESCAPE.sub("${!", text)
+
+
+def unescape(text: str) -> str:
+    """The inverse of `escape`."""
+    return _ESCAPE.sub("${", text)
+
+
+def has_escapes(texts: Iterable[tuple[str, str]]) -> bool:
+    """Whether any text contains an escape; `texts` are pairs of a field and its text."""
+    return any("${!" in text and _ESCAPE.search(text) for _, text in texts)
+
+
+def change_has_escapes(change: Change) -> bool:
+    """Whether a run's change contains an escape, which nodes below level 4 would not remove."""
+    return has_escapes(texts_in((change.url, change.headers, change.body, change.options)))
+
+
+def uses_level_4_syntax(spec: JobSpec) -> bool:
+    """Whether a job has an escape or a `!` in a vault path, which release 0.1.0 sends as text."""
+    return spec.has_escapes or any(map(is_level_4_name, spec.secrets))
+
+
+def is_level_4_name(name: str) -> bool:
+    """Whether a secret is in a vault and has a `!`, as those that Amazon RDS manages do."""
+    return "!" in name and not is_local(name)
+
+
+def join_values(pieces: Sequence[str]) -> str:
+    """Join the author's text (even indexes) and values (odd indexes), keeping the values literal.
+
+    The result has exactly the references that lie wholly within the author's pieces. Everything
+    between them is joined first and then escaped, so no reference can form across a boundary.
+
+    >>> join_values(["${secret:a} ", "${secret:a}", " $", "{sec", "", "ret:a}", ""])
+    '${secret:a} ${!secret:a} ${!secret:a}'
+    """
+    parts, literal = [], ""
+    for index, piece in enumerate(pieces):
+        if index % 2:
+            literal += piece
+            continue
+        start = 0
+        for reference in REFERENCE.finditer(piece):
+            literal += unescape(piece[start : reference.start()])
+            parts += [_escape_references(literal), reference[0]]
+            literal, start = "", reference.end()
+        literal += unescape(piece[start:])
+    return "".join([*parts, _escape_references(literal)])
 
 
 def with_values(
@@ -77,15 +161,19 @@ def with_values(
 ) -> str:
     """A text with these secrets in place of their names; `written` says how a value stands in it.
 
-    >>> with_values("${secret:a}, ${secret:b}", "etl", {"etl/a": "x"})
-    'x, ${secret:b}'
+    Escapes are removed, so the result must never be passed to this function again.
+
+    >>> with_values("${secret:a}, ${secret:b}, ${!secret:a}", "etl", {"etl/a": "x"})
+    'x, ${secret:b}, ${secret:a}'
     """
 
     def value(match: re.Match[str]) -> str:
+        if match[0] == "${!":
+            return "${"
         found = values.get(_full(match, namespace))
         return match[0] if found is None else written(found)
 
-    return REFERENCE.sub(value, text)
+    return _REFERENCE_OR_ESCAPE.sub(value, text)
 
 
 def filled(webhook: Webhook, namespace: str, values: Mapping[str, str]) -> Webhook:
@@ -113,12 +201,6 @@ def filled(webhook: Webhook, namespace: str, values: Mapping[str, str]) -> Webho
         auth=auth and structs.replace(auth, **{key: fill(getattr(auth, key)) for key in _OF_AUTH}),
         signing_keys=tuple(map(fill, webhook.signing_keys)),
     )
-
-
-def _texts(webhook: Webhook) -> Iterator[str]:
-    yield from (webhook.url, webhook.body, *webhook.headers.values(), *webhook.signing_keys)
-    if webhook.auth:
-        yield from (getattr(webhook.auth, key) for key in _OF_AUTH)
 
 
 def _full(match: re.Match[str], namespace: str) -> str:
@@ -156,7 +238,7 @@ def in_vault(name: str) -> Vaulted | None:
 
 def _encoded(value: str) -> str:
     """A value in a query; one that has escapes was copied from a URL."""
-    return value if _ESCAPE.search(value) else quote(value, safe="")
+    return value if _PERCENT_ESCAPE.search(value) else quote(value, safe="")
 
 
 def writer_of(body: str, headers: Mapping[str, str]) -> Callable[[str], str]:

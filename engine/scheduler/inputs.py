@@ -11,6 +11,7 @@ from engine.model.execution import Change
 from engine.model.expression import Faulty
 from engine.model.inputs import with_values
 from engine.model.job import Job
+from engine.model.references import change_has_escapes
 from engine.state.view import View
 
 
@@ -21,6 +22,11 @@ def allowed_change(view: View, job: Job, values: Mapping[str, Any], now: Instant
         Faulty: a value does not fit, or a policy forbids the resulting request.
     """
     change = with_values(job.spec, values)
+    if change is not None and change_has_escapes(change) and view.level() < 4:
+        raise Faulty(
+            "a value looks like a secret reference, and older nodes cannot send it unchanged; "
+            "upgrade all nodes"
+        )
     if change is not None and (reason := view.denial_of_change(job, changed(job, change), now)):
         raise Faulty(reason)
     return change

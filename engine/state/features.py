@@ -12,6 +12,7 @@ from operator import attrgetter
 from typing import Final
 
 from engine.model.job import CALL_TIMEOUT_US_MAX, Concurrency, JobSpec, Target
+from engine.model.references import uses_level_4_syntax
 from engine.timing.dialects import Dialect, goes_around
 from engine.timing.parse import MANUALLY, REBOOT, is_reboot
 from engine.timing.union import SEPARATOR
@@ -74,6 +75,8 @@ def needed_by(spec: JobSpec) -> tuple[int, str]:
         found.append((4, "a timeout of more than 24 hours"))
     if spec.target is not None and _has_typed_parameters(spec):
         found.append((4, "a SQL parameter that is null or a boolean"))
+    if (spec.has_escapes or spec.secrets) and uses_level_4_syntax(spec):
+        found.append((4, "literal text such as ${!secret:NAME}, or a vault path with !"))
     if spec.concurrency is Concurrency.QUEUE:
         found.append((4, "concurrency: queue"))
     if is_reboot(spec.schedule):

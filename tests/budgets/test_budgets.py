@@ -13,10 +13,10 @@ from tests.budgets.counts import DETAILS, measure, per_fire
 
 BUDGETS = {
     "calls per fire": 196,
-    "empty node: own modules": 1172,
+    "empty node: own modules": 1174,
     "empty node: libraries": 52,
     "empty node: library modules": 955,
-    "chronosctl job list: own modules": 157,
+    "chronosctl job list: own modules": 158,
     "chronosctl job list: libraries": 23,
     "chronosctl job list: library modules": 289,
 }

@@ -2,6 +2,7 @@
 
 With a dead-letter queue the job is a workflow of two steps, of which the second sends the message
 to the queue if the first one fails for good. So whatever fails over in between, it arrives there.
+Text from a client is escaped, because AWS knows neither secret references nor expressions.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from app.api.problems import invalid
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.durations import parse_duration
 from engine.model.job import AfterLastRun, Document, Job, JobSpec, RetryPolicy
+from engine.model.references import escape, unescape
 from engine.model.targets import options_of
 from engine.model.targets.aws import Aws, arn_of
 from engine.timing.cron import DstPolicy
@@ -79,10 +81,10 @@ def as_job(schedule: Schedule, connections: Mapping[str, str]) -> Document:
     options = {
         "connection": _connection(target.arn, "Target.Arn", connections),
         "arn": target.arn,
-        "body": target.input,
-        "parameters": own,
+        "body": escape(target.input),
+        "parameters": {name: escape(value) for name, value in own.items()},
         "max_age": age,
-        "role": target.role_arn,
+        "role": escape(target.role_arn),
     }
     retries = {"max_attempts": target.retry_policy.maximum_retry_attempts + 1, **_WAITS}
     does: Document = {"dispatch": {"type": AWS, AWS: options}, "retry_policy": retries}
@@ -90,7 +92,7 @@ def as_job(schedule: Schedule, connections: Mapping[str, str]) -> Document:
         letter = {
             "connection": _connection(queue, "Target.DeadLetterConfig.Arn", connections),
             "arn": queue,
-            "body": target.input,
+            "body": options["body"],
             "headers": _about(schedule),
         }
         steps = _steps(options, retries, letter)
@@ -172,16 +174,17 @@ def whole(job: Job, sends: Carried) -> dict[str, Any]:
     age_us = parse_duration(options.max_age) if options.max_age else _AGE_S * SECOND_US
     target = {
         "Arn": options.arn,
-        "RoleArn": options.role,
+        "RoleArn": unescape(options.role),
         "RetryPolicy": {
             "MaximumEventAgeInSeconds": age_us // SECOND_US,
             "MaximumRetryAttempts": sends.retries.max_attempts - 1,
         },
     }
     if options.body:
-        target["Input"] = options.body
+        target["Input"] = unescape(options.body)
     if options.parameters:
-        target[_PARAMETERS[arn_of(options.arn).service]] = dict(options.parameters)
+        parameters = {name: unescape(value) for name, value in options.parameters.items()}
+        target[_PARAMETERS[arn_of(options.arn).service]] = parameters
     if sends.dead_letter:
         target["DeadLetterConfig"] = {"Arn": sends.dead_letter}
     minutes = spec.window_us // (60 * SECOND_US)

@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from engine.dispatch.commands.order import CommandSettings, Order
-from engine.model.references import with_values
 from engine.model.targets.command import Command
 from engine.model.targets.line import Line
 
@@ -124,13 +123,9 @@ def interpreter_of(command: Line) -> list[str]:
 
 
 def variables(order: Order, command: Command, account: Account) -> dict[str, str]:
-    """The environment of a command, with its secrets."""
-    own = {
-        name: with_values(value, order.namespace, order.secrets)
-        for name, value in command.env.items()
-    }
+    """The environment of a command whose secrets are filled in."""
     usual = {"SHELL": command.shell, "PATH": PATH, "HOME": account.home}
-    return {**_machines(), **usual, **own, "LOGNAME": account.name, **order.variables()}
+    return {**_machines(), **usual, **command.env, "LOGNAME": account.name, **order.variables()}
 
 
 def _machines() -> dict[str, str]:

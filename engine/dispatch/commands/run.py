@@ -15,7 +15,6 @@ from engine.dispatch.commands.order import CommandSettings, LeaseEnd, OnOutput, 
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.process import Process, no_lease
 from engine.dispatch.commands.stdout import StdoutReader
-from engine.model.references import with_values
 from engine.model.targets.command import Command
 
 LAST_WORDS_S: Final = 0.5
@@ -37,8 +36,8 @@ async def run(
         lease: returns until when the command may run.
     """
     try:
-        command = _allowed(order, settings)
-        with _input(order, command) as stdin:
+        command = _allowed(order, settings).filled(order.namespace, order.secrets)
+        with _input(command.input) as stdin:
 
             def start(launch: Launch) -> Process:
                 limits = order.timeout_us / 1e6, settings.lock_file, lease
@@ -125,9 +124,8 @@ async def _connect(pipe: int, reader: asyncio.Protocol) -> asyncio.ReadTransport
 
 
 @contextmanager
-def _input(order: Order, command: Command) -> Iterator[int]:
+def _input(text: str) -> Iterator[int]:
     """What the command reads from standard input."""
-    text = with_values(command.input, order.namespace, order.secrets)
     file = in_memory(text.encode()) if text else os.open(os.devnull, os.O_RDONLY)
     try:
         yield file

@@ -10,7 +10,7 @@ from typing import Final
 
 from engine.core.clock import SECOND_US
 from engine.dispatch.vaults.calls import NoSecret, Silent
-from engine.dispatch.vaults.provider import Found
+from engine.dispatch.vaults.provider import NOT_TEXT, Found
 from engine.model.references import Vaulted
 from engine.model.vault import Vault
 
@@ -131,7 +131,12 @@ def value_of(found: Found, place: Vaulted) -> str:
     value = found.fields.get(place.field) if place.field else found.text
     if value is None:
         raise NoSecret(f"the vault {place.vault}: {place.path} has no field {place.field}")
-    if not value or "\x00" in value or len(value.encode(errors="replace")) > VALUE_BYTES_MAX:
+    try:
+        size = len(value.encode())
+    except UnicodeEncodeError:
+        reason = f"{place.path}#{place.field} {NOT_TEXT}"
+        raise NoSecret(f"the vault {place.vault}: {reason}") from None
+    if not value or "\x00" in value or size > VALUE_BYTES_MAX:
         reason = f"is empty, longer than {VALUE_BYTES_MAX} bytes, or holds a NUL character"
         raise NoSecret(f"the vault {place.vault}: {place.path}#{place.field} {reason}")
     return value

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import math
 from abc import ABC, abstractmethod
+from base64 import b64decode
 from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
@@ -22,6 +23,8 @@ from engine.dispatch.vaults.calls import Answer, Calls, NoSecret
 from engine.model.vault import Access
 
 REFUSED: Final = (401, 403)
+
+NOT_TEXT: Final = "is not UTF-8 text; store binary data in an encoding such as base64"
 
 
 class Found(NamedTuple):
@@ -105,6 +108,18 @@ def found_in(text: str) -> Found:
     except msgspec.DecodeError:
         value = None
     return Found(text, fields_of(value) if isinstance(value, dict) else {})
+
+
+def found_in_base64(data: str, path: str) -> Found:
+    """Like `found_in`, for the base64-encoded secret at `path`.
+
+    Raises:
+        NoSecret: it is not UTF-8 text.
+    """
+    try:
+        return found_in(b64decode(data).decode())
+    except UnicodeDecodeError:
+        raise NoSecret(f"{path} {NOT_TEXT}") from None
 
 
 def fields_of(value: Mapping[str, Any]) -> dict[str, str]:

@@ -41,6 +41,10 @@ class Spec(Checked):
     also_in_names: ClassVar[str] = ""
     """Signs that its names may have besides those of all names."""
 
+    def new_problems(self) -> list[Problem]:
+        """Problems that prevent saving it, but must not prevent reading a stored one."""
+        return []
+
     def reads(self, namespace: str) -> tuple[str, ...]:
         """The namespaces of which it shows something; an empty one stands for all."""
         return ()
@@ -141,6 +145,8 @@ class Kind(NamedTuple):
             spec = self.spec.model_validate(own)
         except ValidationError as error:
             problems += [problem_of(fault, self.spec) for fault in error.errors()]
+        else:
+            problems += spec.new_problems()
         if problems:
             raise InvalidDocument(problems)
         hidden = self.secret_fields

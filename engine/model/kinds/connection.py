@@ -7,12 +7,13 @@ from typing import Annotated, Final, Literal, Self, TypeAlias
 
 from pydantic import AfterValidator, Field, SecretStr, field_validator, model_validator
 
+from engine.core.errors import Problem
 from engine.model.checked import Base64, names
 from engine.model.connection import connection_of
 from engine.model.host_keys import read_host_keys
 from engine.model.kinds import NAME, Spec, kind
 from engine.model.redaction import HIDDEN, redacted_url
-from engine.model.references import REFERENCE
+from engine.model.references import REFERENCE, looks_like_reference
 from engine.model.resource import CONNECTION
 
 PEM_MAX: Final = 64 * 1024
@@ -165,6 +166,17 @@ class ConnectionSpec(Spec):
         if text not in ("", HIDDEN) and "PRIVATE KEY-----" not in text and not is_named:
             raise ValueError(f"is no private key; {_KEY}")
         return key
+
+    def new_problems(self) -> list[Problem]:
+        """As in `Spec`: credentials with a reference that would be sent as text."""
+        credentials = {"username": self.username, "password": self.password.get_secret_value()}
+        reason = "has a reference that is not a valid reference to a vault"
+        hint = "write ${secret:VAULT/PATH#FIELD}, or the value itself"
+        return [
+            Problem(field, reason, hint)
+            for field, text in credentials.items()
+            if looks_like_reference(REFERENCE.sub(lambda match: "" if match[3] else match[0], text))
+        ]
 
     @model_validator(mode="after")
     def _can_log_in(self) -> Self:

@@ -11,12 +11,14 @@ from pydantic import Field, SecretStr, field_validator, model_validator
 
 from engine.core.additions import names_in
 from engine.core.durations import parse_duration
+from engine.core.errors import Problem
 from engine.model.checked import Duration, names
 from engine.model.hosts import place_of, read_host
 from engine.model.job import Document
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import Pem
 from engine.model.kinds.secret import HOSTS_MAX
+from engine.model.references import REFERENCE, looks_like_reference
 from engine.model.vault import Access, Vault
 
 Auth: TypeAlias = Literal["token", "approle", "kubernetes"]
@@ -155,6 +157,15 @@ class VaultSpec(Spec):
         if not text or parse_duration(text) < REFRESH_US_MIN:
             raise ValueError("is 10 seconds or more, such as 5m")
         return text
+
+    def new_problems(self) -> list[Problem]:
+        """As in `Spec`: a password with a reference that would be sent as text."""
+        password = self.password.get_secret_value()
+        reference = REFERENCE.fullmatch(password)
+        if (reference and reference[4]) or not looks_like_reference(password):
+            return []
+        reason = "has a reference that is not a valid reference to a variable or file of the node"
+        return [Problem("password", reason, "write ${env:NAME}, ${file:/PATH} or the value itself")]
 
     @model_validator(mode="after")
     def _can_log_in(self) -> Self:

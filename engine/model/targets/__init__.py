@@ -9,9 +9,9 @@ carried is a module of `engine/dispatch/protocols` of the same name. What the lo
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import lru_cache
-from typing import Any, ClassVar, Final, NamedTuple, TypeVar
+from typing import Any, ClassVar, Final, NamedTuple, Self, TypeVar
 
 import msgspec
 from pydantic import ValidationError
@@ -21,6 +21,8 @@ from engine.core.errors import Problem
 from engine.core.registry import import_all
 from engine.model.checked import Checked, problem_of
 from engine.model.job import Document, Target
+from engine.model.references import REFERENCE, with_values
+from engine.model.texts import map_texts
 
 OPTIONS_KEPT: Final = 65_536
 
@@ -32,6 +34,34 @@ class Options(Checked):
     """What stands for the method in the history."""
     TYPED: ClassVar[tuple[str, ...]] = ()
     """Options in which a lone expression keeps a null or boolean value instead of becoming text."""
+    COMMAND_LINES: ClassVar[tuple[str, ...]] = ()
+    """Options that can be a list of arguments, or a line that is split into one."""
+
+    @classmethod
+    def expands_dollars(cls, field: str) -> bool:
+        """Whether the target expands `$(NAME)` in the string at this dotted path."""
+        return False
+
+    def filled(self, namespace: str, values: Mapping[str, str]) -> Self:
+        """The options as they are sent, with these secrets and without escapes.
+
+        The server's address is left as it is.
+        """
+
+        def fill(field: str, text: str) -> str:
+            if self.expands_dollars(field):
+                from engine.model.dollar_expansion import escape_dollars, isolate  # rarely needed
+
+                return with_values(isolate(text, REFERENCE), namespace, values, escape_dollars)
+            return with_values(text, namespace, values)
+
+        return self.model_copy(
+            update={
+                name: map_texts(value, fill, name)
+                for name, value in self
+                if name not in ("connection", "url")
+            }
+        )
 
     @property
     def address(self) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, field_validator, model_validator
@@ -69,6 +70,12 @@ class Command(Line):
         """Where it runs, and the name of its program; of the line itself nothing is shown."""
         where = ",".join(f"{name}={value}" for name, value in sorted(self.labels.items()))
         return f"command://{where}/{program_of(self.run)}"
+
+    def filled(self, namespace: str, values: Mapping[str, str]) -> Self:
+        """As in `Options`, with secrets only in the options that the process list does not show."""
+        resolved = super().filled(namespace, values)
+        private = {"env": resolved.env, "input": resolved.input}
+        return super().filled(namespace, {}).model_copy(update=private)
 
     @field_validator("labels")
     @classmethod

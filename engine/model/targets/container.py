@@ -45,6 +45,7 @@ class Container(Server):
     METHOD: ClassVar[str] = "RUN"
     PORTS: ClassVar[Mapping[str, int]] = {"docker": 2376, "docker+tcp": 2375}
     SECURED: ClassVar[str] = "docker"
+    COMMAND_LINES: ClassVar[tuple[str, ...]] = ("command", "entrypoint")
 
     model_config = ConfigDict(coerce_numbers_to_str=True)  # as Compose has `user: 1000`
 

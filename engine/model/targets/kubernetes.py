@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Annotated, Any, ClassVar, Final, Literal, Self, TypeAlias
 
@@ -20,6 +21,11 @@ NAMES_MAX: Final = 100
 KINDS: Final = ("Job", "CronJob", "PodTemplate")
 _NAME: Final = r"[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?"
 _APART: Final = "write ${secret:NAME}, or valueFrom with a secretKeyRef in a manifest"
+_EXPANDED: Final = re.compile(
+    r"(command|args|env)\..*|manifest\..*\.(containers|initContainers)\.\d+\."
+    r"((command|args|\w+Probe\.exec\.command)\.\d+|env\.\d+\.value|volumeMounts\.\d+\.subPathExpr)",
+    re.DOTALL,
+)
 
 Text = Annotated[str, Field(max_length=BODY_MAX)]
 Quantity = Annotated[str, Field(max_length=60, coerce_numbers_to_str=True)]
@@ -97,6 +103,11 @@ class Kubernetes(Server):
         ),
     ] = 16 * 1024
 
+    @classmethod
+    def expands_dollars(cls, field: str) -> bool:
+        """As in `Options`: the fields of a container that the kubelet expands."""
+        return _EXPANDED.fullmatch(field) is not None
+
     @field_validator("env")
     @classmethod
     def _holds_no_secret(cls, env: dict[str, str]) -> dict[str, str]:
@@ -148,6 +159,11 @@ class Kubernetes(Server):
     def space(self) -> str:
         """The namespace in which it runs."""
         return self.namespace or self._about("namespace") or "default"
+
+    @property
+    def has_valid_namespace(self) -> bool:
+        """Whether the namespace is a name; a manifest can take it from a run-time value."""
+        return re.fullmatch(_NAME, self.space) is not None
 
     def _about(self, name: str) -> str:
         """What the metadata of the manifest say."""

@@ -19,7 +19,7 @@ NAMES_MAX: Final = 100
 _VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _SEEN: Final = (
     "names a secret, which every user of that machine could read in the list of processes; "
-    "name it under env or input"
+    "name it under env or input, or write ${! instead of ${ to leave the text to the shell"
 )
 _APART: Final = "keep it apart, and write ${secret:NAME}"
 _FOLDERS: Final = ("PWD", "OLDPWD")

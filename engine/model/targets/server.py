@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from typing import Annotated, Any, ClassVar, Final, Self
+from typing import Annotated, ClassVar, Final, Self
 
 from pydantic import AfterValidator, Field, field_validator, model_validator
 
@@ -96,16 +96,6 @@ class Server(Options):
         url = connection_of(self.url).url.partition("?")[0]
         return f"{url.rstrip('/')}/{self.place}"
 
-    def filled(self, namespace: str, values: Mapping[str, str]) -> Self:
-        """The same with these secrets in place of their names, but for those in its URL."""
-        return self.model_copy(
-            update={
-                name: _filled(value, namespace, values)
-                for name, value in self
-                if name not in ("connection", "url")
-            }
-        )
-
 
 def port_of(scheme: str) -> int:
     """Where servers listen whose URL names no port; 0 where that is not known."""
@@ -131,16 +121,6 @@ def hosts_of(server: Connection) -> list[Place]:
     ([Place(host='a', port=443)], 9092)
     """
     return server.hosts(port_of(server.scheme))
-
-
-def _filled(value: Any, namespace: str, values: Mapping[str, str]) -> Any:
-    if isinstance(value, str):
-        return with_values(value, namespace, values)
-    if isinstance(value, dict):
-        return {name: _filled(one, namespace, values) for name, one in value.items()}
-    if isinstance(value, list | tuple):
-        return type(value)(_filled(one, namespace, values) for one in value)
-    return value
 
 
 def _is_json(body: str) -> str:
@@ -185,7 +165,7 @@ class Message(Server):
         return headers
 
     def filled(self, namespace: str, values: Mapping[str, str]) -> Self:
-        """As in `Server`; in a body of JSON a secret is written as JSON has it."""
+        """As in `Options`; in a body of JSON a secret is written as JSON has it."""
         body = with_values(self.body, namespace, values, writer_of(self.body, self.headers))
         return super().filled(namespace, values).model_copy(update={"body": body})
 

@@ -13,6 +13,7 @@ from engine.model.change import changed
 from engine.model.checkpoint import Checkpoint
 from engine.model.execution import AttemptResult, Change, Execution, Status, Trigger
 from engine.model.job import Document, Job
+from engine.model.references import change_has_escapes
 from engine.state.messages import Command, Event
 from engine.state.reading import Reading, length, of_job, short, summary
 
@@ -48,6 +49,8 @@ class TriggerJob(Command, frozen=True, kw_only=True):
             return 4, "resuming a fan-out or a sub-workflow"
         if self.traceparent:
             return 4, "the trace context of a caller"
+        if self.change and change_has_escapes(self.change):
+            return 4, "literal text that looks like a secret reference"
         if self.version:
             return 3, "a version that is tried"
         return (3, "inputs of workflows") if self.inputs or self.kept else (0, "")

@@ -58,6 +58,9 @@ class KubernetesDispatcher(Carrier[Options]):
 
     async def run(self, api: Api, options: Options, request: Request) -> Reply:
         """Create the Job of an attempt, unless its run has one, and wait for its end."""
+        if not options.has_valid_namespace:  # it becomes part of the API's paths
+            reason = f"the manifest's namespace {options.space[:60]!r} is not a valid name"
+            raise Refusal(reason, is_final=True)
         execution = request.execution
 
         def show(text: str) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import re
-from base64 import b64decode
 from hashlib import sha256
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
@@ -14,7 +13,15 @@ import msgspec
 from engine.core.clock import SECOND_US, to_datetime
 from engine.dispatch import sigv4
 from engine.dispatch.vaults.calls import SHOWN, NoSecret, Silent
-from engine.dispatch.vaults.provider import Found, Provider, Tools, found_in, providers, refusal
+from engine.dispatch.vaults.provider import (
+    Found,
+    Provider,
+    Tools,
+    found_in,
+    found_in_base64,
+    providers,
+    refusal,
+)
 from engine.model.vault import Access
 
 SERVICE: Final = "secretsmanager"
@@ -59,7 +66,7 @@ class SecretsManager(Provider):
             raise NoSecret(fault)
         text = said.get("SecretString")
         if text is None:
-            text = b64decode(said.get("SecretBinary", "")).decode(errors="replace")
+            return found_in_base64(said.get("SecretBinary", ""), path)
         return found_in(text)
 
     async def check(self) -> None:

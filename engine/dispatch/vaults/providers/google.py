@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
-from base64 import b64decode
-
 from engine.dispatch.grants import GOOGLE_SCOPE
 from engine.dispatch.vaults.bearer import Bearer
 from engine.dispatch.vaults.calls import Answer
-from engine.dispatch.vaults.provider import Found, Provider, Tools, found_in, providers, refusal
+from engine.dispatch.vaults.provider import (
+    Found,
+    Provider,
+    Tools,
+    found_in_base64,
+    providers,
+    refusal,
+)
 from engine.model.connection import Connection
 from engine.model.vault import Access
 
@@ -27,7 +32,7 @@ class SecretManager(Provider):
         if not answer.is_good:
             raise refusal(answer, path)
         data = answer.body.get("payload", {}).get("data", "")
-        return found_in(b64decode(data).decode(errors="replace"))
+        return found_in_base64(data, path)
 
     async def check(self) -> None:
         """As in `Provider`; who may not list is known all the same."""

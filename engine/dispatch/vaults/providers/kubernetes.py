@@ -21,7 +21,11 @@ class KubernetesSecrets(Provider):
         if not answer.is_good:
             raise refusal(answer, path)
         data = answer.body.get("data") or {}
-        fields = {key: b64decode(one).decode(errors="replace") for key, one in data.items()}
+        # A binary field is rejected only when a job refers to it: see `value_of`.
+        fields = {
+            key: b64decode(encoded).decode(errors="surrogateescape")
+            for key, encoded in data.items()
+        }
         return Found(object_of(fields), fields)
 
     async def check(self) -> None:

@@ -14,8 +14,8 @@ from engine.model.expression import (
     evaluate,
     expressions_in,
     filled,
-    filled_json,
-    filled_url,
+    json_pieces_of,
+    url_pieces_of,
 )
 
 KNOWN = {
@@ -101,14 +101,14 @@ def test_texts_hold_expressions():
     assert (
         filled("${{inputs.day}} ${HOME} ${{ inputs.list }}", KNOWN) == "2026-01-31 ${HOME} [1, 2]"
     )
-    assert filled_url("/runs/${{ item }}", {"item": "../a?b"}) == "/runs/..%2Fa%3Fb"
+    assert "".join(url_pieces_of("/runs/${{ item }}", {"item": "../a?b"})) == "/runs/..%2Fa%3Fb"
 
 
 @given(plain, st.text())
 def test_values_stay_values_within_json(value, text):
     known = {"item": value, "inputs": {"text": text}}
     body = '{"a": ${{ item }}, "b\\\\": "it says \\"${{ inputs.text }}\\"", "c": [${{ item }}]}'
-    assert json.loads(filled_json(body, known)) == {
+    assert json.loads("".join(json_pieces_of(body, known))) == {
         "a": value,
         "b\\": f'it says "{text}"',
         "c": [value],

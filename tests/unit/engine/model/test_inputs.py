@@ -9,6 +9,7 @@ from engine.model.change import changed
 from engine.model.document import parse_job
 from engine.model.expression import Faulty
 from engine.model.inputs import misplaced, with_values
+from engine.model.targets import options_of
 from tests.kit.jobs import known
 
 KNOWN = {"inputs": {"day": "2026-01-31", "odd": 'a"b&c d\n'}, "item": {"id": 7}}
@@ -79,3 +80,19 @@ def test_a_value_that_does_not_fit_is_refused():
 def test_a_url_may_not_have_blanks_elsewhere():
     with pytest.raises(InvalidDocument):
         spec_of(webhook={"url": "http://h/a b"})
+
+
+def test_a_stored_job_does_not_pass_a_value_to_a_shell():
+    container = {"image": "i", "command": "env A=b /bin/sh -ec 'load ${{ inputs.day }}'"}
+    with pytest.raises(Faulty, match="in a shell script"):
+        sent(spec_of(dispatch={"type": "container", "container": container}))
+
+
+@pytest.mark.parametrize(("name", "is_valid"), [("day", True), ("odd", False)])
+def test_the_namespace_of_a_manifest_is_checked_with_its_value(name, is_valid):
+    pod = {"spec": {"containers": [{"name": "c", "image": "i"}]}}
+    metadata = {"namespace": "${{ inputs." + name + " }}"}
+    manifest = {"kind": "PodTemplate", "metadata": metadata, "template": pod}
+    options = {"url": "https://h", "manifest": manifest}
+    target = sent(spec_of(dispatch={"type": "kubernetes", "kubernetes": options})).target
+    assert options_of(target).has_valid_namespace is is_valid

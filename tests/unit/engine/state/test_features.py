@@ -36,6 +36,9 @@ LEVEL_0 = {
         ({"catch_up_window": "1h"}, 1),
         ({"calendar": "office"}, 1),
         ({"on_closed": "next"}, 0),
+        ({"webhook": {"url": "http://h/", "body": "${!secret:a}"}}, 4),
+        ({"webhook": {"url": "http://h/", "body": "${secret:sm/rds!db-1#password}"}}, 4),
+        ({"webhook": {"url": "http://h/", "body": "${file:/a!b} ${!name} ${!file:-x}"}}, 3),
     ],
 )
 def test_a_job_needs_what_its_fields_need(written: dict[str, str], level: int) -> None:
@@ -50,7 +53,7 @@ def test_every_field_of_a_job_has_a_level() -> None:
     known = set(JobSpec.__struct_fields__)
     from engine.state import features
 
-    assert known == LEVEL_0 | set(features._FIELDS) | {"window_start", "on_closed"}
+    assert known == LEVEL_0 | set(features._FIELDS) | {"window_start", "on_closed", "has_escapes"}
 
 
 def test_commands_need_what_they_need() -> None:

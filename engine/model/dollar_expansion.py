@@ -1,0 +1,30 @@
+"""Escaping for fields in which Kubernetes expands `$(NAME)` and reduces `$$` to `$`."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+_COMPLETE: Final = re.compile(r"(?:[^$]+|\$\([^)]*\)|\$[^(])*")
+"""Text whose expansion does not depend on what follows it."""
+
+
+def escape_dollars(text: str) -> str:
+    """The text that Kubernetes expands to `text`."""
+    return text.replace("$", "$$")
+
+
+def isolate(template: str, placeholders: re.Pattern[str]) -> str:
+    """Escape any `$` or `$(` that the replacement of a placeholder could complete.
+
+    >>> isolate("$(A) $@ $(cat @)", re.compile("@"))
+    '$(A) $$@ $$(cat @)'
+    """
+    parts, start = [], 0
+    for placeholder in placeholders.finditer(template):
+        complete = _COMPLETE.match(template, start, placeholder.start())
+        assert complete is not None  # the pattern matches the empty string
+        rest = template[complete.end() : placeholder.start()]
+        parts += [complete[0], escape_dollars(rest), placeholder[0]]
+        start = placeholder.end()
+    return "".join([*parts, template[start:]])

@@ -1,0 +1,65 @@
+"""What a target receives from a job that is given run-time values and secrets."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+import msgspec
+
+from engine.dispatch.dispatcher import Request
+from engine.dispatch.resolver import Resolver
+from engine.dispatch.secrets import Secret
+from engine.dispatch.waiting import Taken
+from engine.model.change import changed
+from engine.model.connection import Connection
+from engine.model.document import parse_job
+from engine.model.execution import Execution, Status, Trigger
+from engine.model.inputs import with_values
+from engine.model.job import Job
+from tests.kit.jobs import known
+
+SECRET = "canary$$word$(HOME)${secret:tok}"
+"""The value of every secret. It would change if anything searched or expanded it."""
+
+
+def job_with(protocol: str, options: Mapping[str, Any]) -> Job:
+    dispatch = {"type": protocol, protocol: options}
+    return known("job_a", parse_job({"name": "a", "schedule": "@daily", "dispatch": dispatch})[0])
+
+
+def resolve(job: Job, execution: Execution) -> Request:
+    """The request that a node passes to the protocol, after the run was read from the log."""
+    execution = msgspec.json.decode(msgspec.json.encode(execution), type=Execution)
+    request = Request(execution=execution, job=changed(job, execution.change))
+    resolver = Resolver(
+        open_secret=lambda _: Secret(SECRET), open_connection=lambda _: Connection("https://h")
+    )
+    no_queue: Any = None
+    taken = Taken(0, 0, 0, request, no_queue, no_queue)
+    resolver.resolve(taken)
+    return taken.request
+
+
+def request_with(job: Job, **inputs: Any) -> Request:
+    """The resolved request of a run with these inputs, or of a scheduled run without any."""
+    execution = Execution(
+        id="exe_1",
+        job_id=job.id,
+        job_version=job.version,
+        trigger=Trigger.MANUAL,
+        scheduled_us=0,
+        status=Status.RUNNING,
+        change=with_values(job.spec, {"inputs": inputs}) if inputs else None,
+    )
+    return resolve(job, execution)
+
+
+def expanded(text: str, variables: Mapping[str, str]) -> str:
+    """A container's field as the kubelet expands it."""
+    return re.sub(
+        r"\$\$|\$\(([^)]*)\)",
+        lambda match: "$" if match[1] is None else variables.get(match[1], match[0]),
+        text,
+    )
