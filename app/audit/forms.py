@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import csv
-import io
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
@@ -11,6 +9,7 @@ import orjson
 
 from engine.core.clock import SECOND_US
 from engine.core.version import VERSION
+from engine.history.csv_export import rows_to_csv
 from engine.model.job import Document
 
 COLUMNS: Final = (
@@ -26,7 +25,6 @@ _ACTIVITIES: Final = {
     4: ("Delete", ("delete_", "erase_", "forget_")),
 }
 """What the schema calls an action, by how that begins; all others are Other, 99."""
-_FORMULA: Final = ("=", "+", "-", "@", "\t", "\r")
 
 
 class Form(NamedTuple):
@@ -43,21 +41,18 @@ def _lines(records: Sequence[Document]) -> bytes:
 
 
 def _table(records: Sequence[Document]) -> bytes:
-    text = io.StringIO()
-    csv.writer(text).writerows([_cell(one.get(name)) for name in COLUMNS] for one in records)
-    return text.getvalue().encode()
+    return rows_to_csv([_cell(record.get(name)) for name in COLUMNS] for record in records)
 
 
 def _cell(value: Any) -> str:
-    """A value as text that no spreadsheet takes for a formula.
+    """A value as text, or as JSON if it is not text.
 
-    >>> _cell("=1+1"), _cell(True), _cell(None), _cell([])
-    ("'=1+1", 'true', '', '')
+    >>> _cell("job"), _cell(True), _cell(None), _cell([])
+    ('job', 'true', '', '')
     """
     if value is None or value in ([], {}):
         return ""
-    text = value if isinstance(value, str) else orjson.dumps(value).decode()
-    return f"'{text}" if text.startswith(_FORMULA) else text
+    return value if isinstance(value, str) else orjson.dumps(value).decode()
 
 
 def _events(records: Sequence[Document]) -> bytes:
@@ -121,6 +116,6 @@ def _records(records: Sequence[Document]) -> bytes:
 
 FORMS: Final = {
     "jsonl": Form("application/x-ndjson", "jsonl", b"", _records),
-    "csv": Form("text/csv", "csv", (",".join(COLUMNS) + "\r\n").encode(), _table),
+    "csv": Form("text/csv", "csv", rows_to_csv([COLUMNS]), _table),
     "ocsf": Form("application/x-ndjson", "ocsf.jsonl", b"", _events),
 }

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import csv
-import io
 from typing import Final
 
 from analytics.cost.focus import COLUMNS, focus_rows
@@ -11,21 +9,21 @@ from analytics.cost.periods import period_of, spans
 from app.workbench.costs import Seen, spent
 from app.workbench.price_books import services
 from engine.core.ids import Instant
+from engine.history.csv_export import rows_to_csv
 
 CLUSTER: Final = "Chronos"
 
 
-def focus_csv(seen: Seen, text: str, zone: str, now: Instant) -> tuple[str, str]:
+def focus_csv(seen: Seen, text: str, zone: str, now: Instant) -> tuple[bytes, str]:
     """The file of a period so far, and its name.
 
     Raises:
         InvalidDocument: it is no period, or there is no such zone.
     """
     period = period_of(text, zone, now)
-    out = io.StringIO()
-    writer = csv.DictWriter(out, COLUMNS, restval="", lineterminator="\n")
-    writer.writeheader()
+    parts = [rows_to_csv([COLUMNS], "\n")]
     for _, begin, end in spans(zone, period.since, min(period.until, now)):
         day = spent(seen, begin, end, zone)
-        writer.writerows(focus_rows(day, period, CLUSTER, services()))
-    return out.getvalue(), f"focus-{period.name.lower().replace(' ', '-')}.csv"
+        charges = focus_rows(day, period, CLUSTER, services())
+        parts.append(rows_to_csv((map(charge.get, COLUMNS) for charge in charges), "\n"))
+    return b"".join(parts), f"focus-{period.name.lower().replace(' ', '-')}.csv"

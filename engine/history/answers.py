@@ -11,8 +11,9 @@ from typing import Any, Final
 
 import orjson
 import pyarrow as pa
-import pyarrow.csv as pa_csv
 import pyarrow.parquet as pq
+
+from engine.history.csv_export import table_to_csv
 
 FORMATS: Final = ("json", "csv", "arrow", "parquet")
 
@@ -28,8 +29,7 @@ def encode(table: pa.Table, kind: str) -> bytes:
         pq.write_table(table, sink, compression="zstd")
         return sink.getvalue()
     if kind == "csv":
-        pa_csv.write_csv(_flat(table), sink)
-        return sink.getvalue()
+        return table_to_csv(_flat(table))
     columns = [[_plain(value) for value in column.to_pylist()] for column in table.columns]
     rows = [list(row) for row in zip(*columns, strict=True)]
     return orjson.dumps(rows)

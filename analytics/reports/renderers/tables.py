@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv as csv_module
 import io
 import zipfile
 from collections.abc import Callable
@@ -11,10 +10,9 @@ from typing import Final
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from analytics.reports.document import Cell, Report, Table, Unit
+from analytics.reports.document import Report, Table, Unit
+from engine.history.csv_export import rows_to_csv
 
-FORMULA_BEGINS: Final = ("=", "+", "-", "@", "\t", "\r", "\n")
-"""A spreadsheet takes text that begins so for a formula."""
 _TYPES: Final[dict[Unit, pa.DataType]] = {"text": pa.string(), "count": pa.int64()}
 
 
@@ -23,22 +21,7 @@ def csv(table: Table) -> bytes:
 
     Shares are parts of one, durations milliseconds.
     """
-    text = io.StringIO(newline="")
-    writer = csv_module.writer(text)
-    writer.writerow([column.name for column in table.columns])
-    writer.writerows([[harmless(cell) for cell in row] for row in table.rows])
-    return text.getvalue().encode()
-
-
-def harmless(cell: Cell) -> Cell:
-    """A cell that no spreadsheet takes for a formula.
-
-    >>> harmless("=1+1"), harmless(-3), harmless("job")
-    ("'=1+1", -3, 'job')
-    """
-    if isinstance(cell, str) and cell.startswith(FORMULA_BEGINS):
-        return "'" + cell
-    return cell
+    return rows_to_csv([[column.name for column in table.columns], *table.rows])
 
 
 def parquet(table: Table) -> bytes:

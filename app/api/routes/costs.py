@@ -167,9 +167,9 @@ async def export_costs(
 ) -> Response:
     """Give the costs of a period as FOCUS 1.2, which FinOps tools read."""
     now = services_of(request).clock.now_us()
-    text, name = await run_in_threadpool(focus_csv, seen_by(request), period, zone, now)
+    data, name = await run_in_threadpool(focus_csv, seen_by(request), period, zone, now)
     headers = {"Content-Disposition": f'attachment; filename="{name}"'}
-    return Response(text, media_type="text/csv", headers=headers)
+    return Response(data, media_type="text/csv", headers=headers)
 
 
 @router.get("/executions/{execution_id}", responses=documents(200, Envelope[ExecutionCost], 404))
