@@ -7,7 +7,11 @@ wall; the first is that the worker behind it has no rights, little memory and a 
 
 from __future__ import annotations
 
+import difflib
 import re
+from collections.abc import Iterator
+from functools import cache
+from importlib.resources import files
 from typing import Any, Final, NamedTuple
 
 import duckdb
@@ -23,34 +27,8 @@ REFERENCES: Final = frozenset(
 TABLE_FUNCTIONS: Final = frozenset(
     {"range", "generate_series", "unnest", "json_each", "json_tree", "generate_subscripts"}
 )
-DENIED: Final = frozenset(
-    {
-        "add_parquet_key",
-        "current_setting",
-        "current_query",
-        "currval",
-        "getenv",
-        "getvariable",
-        "json_execute_serialized_sql",
-        "nextval",
-        "parse_duckdb_log_message",
-        "query",
-        "query_table",
-        "sleep_ms",
-        "write_log",
-    }
-)
-DENIED_PREFIXES: Final = (
-    "__internal_",
-    "read_",
-    "duckdb_",
-    "pragma_",
-    "pg_",
-    "file_",
-    "glob",
-    "copy_",
-)
 _IDENTIFIER: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*\Z")
+_USE_ALLOWED: Final = "use a DuckDB function that computes its result from its arguments alone"
 _SELECT_ONLY: Final = "one SELECT over the published tables"
 
 
@@ -59,6 +37,13 @@ class Checked(NamedTuple):
 
     tables: frozenset[str]
     parameters: frozenset[str]
+
+
+@cache
+def allowed_functions() -> frozenset[str]:
+    """The scalar, aggregate and window functions, macros and operators that a query may use."""
+    lines = files("engine.history").joinpath("allowed_functions.txt").read_text("utf-8").split("\n")
+    return frozenset(name for line in lines if not line.startswith("# ") for name in line.split())
 
 
 def refuse(reason: str, hint: str = _SELECT_ONLY) -> InvalidDocument:
@@ -87,17 +72,18 @@ def check(parser: duckdb.DuckDBPyConnection, sql: str, published: frozenset[str]
     except orjson.JSONDecodeError as error:
         raise refuse("is nested too deeply") from error
     if tree.get("error", True):
-        raise refuse(_plain(str(tree.get("error_message", "cannot be read"))) + _mark(sql, tree))
+        reason = _plain(str(tree.get("error_message", "cannot be read")))
+        raise refuse(reason + _mark(sql, tree.get("position")))
     statements = tree.get("statements", [])
     if len(statements) != 1:
         raise refuse(f"holds {len(statements)} statements")
-    return _Walk(published).over(statements[0])
+    return _Walk(sql, published).over(statements[0])
 
 
-def _mark(sql: str, tree: dict[str, Any]) -> str:
-    """The line where the parser stumbled, with a caret below the place, as DuckDB writes it."""
-    position = str(tree.get("position", ""))
-    if not position.isdigit():
+def _mark(sql: str, offset: object) -> str:
+    """The line at a byte offset, with a caret below the offset, as DuckDB writes it."""
+    position = str(offset)
+    if not position.isdigit() or int(position) > len(sql.encode()):
         return ""
     before = sql.encode()[: int(position)].decode(errors="ignore")
     number, column = before.count("\n") + 1, len(before) - (before.rfind("\n") + 1)
@@ -117,20 +103,19 @@ def _plain(message: str) -> str:
 
 
 class _Walk:
-    """One pass over a tree: first its CTE names, then every node."""
+    """One pass over the syntax tree of a statement."""
 
-    def __init__(self, published: frozenset[str]) -> None:
+    def __init__(self, sql: str, published: frozenset[str]) -> None:
+        self._sql = sql
         self._published = published
-        self._named: set[str] = set()
         self._tables: set[str] = set()
 
     def over(self, statement: Any) -> Checked:
-        nodes = list(_objects(statement))
-        for node in nodes:
-            self._collect(node)
-        for node in nodes:
-            self._judge(node)
-        return Checked(frozenset(self._tables), frozenset(map(self._name, nodes)) - {""})
+        parameters = set()
+        for node, ctes in _nodes(statement):
+            self._judge(node, ctes)
+            parameters.add(self._name(node))
+        return Checked(frozenset(self._tables), frozenset(parameters - {""}))
 
     def _name(self, node: dict[str, Any]) -> str:
         """The name of the parameter that a node is; empty of any other."""
@@ -141,17 +126,7 @@ class _Walk:
             raise refuse("holds a parameter without a name", "$name instead of ? or $1")
         return name.lower()
 
-    def _collect(self, node: dict[str, Any]) -> None:
-        entries = (node.get("cte_map") or {}).get("map") or []
-        names = [entry["key"] for entry in entries]
-        if isinstance(node.get("cte_name"), str):
-            names.append(node["cte_name"])
-        for name in names:
-            if not _IDENTIFIER.match(name):  # else 'file.csv' could pass as the name of a CTE
-                raise refuse(f"names a CTE {name!r}", "letters, digits and _ for names")
-            self._named.add(name.lower())
-
-    def _judge(self, node: dict[str, Any]) -> None:
+    def _judge(self, node: dict[str, Any], ctes: frozenset[str]) -> None:
         kind = node.get("type")
         if isinstance(kind, str):
             if kind.endswith("_NODE") and kind not in NODES:
@@ -161,13 +136,13 @@ class _Walk:
             if kind == "SHOW_REF":
                 raise refuse("is not a SELECT")
             if kind == "BASE_TABLE":
-                self._judge_table(node)
+                self._judge_table(node, ctes)
             if kind == "TABLE_FUNCTION":
                 self._judge_table_function(node.get("function") or {})
         if "function_name" in node:
             self._judge_function(node)
 
-    def _judge_table(self, node: dict[str, Any]) -> None:
+    def _judge_table(self, node: dict[str, Any], ctes: frozenset[str]) -> None:
         path = (node.get("qualified_name") or {}).get("path") or [node.get("table_name", "")]
         name = str(node.get("table_name", "")).lower()
         if len(path) > 1 or node.get("schema_name") or node.get("catalog_name"):
@@ -176,7 +151,7 @@ class _Walk:
             raise refuse("asks for another version of a table", "tables as they are now")
         if name in self._published:
             self._tables.add(name)
-        elif name not in self._named:
+        elif name not in ctes:
             known = ", ".join(sorted(self._published))
             raise refuse(f"reads {node.get('table_name')!r}, which is not published", f"{known}")
 
@@ -190,19 +165,38 @@ class _Walk:
         name = str(node["function_name"]).lower()
         if node.get("schema") or node.get("catalog"):
             raise refuse(f"names {name}() with a schema", "function names without a schema")
-        if name in DENIED or name.startswith(DENIED_PREFIXES):
-            raise refuse(f"calls {name}()", "a function that only computes")
+        if name not in allowed_functions() and name not in TABLE_FUNCTIONS:
+            similar = difflib.get_close_matches(name[:60], allowed_functions(), 1, 0.8)
+            hint = "".join(f"did you mean {other}()? " for other in similar) + _USE_ALLOWED
+            reason = f"calls {name}(), which is not an allowed function"
+            raise refuse(reason + _mark(self._sql, node.get("query_location")), hint)
 
 
-def _objects(tree: Any) -> list[dict[str, Any]]:
-    """Every object of a JSON tree, without recursion: depth is the attacker's choice."""
-    found: list[dict[str, Any]] = []
-    stack = [tree]
+def _nodes(tree: Any) -> Iterator[tuple[dict[str, Any], frozenset[str]]]:
+    """Every object of a syntax tree, with the names of the CTEs that are in scope there.
+
+    A CTE is in scope in the query that defines it and in the CTEs after it. A recursive one is also
+    in scope to the right of its UNION. Elsewhere DuckDB would look the name up in its catalog.
+    This does not recurse, because the user chooses the depth.
+    """
+    stack: list[tuple[Any, frozenset[str]]] = [(tree, frozenset())]
     while stack:
-        value = stack.pop()
-        if isinstance(value, dict):
-            found.append(value)
-            stack.extend(value.values())
-        elif isinstance(value, list):
-            stack.extend(value)
-    return found
+        value, ctes = stack.pop()
+        if isinstance(value, list):
+            stack.extend((item, ctes) for item in value)
+        elif isinstance(value, dict):
+            yield value, ctes
+            for entry in (value.get("cte_map") or {}).get("map") or []:
+                stack.append((entry["value"], ctes))
+                ctes |= {_cte_name(entry["key"])}
+            for key, child in value.items():
+                if key == "right" and value.get("type") == "RECURSIVE_CTE_NODE":
+                    stack.append((child, ctes | {_cte_name(value["cte_name"])}))
+                elif key != "cte_map":
+                    stack.append((child, ctes))
+
+
+def _cte_name(name: str) -> str:
+    if not _IDENTIFIER.match(name):  # else 'file.csv' could pass as the name of a CTE
+        raise refuse(f"names a CTE {name!r}", "letters, digits and _ for names")
+    return name.lower()
