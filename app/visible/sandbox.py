@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from engine.core.ids import new_query_id
 from engine.guard.sight import ALL, Sight
 from engine.history.sandbox import Explain, Format, Running, Sql, SqlAnswer
 from engine.model.job import Document
@@ -19,7 +18,6 @@ class VisibleSandbox:
     def __init__(self, whole: Sql, sight: Sight):
         self._whole = whole
         self._sight = sight
-        self._own: set[str] = set()
 
     def query(
         self,
@@ -33,29 +31,25 @@ class VisibleSandbox:
         sight: Sight = ALL,
     ) -> SqlAnswer:
         """As in `SqlSandbox`, but that it sees by its own."""
-        name = query_id or new_query_id()
-        self._own.add(name)
-        try:
-            return self._whole.query(
-                sql,
-                limit,
-                format,
-                parameters=parameters,
-                explain=explain,
-                query_id=name,
-                sight=self._sight,
-            )
-        finally:
-            self._own.discard(name)
+        return self._whole.query(
+            sql,
+            limit,
+            format,
+            parameters=parameters,
+            explain=explain,
+            query_id=query_id,
+            sight=self._sight,
+        )
 
     def schema(self) -> list[Document]:
         """As in `SqlSandbox`."""
         return self._whole.schema()
 
     def running(self) -> list[Running]:
-        """As in `SqlSandbox`."""
-        return [one for one in self._whole.running() if one.id in self._own]
+        """The queries that were started here. Callers choose the IDs, so those prove nothing."""
+        return [query for query in self._whole.running() if query.sight is self._sight]
 
     def cancel(self, query_id: str) -> bool:
         """As in `SqlSandbox`."""
-        return query_id in self._own and self._whole.cancel(query_id)
+        is_own = any(query.id == query_id for query in self.running())
+        return is_own and self._whole.cancel(query_id)

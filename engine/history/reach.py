@@ -36,7 +36,8 @@ def publish_empty(db: duckdb.DuckDBPyConnection, files: list[Path]) -> None:
     names = ", ".join("'" + str(file).replace("'", "''") + "'" for file in files)
     columns = ", ".join(f'x::{column.type} AS "{column.name}"' for column in ATTEMPTS.columns)
     db.execute(
-        f"CREATE OR REPLACE VIEW attempts AS SELECT {columns}, d FROM read_csv([{names}], "  # noqa: S608  # our own names
+        f"CREATE OR REPLACE TEMP VIEW attempts AS SELECT {columns}, d "  # noqa: S608  # our own names
+        f"FROM read_csv([{names}], "
         "columns={'x': 'VARCHAR'}, auto_detect=false, delim=',', quote='', escape='', "
         "new_line='\\n', hive_partitioning=true, hive_types={'d': DATE})"
     )

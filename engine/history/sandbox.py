@@ -25,6 +25,7 @@ from engine.core.ids import Instant, new_query_id
 from engine.guard.sight import ALL, Sight
 from engine.history.elsewhere import Elsewhere, TooMuch
 from engine.history.export import progress
+from engine.history.published import TABLES
 from engine.history.sandbox_worker import ASK_LESS, read_frame, write_frame
 from engine.history.schema import DAY, JOBS, STEPS, STORED, Column
 from engine.model.job import Document
@@ -36,8 +37,6 @@ KILL_EXTRA_S: Final = 3.0
 STARTUP_S: Final = 20.0
 """Extra time for the first query of a worker, which includes starting the process."""
 FOREVER_US: Final = 1 << 60
-NARROWED: Final = (JOBS.name, *(table.name for table in STORED))
-"""Tables of which somebody may see a part; steps are those of attempts."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -66,6 +65,7 @@ class Running:
     id: str
     sql: str
     started_us: Instant
+    sight: Sight
     process: subprocess.Popen[bytes] | None = None
     cancelled: bool = False
 
@@ -166,21 +166,21 @@ class SqlSandbox:
             InvalidDocument: the SQL is refused, failed, took too long or was cancelled; the reason
                 says which.
         """
-        running = self._enter(query_id or new_query_id(), sql)
+        running = self._enter(query_id or new_query_id(), sql, sight)
         request: Document = {
             "sql": sql,
             "limit": max(1, min(limit, self._rows_max)),
             "format": "json" if explain else format,
             "parameters": parameters or {},
             "explain": explain,
-            "rows": {name: sight.rows(name) for name in NARROWED} if sight != ALL else {},
+            "rows": {name: sight.rows(name) for name in TABLES} if sight != ALL else None,
             "older": [] if explain == "plan" else None,
         }
         try:
             answer = self._take_turn(running, request)
             if isinstance(answer, SqlAnswer):
                 return answer
-            with self._reaching(answer) as older:
+            with self._reaching(answer, sight) as older:
                 answer = self._take_turn(running, request | {"older": older})
             assert isinstance(answer, SqlAnswer)  # nothing more is wanted
             return answer
@@ -197,7 +197,7 @@ class SqlSandbox:
             self._slots.release()
 
     @contextmanager
-    def _reaching(self, wanted: list[str]) -> Iterator[list[str]]:
+    def _reaching(self, wanted: list[str], sight: Sight) -> Iterator[list[str]]:
         """The files with the old attempts of these days, while a question reads them."""
         known = self._elsewhere.days()
         days = [known[day] for day in wanted if day in known]
@@ -205,6 +205,9 @@ class SqlSandbox:
             with self._elsewhere.at_hand(days, 0, FOREVER_US) as paths:
                 yield [str(path) for path in paths]
         except TooMuch as error:
+            if not sight.runs.is_everywhere:  # the size and the days are those of all namespaces
+                reason = "needs more old attempts than a node reads at once"
+                raise _problem(reason, "name fewer days, with a condition on d") from error
             hint = f"name days, as in WHERE d >= DATE '{wanted[-1]}'"
             raise _problem(str(error), hint) from error
 
@@ -224,8 +227,8 @@ class SqlSandbox:
                 running.process.kill()
         return True
 
-    def _enter(self, query_id: str, sql: str) -> Running:
-        running = Running(query_id, sql, SystemClock().now_us())
+    def _enter(self, query_id: str, sql: str, sight: Sight) -> Running:
+        running = Running(query_id, sql, SystemClock().now_us(), sight)
         with self._lock:
             if query_id in self._running:
                 reason = f"{query_id!r} names a query that is running"

@@ -14,7 +14,9 @@ import pytest
 
 from app.depots.keeping import Depots
 from engine.core.clock import SystemClock
-from engine.core.errors import NotReady
+from engine.core.errors import InvalidDocument, NotReady
+from engine.guard.places import Places
+from engine.guard.sight import ALL, Sight
 from engine.history.export import progress
 from engine.history.retention import Retention, Rule
 from engine.history.sandbox import SqlSandbox
@@ -78,8 +80,8 @@ class Node:
         assert answer.is_success, answer.text
         return answer.json()["data"]
 
-    async def ask(self, sql: str) -> list[list[Any]] | None:
-        return (await asyncio.to_thread(self.sandbox.query, sql, 100)).rows
+    async def ask(self, sql: str, sight: Sight = ALL) -> list[list[Any]] | None:
+        return (await asyncio.to_thread(self.sandbox.query, sql, 100, sight=sight)).rows
 
     async def exported(self) -> None:
         """Wait until people's SQL sees all of it."""
@@ -126,6 +128,15 @@ async def test_what_moved_is_read_as_before(tmp_path: Path) -> None:
         assert found == [[identity, "success"]]
         found = await node.ask("SELECT kind FROM steps JOIN executions e ON e.id = execution_id")
         assert found == [["request"], ["complete"]]
+        own, other = (ALL._replace(runs=Places(frozenset({name}))) for name in ("default", "other"))
+        assert await node.ask("SELECT kind FROM steps", own) == found
+        assert await node.ask("SELECT kind FROM steps", other) == []
+        assert await node.ask("FROM attempts WHERE d::VARCHAR::INT > 0", other) == []
+        node.door.history.elsewhere.bytes_max = 1
+        assert await node.ask("FROM attempts WHERE d < DATE '2026-01-01'", own) == []
+        with pytest.raises(InvalidDocument) as refused:
+            await node.ask("FROM attempts", other)
+        assert not any(map(str.isdigit, str(refused.value))), "it names no size and no day"
 
 
 async def test_retention_goes_on_in_the_depot(tmp_path: Path) -> None:

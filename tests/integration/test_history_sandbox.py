@@ -219,7 +219,7 @@ def test_a_worker_may_not_write_even_where_it_may_read(
         "worker = Worker(Path(sys.argv[1]), 60.0, 256)\nlimit_process(256)\n"
         "import duckdb\n"
         "for sql in sys.argv[2:]:\n"
-        "    try:\n        worker._db.execute(sql)\n        print('done')\n"
+        "    try:\n        worker.tables._files.execute(sql)\n        print('done')\n"
         "    except duckdb.Error as error:\n        print('refused')\n"
     )
     root = exported[0].export_dir

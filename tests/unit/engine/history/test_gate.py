@@ -5,9 +5,10 @@ from collections.abc import Iterator
 import duckdb
 import pytest
 
+from app.workbench.query_shelf import built_in
 from engine.core.errors import InvalidDocument
 from engine.history.gate import check
-from engine.history.sandbox_worker import PUBLISHED
+from engine.history.published import PUBLISHED
 
 
 @pytest.fixture(scope="module")
@@ -149,6 +150,8 @@ def test_reading_published_tables_passes(
         "SELECT nextval('s')",
         "SELECT write_log('x')",
         "SELECT getvariable('a')",
+        "SELECT stats(response) FROM executions",
+        "SELECT (response).stats() FROM executions",
         "SELECT * FROM executions AT (VERSION => 1)",
         "SELECT " + "abs(" * 5000 + "1" + ")" * 5000,
         "SELECT '" + "x" * 200_000 + "'",
@@ -163,3 +166,82 @@ def test_everything_else_is_refused_with_a_reason(
     assert problem.field == "sql"
     assert problem.reason
     assert problem.hint
+
+
+@pytest.mark.parametrize(
+    "sql",
+    [
+        "FROM (WITH duckdb_views AS (SELECT 1) SELECT 1), duckdb_views",
+        "FROM duckdb_views WHERE EXISTS (WITH duckdb_views AS (SELECT 1) SELECT 1)",
+        "(WITH duckdb_views AS (SELECT 1) SELECT 1) UNION ALL SELECT 1 FROM duckdb_views",
+        "WITH duckdb_views AS (FROM duckdb_views) FROM duckdb_views",
+        "WITH a AS (FROM duckdb_views), duckdb_views AS (SELECT 1) FROM a",
+        "WITH a AS (WITH duckdb_views AS (SELECT 1) SELECT 1) FROM duckdb_views",
+        "WITH RECURSIVE duckdb_views AS (FROM duckdb_views) FROM duckdb_views",
+        "WITH RECURSIVE duckdb_views AS (SELECT 1 FROM duckdb_views UNION SELECT 1) SELECT 1",
+        "WITH duckdb_views AS (SELECT 1 UNION SELECT 1 FROM duckdb_views) FROM duckdb_views",
+    ],
+)
+def test_a_cte_name_is_valid_only_in_its_scope(parser, sql):
+    with pytest.raises(InvalidDocument, match="'duckdb_views', which is not published"):
+        check(parser, sql, PUBLISHED)
+
+
+def test_a_refused_function_is_named_and_located(parser):
+    with pytest.raises(InvalidDocument) as refused:
+        check(parser, "SELECT 1,\n  lenght(id) FROM jobs", PUBLISHED)
+    (problem,) = refused.value.problems
+    assert problem.reason.splitlines() == [
+        "calls lenght(), which is not an allowed function",
+        "",
+        "LINE 2:   lenght(id) FROM jobs",
+        "          ^",
+    ]
+    assert problem.hint.startswith("did you mean length()? ")
+
+
+@pytest.mark.parametrize(
+    "sql",
+    [
+        "WITH a AS (SELECT 1 x), b AS (FROM a) SELECT (FROM b), "
+        "(FROM (FROM A)) FROM b ORDER BY (FROM a)",
+        "WITH a AS (SELECT 1) FROM a UNION ALL FROM a EXCEPT (WITH b AS (FROM a) FROM b)",
+        "WITH RECURSIVE a AS (SELECT 1 n), t AS (FROM a UNION SELECT n + 1 FROM t WHERE n "
+        "< 3) FROM t",
+        "SELECT 1 IS DISTINCT FROM 2, 1 IS NOT DISTINCT FROM 2, 1 <> 2, 1 == 1, 1 BETWEEN 0 AND 2",
+        "WITH a AS MATERIALIZED (SELECT 1) FROM a, LATERAL (FROM a)",
+        "SELECT 1 + 2 - 3 * 4 / 5 // 6 % 7, 2 ** 3, 2 ^ 3, -(1 + 1), ~1, "
+        "1 & 2 | 3 << 1 >> 1, @(-1), 3!",
+        "SELECT 'a' || 'b', 'a' LIKE 'a', 'a' NOT ILIKE 'a' ESCAPE '!', "
+        "'a' SIMILAR TO 'a', 'a' GLOB 'a'",
+        "SELECT 'a' ~ 'a', 'a' !~ 'a', 'a' ^@ 'a', [1] @> [1], [1] && [1], "
+        "'a' COLLATE nocase, 1 IN [1]",
+        "SELECT extract(year FROM now()), now() AT TIME ZONE 'UTC', INTERVAL (1) DAY, date(now())",
+        "SELECT current_date, current_timestamp, localtimestamp, INTERVAL 2 WEEK, "
+        "DATE '2026-01-01'",
+        "SELECT trim(BOTH 'a' FROM 'ab'), trim(LEADING FROM 'a'), substring('ab' FROM 1 FOR 1)",
+        "SELECT position('a' IN 'a'), overlay('abc' PLACING 'x' FROM 1), ('a').upper(), 'ab'[1:2]",
+        "SELECT coalesce(1), ifnull(1, 2), nullif(1, 2), if(true, 1, 2), try(1), "
+        "try_cast(1 AS TEXT)",
+        "SELECT [x FOR x IN [1] IF x > 0], ARRAY[1], ARRAY(SELECT 1), {a: 1}.a, "
+        "MAP {1: 2}[1], (1, 2)",
+        "SELECT unnest([1]), unlist([1]), generate_subscripts([1], 1), '{}'::JSON->'a'->>'b'",
+        "SELECT count(*), count(), grouping(a), grouping_id(a) FROM (SELECT 1 a) GROUP BY "
+        "ROLLUP (a)",
+        "SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY 1), "
+        "percentile_disc(0.5) WITHIN GROUP (ORDER BY 1)",
+        "SELECT mode() WITHIN GROUP (ORDER BY a), list(a ORDER BY a) FILTER (a > 0) FROM "
+        "(SELECT 1 a)",
+        "SELECT lag(1) OVER (), rank() OVER (), ntile(2) OVER (), first(1) OVER (), "
+        "count(*) OVER ()",
+        "SELECT max(COLUMNS(*)), coalesce(*COLUMNS('a')) FROM (SELECT 1 a) GROUP BY a",
+    ],
+)
+def test_ordinary_syntax_passes_and_duckdb_agrees(parser, sql):
+    check(parser, sql, PUBLISHED)
+    parser.execute(f"EXPLAIN {sql}").fetchall()
+
+
+def test_the_built_in_queries_pass(parser):
+    for query in built_in().values():
+        check(parser, query.sql, PUBLISHED)

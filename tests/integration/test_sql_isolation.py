@@ -1,0 +1,169 @@
+"""A restricted caller's SQL has the same results, errors and plans with or without hidden rows."""
+
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+
+import duckdb
+import pyarrow as pa
+import pyarrow.parquet as pq
+import pytest
+
+from app.visible.sandbox import VisibleSandbox
+from engine.core.errors import InvalidDocument
+from engine.guard.places import Places
+from engine.guard.sight import Sight
+from engine.history.published import PublishedTables
+from engine.history.sandbox import SqlSandbox
+from engine.history.schema import JOBS, STEPS, STORED
+from engine.history.segments import segment_path
+from tests.kit.cluster import wait_for
+from tests.unit.engine.history.events import NOON, SECOND
+
+TABLES = (*STORED, JOBS)
+COUNT = "SELECT count(*) FROM executions"
+FAILING = [
+    "SELECT stats(response), stats(job_name) FROM executions LIMIT 1",
+    "SELECT sql FROM (WITH duckdb_views AS (SELECT 1) SELECT 1), duckdb_views WHERE NOT internal",
+    "SELECT json_serialize_plan('FROM executions WHERE attempts > 50', optimize := true)",
+    "SELECT current_query_id(), current_connection_id(), txid_current()",
+    "SELECT vector_type(response) FROM executions",
+    "SELECT bitstring_agg(status_code) FROM executions",  # takes its range from statistics
+    "SELECT * FROM visible_executions",
+    "SELECT filename FROM executions",
+    "SELECT 1 FROM executions WHERE response::INT > 0",
+    "SELECT 1 FROM executions WHERE status_code > 50 OR error(response)",
+    "SELECT strptime(response, '%Y') FROM attempts",
+]
+SUCCEEDING = [
+    *(f"SELECT * FROM {table.name}" for table in (*TABLES, STEPS)),
+    COUNT,
+    "SELECT min(job_name), max(status_code), count(DISTINCT d) FROM executions",
+    "SELECT attempts, sum(fires) FROM executions GROUP BY ALL",
+    "SELECT id FROM executions WHERE status_code > 50",
+    "SELECT id FROM executions WHERE response < 'b' ORDER BY status_code DESC LIMIT 2",
+    "SELECT 1 FROM executions WHERE namespace = 'alpha' AND url::INT > 0",
+    "SELECT 1 FROM jobs WHERE CASE WHEN namespace = 'alpha' THEN error(name) ELSE true END",
+    "SELECT 1 FROM executions WHERE if(d > '2026-11-25', error(d::VARCHAR), true)",
+    "SELECT j.name, e.id FROM jobs j JOIN executions e ON e.job_id = j.id",
+    "SELECT a.id, b.url FROM executions a JOIN executions b ON a.attempts < b.attempts",
+    "SELECT id FROM executions e WHERE EXISTS (FROM attempts WHERE execution_id = e.id)",
+    "SELECT tags->>'$[0][0]', row_number() OVER (ORDER BY id) FROM executions",
+]
+
+
+def only(namespace):
+    places = Places(frozenset({namespace}))
+    return Sight(places, places, places, (("secret", places), ("", places)))
+
+
+def make_row(table, namespace, number):
+    values = {
+        "VARCHAR": f"{namespace}-{number}",
+        "JSON": f'[["{namespace}", {number}, null]]',
+        "TIMESTAMP": NOON + number * SECOND,
+        "BOOLEAN": True,
+    }
+    return {
+        column.name: namespace if column.name == "namespace" else values.get(column.type, number)
+        for column in table.columns
+    }
+
+
+def export(folder, *, with_hidden):
+    """Write three rows of `beta` to each table but `incidents`, and perhaps many of `alpha`."""
+    for table in TABLES:
+        own = [make_row(table, "beta", n) for n in (3, 1, 2) if table.name != "incidents"]
+        hidden = [make_row(table, "alpha", n) for n in range(300) if with_hidden]
+        files = {
+            segment_path(folder, table.name, "2026-11-25", 1, 9): hidden[:99] + own + hidden[99:],
+            segment_path(folder, table.name, "2026-11-26", 10, 19): hidden[:9],
+        }
+        if table is JOBS:
+            files = {folder / "jobs" / "jobs.parquet": hidden[:9] + own}
+        for path, rows in files.items():
+            if rows:
+                path.parent.mkdir(parents=True, exist_ok=True)
+                pq.write_table(pa.Table.from_pylist(rows, table.arrow), path)
+
+
+def without_times(node):
+    return node | {"time_ms": None, "children": [*map(without_times, node["children"])]}
+
+
+def observe(sandbox, sql):
+    """All that a caller learns from a query, except how long it took."""
+    try:
+        result = sandbox.query(sql, 100, sight=only("beta"))
+    except InvalidDocument as error:
+        return {"error": str(error)}
+    plan = sandbox.query(sql, 100, explain="analyze", sight=only("beta")).plan
+    return {"columns": result.columns, "rows": result.rows, "plan": without_times(plan["tree"])}
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    return tmp_path_factory.mktemp("export")
+
+
+@pytest.fixture(scope="module")
+def sandbox(folder):
+    sandbox = SqlSandbox(folder, seconds_max=120.0)
+    yield sandbox
+    sandbox.stop()
+
+
+@pytest.fixture(scope="module")
+def without_hidden(folder, sandbox):
+    """What each query gave before the hidden rows were added."""
+    export(folder, with_hidden=False)
+    observed = {sql: observe(sandbox, sql) for sql in FAILING + SUCCEEDING}
+    export(folder, with_hidden=True)
+    return observed
+
+
+@pytest.mark.parametrize("sql", FAILING + SUCCEEDING)
+def test_hidden_rows_change_nothing(sandbox, without_hidden, sql):
+    observed = observe(sandbox, sql)
+    assert observed == without_hidden[sql]
+    assert ("error" in observed) == (sql in FAILING)
+
+
+def test_a_restricted_caller_gets_the_documented_columns_and_its_own_rows(sandbox, without_hidden):
+    for table in sandbox.schema():
+        observed = without_hidden[f"SELECT * FROM {table['name']}"]
+        columns = [{"name": column["name"], "type": column["type"]} for column in table["columns"]]
+        assert observed["columns"] == columns
+        assert len(observed["rows"]) == (0 if table["name"] == "incidents" else 3)
+
+
+def test_the_previous_caller_changes_nothing(sandbox, without_hidden):
+    sql = "SELECT * FROM replay_changes"  # its rows are selected through executions
+    assert sandbox.query(COUNT, 1).rows == [[312]]
+    assert sandbox.query(COUNT, 1, sight=only("alpha")).rows == [[309]]
+    assert observe(sandbox, sql) == without_hidden[sql]
+
+
+def test_hidden_rows_are_out_of_reach_even_without_the_allow_list(folder, without_hidden):
+    conditions = {"executions": only("beta").rows("executions")}
+    with (
+        closing(PublishedTables(folder, 120.0, 256)) as tables,
+        tables.cursor(frozenset(conditions), conditions) as cursor,
+    ):
+        for sql in ("SELECT stats(response) FROM executions", "SELECT sql FROM duckdb_views"):
+            text = str(cursor.execute(sql).fetchall())
+            assert "alpha" not in text
+            assert str(folder) not in text
+        with pytest.raises(duckdb.PermissionException):
+            cursor.execute("FROM read_parquet(?)", [f"{folder}/executions/*/*.parquet"])
+
+
+def test_a_running_query_belongs_to_its_caller(sandbox):
+    alpha, beta = VisibleSandbox(sandbox, only("alpha")), VisibleSandbox(sandbox, only("beta"))
+    endless = "SELECT count(*) FROM range(10000000) a, range(10000000) b"
+    with ThreadPoolExecutor(1) as pool:
+        result = pool.submit(alpha.query, endless, 1, query_id="mine")
+        wait_for(alpha.running, what="the query runs")
+        assert (beta.running(), beta.cancel("mine")) == ([], False)
+        assert alpha.cancel("mine")
+        with pytest.raises(InvalidDocument, match="cancelled"):
+            result.result()
