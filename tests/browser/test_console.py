@@ -121,6 +121,8 @@ def test_a_person_creates_sees_edits_restores_and_queries_a_job(
     page.get_by_role("button", name="Run").click()
     expect(page.get_by_text(re.compile("rows? in"))).to_be_visible()
     expect(page.get_by_text("The history as of")).to_be_visible()
+    unescaped = page.locator("[data-testid=stElementToolbarButton]:has([aria-label*=CSV])")
+    expect(unescaped).to_have_css("display", "none")
     node.request("POST", f"/api/v1/jobs/{job['id']}/disable")
 
 
