@@ -25,8 +25,7 @@ from engine.core.ids import Instant, new_query_id
 from engine.guard.sight import ALL, Sight
 from engine.history.elsewhere import Elsewhere, TooMuch
 from engine.history.export import progress
-from engine.history.published import TABLES
-from engine.history.sandbox_worker import ASK_LESS, read_frame, write_frame
+from engine.history.sandbox_protocol import ASK_LESS, read_frame, write_frame
 from engine.history.schema import DAY, JOBS, STEPS, STORED, Column
 from engine.model.job import Document
 
@@ -37,6 +36,8 @@ KILL_EXTRA_S: Final = 3.0
 STARTUP_S: Final = 20.0
 """Extra time for the first query of a worker, which includes starting the process."""
 FOREVER_US: Final = 1 << 60
+NARROWED: Final = (JOBS.name, *(table.name for table in STORED))
+"""Tables of which somebody may see a part; steps are those of attempts."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -173,7 +174,7 @@ class SqlSandbox:
             "format": "json" if explain else format,
             "parameters": parameters or {},
             "explain": explain,
-            "rows": {name: sight.rows(name) for name in TABLES} if sight != ALL else None,
+            "rows": {name: sight.rows(name) for name in NARROWED} if sight != ALL else None,
             "older": [] if explain == "plan" else None,
         }
         try:

@@ -16,7 +16,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, BinaryIO, Final
+from typing import Any, Final
 
 import duckdb
 import orjson
@@ -31,6 +31,7 @@ from engine.history.parameters import bound as bound_values
 from engine.history.plan import plan_document
 from engine.history.published import PUBLISHED, PublishedTables
 from engine.history.reach import days_read, empty_files, publish_empty
+from engine.history.sandbox_protocol import ASK_LESS, read_frame, write_frame
 from engine.history.schema import ATTEMPTS, STEPS
 
 ADDRESS_EXTRA_MB: Final = 2048  # code, Arrow's reservations and results, beside DuckDB's memory
@@ -39,9 +40,6 @@ BATCH_ROWS: Final = 2048
 ANSWER_BYTES_MAX: Final = 64 * 1024 * 1024
 ALARM_EXTRA_S: Final = 2
 ATTEMPTS_AT_FILES: Final = 3
-ASK_LESS: Final = (
-    "ask for less: a shorter range of the day d, fewer columns or rows; explain shows what it reads"
-)
 SEE_SCHEMA: Final = "see the tables and columns of the schema"
 OUT_OF_MEMORY: Final = (duckdb.OutOfMemoryException, MemoryError, pa.ArrowMemoryError)
 _LINE: Final = re.compile(r"LINE (\d+):")
@@ -71,22 +69,6 @@ def limit_process(memory_mb: int) -> None:
         (resource.RLIMIT_NOFILE, FILES_MAX),
     ):
         resource.setrlimit(what, (bound, bound))
-
-
-def read_frame(source: BinaryIO) -> bytes | None:
-    """The next length-prefixed frame, or None at the end."""
-    head = source.read(8)
-    if len(head) < 8:  # the length of a length
-        return None
-    size = int.from_bytes(head, "big")
-    body = source.read(size)
-    return body if len(body) == size else None
-
-
-def write_frame(sink: BinaryIO, body: bytes) -> None:
-    """Write one length-prefixed frame."""
-    sink.write(len(body).to_bytes(8, "big"))
-    sink.write(body)
 
 
 class Worker:
