@@ -45,11 +45,12 @@ STATUS: Final[Mapping[str, int]] = {
     "QUOTA_EXCEEDED": 429,
     "RATE_LIMITED": 429,
     "NO_LEADER": 503,
+    "ACCESS_CHANGED": 503,
     "STORE_ERROR": 500,
     "EXECUTION_ERROR": 500,
 }
 RETRY_AFTER_S: Final = "1"
-_RETRIED: Final = frozenset({"NO_LEADER", "RATE_LIMITED"})
+_RETRIED: Final = frozenset({"NO_LEADER", "RATE_LIMITED", "ACCESS_CHANGED"})
 _JSON: Final = "application/json"
 _OPTIONS: Final = orjson.OPT_NAIVE_UTC | orjson.OPT_UTC_Z | orjson.OPT_NON_STR_KEYS
 _BODY_HINT: Final = "send a JSON object, such as {...}"

@@ -151,7 +151,9 @@ class KedaServer:
             if now.result != said:
                 said = now.result
                 yield now
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(LOOK_S / 2)
+            await self._answered(self._scaler, asked, context)  # ends it if the key was revoked
+            await asyncio.sleep(LOOK_S / 2)
 
     # ---- in other threads ---------------------------------------------------------------------
 

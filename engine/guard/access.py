@@ -81,6 +81,13 @@ class Access:
         found = self._of(permission)[0].places
         return found if self._within is None else found.within(self._within.freely(permission))
 
+    def has_same_grants(self, other: Access) -> bool:
+        """Whether both consist of the same grants, within the same bounds."""
+        return self is other or self._definition() == other._definition()
+
+    def _definition(self) -> object:
+        return self.person, frozenset(self._grants), self._within and self._within._definition()
+
     @cached_property
     def is_full(self) -> bool:
         """Whether it is everything, everywhere."""

@@ -23,13 +23,19 @@ class Served:
         data_dir: Path,
         config: Config | None = None,
         seen: Callable[[ASGIApp], ASGIApp] = lambda app: app,
+        *,
+        websockets: bool = False,
     ):
         self.door = Door(data_dir, config)
         self.door.start()
         self.socket = socket.create_server(("127.0.0.1", 0))
         self.url = f"http://127.0.0.1:{self.socket.getsockname()[1]}"
         config = uvicorn.Config(
-            seen(self.door.app), log_config=None, lifespan="off", ws="none", http=bounded(2_000)
+            seen(self.door.app),
+            log_config=None,
+            lifespan="off",
+            ws="websockets-sansio" if websockets else "none",
+            http=bounded(2_000),
         )
         self.server = uvicorn.Server(config)
         self.thread = threading.Thread(target=self.server.run, args=([self.socket],), daemon=True)

@@ -15,6 +15,7 @@ from typing import Final
 from starlette.datastructures import Headers
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from app.api.middleware.revocation import serve_while_permitted
 from app.api.problems import failure
 from app.api.secured import NAMES
 from app.auth.callers import Callers
@@ -99,22 +100,36 @@ class Authenticate:
         headers = Headers(scope=scope)
         address = str((scope.get("client") or ("",))[0])
         if self.settings.type == "none":
-            actor: Caller | None = Caller(_claimed(headers, scope) or ANONYMOUS, FULL, address)
+            scope["chronos.actor"] = Caller(_claimed(headers, scope) or ANONYMOUS, FULL, address)
+            await self.app(scope, receive, send)
+            return
+
+        async def identify() -> Caller | None:
+            return (await self._identify(scope, headers, address))[0]
+
+        actor, problem = await self._identify(scope, headers, address)
+        if actor:
+            scope["chronos.actor"] = actor
+            await serve_while_permitted(
+                self.app, scope, receive, send, caller=actor, identify=identify
+            )
+        elif scope["path"] in self._open or is_open(scope["path"]):
+            scope["chronos.actor"] = Caller(ANONYMOUS, Access(), address)
+            await self.app(scope, receive, send)
         else:
-            text, problem = shown(headers), _KEY_NEEDED
-            # A browser presents its client certificate whichever page causes the request.
-            if text or ("origin" not in headers and is_cross_site(headers)):
-                actor, problem = await self._known(text, address)
-            else:
-                names = scope.get("state", {}).get(NAMES, ())
-                actor = self._callers.by_certificate(names, address)
-            path = scope["path"]
-            if not actor and path not in self._open and not is_open(path):
-                message = f"{problem.field} {problem.reason}"
-                await failure("UNAUTHENTICATED", message, [problem])(scope, receive, send)
-                return
-        scope["chronos.actor"] = actor or Caller(ANONYMOUS, Access(), address)
-        await self.app(scope, receive, send)
+            message = f"{problem.field} {problem.reason}"
+            await failure("UNAUTHENTICATED", message, [problem])(scope, receive, send)
+
+    async def _identify(
+        self, scope: Scope, headers: Headers, address: str
+    ) -> tuple[Caller | None, Problem]:
+        """Return the caller as of now, and the problem to report if there is none."""
+        text = shown(headers)
+        # A browser presents its client certificate whichever page causes the request.
+        if text or ("origin" not in headers and is_cross_site(headers)):
+            return await self._known(text, address)
+        names = scope.get("state", {}).get(NAMES, ())
+        return self._callers.by_certificate(names, address), _KEY_NEEDED
 
     async def _known(self, text: str, address: str) -> tuple[Caller | None, Problem]:
         """Who shows a key, a session or a JWT; and what is wrong where that is nobody."""

@@ -24,7 +24,7 @@ OF_NODES: Final = "/internal/rooms/{room:path}"
 UNREADABLE: Final = 1007
 TRY_AGAIN: Final = 1013
 SEATED_S: Final = 900
-"""After that a client comes in anew, as far as its login still permits; it loses nothing."""
+"""After this time a client must reconnect, because the job may have moved to another namespace."""
 _WORDS_MAX: Final = 120
 """A close frame has room for 123 bytes."""
 

@@ -50,6 +50,7 @@ export class TextEditor {
     this.room.doc.on("update", this.observed)
     this.told = () => this.tell()
     this.room.provider.on("status", this.told)
+    this.room.provider.on("connection-close", this.told)
     this.tell()
     this.say()
   }
@@ -147,7 +148,9 @@ export class TextEditor {
   tell() {
     const { stored } = this.data
     const isBehind = this.draft.base.version < stored.version && !this.data.read_only
+    const { refusal } = this.room
     this.note.textContent = this.isCut ? "Not connected: what you type is kept in this browser. " : ""
+    if (refusal) this.note.textContent = `${refusal} `
     if (!isBehind) return
     const button = document.createElement("button")
     button.textContent = `Bring in version ${stored.version}`
@@ -161,6 +164,7 @@ export class TextEditor {
     clearTimeout(this.waiting)
     if (this.observed) this.room.doc.off("update", this.observed)
     this.room.provider.off("status", this.told)
+    this.room.provider.off("connection-close", this.told)
     this.view?.destroy()
     leave(this.room)
   }

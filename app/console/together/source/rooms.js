@@ -7,7 +7,12 @@ import * as Y from "yjs"
 const MET_MS = 20000
 const KEPT_MS = 3000
 const LINGER_MS = 3000
-const REFUSED = [4401, 4403, 4404]
+// Why the node refused the connection, by the close code that the console relays.
+const REFUSALS = {
+  4401: "Your session has ended. Log in again to share your edits.",
+  4403: "You do not have permission to share this draft.",
+  4404: "This document was deleted, or you no longer have access to it.",
+}
 const COLORS = ["#4f46e5", "#b45309", "#15803d", "#0369a1", "#be123c", "#7e22ce", "#0f766e", "#854d0e"]
 const rooms = new Map()
 
@@ -25,7 +30,9 @@ class Room {
     this.awareness.setLocalStateField("user", { color: COLORS[this.doc.clientID % COLORS.length] })
     // Who may not come in need not knock again.
     this.provider.on("connection-close", (event) => {
-      if (REFUSED.includes(event?.code)) this.provider.disconnect()
+      if (!REFUSALS[event?.code]) return
+      this.refusal = REFUSALS[event.code]
+      this.provider.disconnect()
     })
     this.met = new Promise((done) => {
       this.provider.once("sync", done)
