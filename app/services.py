@@ -42,6 +42,7 @@ from engine.core.lasting import Lasting
 from engine.dispatch.commands.live import LiveOutput
 from engine.dispatch.egress import Egress
 from engine.dispatch.vaults.vaults import Vaults
+from engine.guard.access import FULL, Access
 from engine.history.audit_tree import AuditTree
 from engine.history.queries import Queries
 from engine.history.readable import Readable
@@ -193,3 +194,5 @@ class Services:
     recordings: RecentRecordings = field(default_factory=RecentRecordings)
     outputs: LiveOutput = field(default_factory=LiveOutput)
     silence: Lasting[bool] = field(default_factory=Lasting)
+    access: Access = FULL
+    """The permissions of the caller for whom these services are scoped."""

@@ -6,6 +6,7 @@ empty where both are the same, and `desc` is the rest.
 
 from __future__ import annotations
 
+import hashlib
 import re
 from collections.abc import Iterable, Mapping
 from operator import attrgetter
@@ -14,10 +15,12 @@ from unicodedata import normalize
 
 from pydantic import ConfigDict, Field, ValidationError
 
+from app.visible.capabilities import may_ping
 from engine.core.clock import SECOND_US, to_datetime
 from engine.core.durations import format_duration, parse_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
+from engine.guard.access import Access
 from engine.history.reported import Reported, Run
 from engine.model.checked import Checked, problem_of
 from engine.model.document import job_document
@@ -197,21 +200,44 @@ def is_meant(asked: Asked, job: Job) -> bool:
     return all(known[field] == said[field] for field in asked.unique)
 
 
-def check_document(job: Job, view: View, now: Instant, known: Reported, base: str) -> Document:
+def unique_key_of(job: Job) -> str:
+    """The 40 hexadecimal digits by which read-only clients identify a check."""
+    return hashlib.blake2b(job.id.encode(), digest_size=20).hexdigest()
+
+
+def _addresses(job: Job, access: Access, base: str) -> Document:
+    """The fields that contain the UUID, or what Healthchecks gives read-only keys instead."""
+    if not may_ping(access, job):
+        return {"unique_key": unique_key_of(job)}
+    key = key_of(job)
+    url = f"{base}/api/v3/checks/{key}"
+    return {
+        "uuid": key,
+        "ping_url": f"{base}/ping/{key}",
+        "update_url": url,
+        "pause_url": f"{url}/pause",
+        "resume_url": f"{url}/resume",
+        "channels": "",
+    }
+
+
+def check_document(
+    job: Job, view: View, access: Access, now: Instant, known: Reported, base: str
+) -> Document:
     """A job as a check.
 
     Args:
         job: one that runs elsewhere.
         view: knows what is open and due.
+        access: of the caller.
         now: decides whether it is late.
         known: what it reported.
         base: the URL of this service.
     """
-    key, (name, desc) = key_of(job), title_of(job)
+    name, desc = title_of(job)
     status, due = _status(job, view, now, known), view.next_us(job.id)
     is_busy = view.is_busy(job.id)  # asked first: of thousands few are
     started = sum(bool(one.started_us) for one in view.open_executions(job.id)) if is_busy else 0
-    url = f"{base}/api/v3/checks/{key}"
     took = {} if known.duration_ms is None else {"last_duration": int(known.duration_ms / 1000)}
     return {
         "name": name,
@@ -228,12 +254,7 @@ def check_document(job: Job, view: View, now: Instant, known: Reported, base: st
         # A paused job takes pings, and stays paused.
         "manual_resume": True,
         **_UNSERVED,
-        "uuid": key,
-        "ping_url": f"{base}/ping/{key}",
-        "update_url": url,
-        "pause_url": f"{url}/pause",
-        "resume_url": f"{url}/resume",
-        "channels": "",
+        **_addresses(job, access, base),
         **timing_of(job),
     }
 

@@ -16,6 +16,7 @@ from app.api.body import body_of
 from app.api.middleware.paths import asked_path
 from app.api.problems import Refusal, invalid, not_found
 from app.gate.refused import refused
+from app.visible.capabilities import may_ping
 from engine.core.clock import from_datetime
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
@@ -27,6 +28,7 @@ from engine.model.job import Document, Job
 from engine.model.pause import Pause, ScopeKind
 from engine.model.pause_document import pause_document
 from engine.model.tags import split_tag
+from engine.model.target_document import heartbeat_with_key
 from engine.model.targets.heartbeat import key_of
 from engine.state.machine import OTHER_REQUEST
 
@@ -166,11 +168,13 @@ def shown_job(services: Services, job: Job) -> Document:
         "last_status": last.status if last else None,
         "paused": shown_pause(services, pause) if pause else None,
         "canary": _shown_canary(canary) if (canary := view.canary(job.id)) else None,
-        "ping": f"/ping/{key}" if (key := key_of(job)) else None,
+        "ping": None,
         "waited_for_by": [f"{one.namespace}/{one.name}" for one in view.waited_for_by(job.id)],
     }
     if reason := view.suspension(job.id):
         document["suspended_reason"] = reason
+    if job.spec.runs_elsewhere and may_ping(services.access, job):
+        document |= heartbeat_with_key(job.spec) | {"ping": f"/ping/{key_of(job)}"}
     return document
 
 

@@ -9,6 +9,7 @@ import structlog
 from app.api.problems import not_found
 from app.operate.watched_folders import WatchedFolders
 from app.services import Services
+from app.visible.capabilities import may_fill
 from engine.core.clock import rfc3339
 from engine.model.job import Document
 from engine.model.kinds import KINDS, Kind
@@ -54,7 +55,8 @@ def _add_derived_fields(
         document["has_password"] = bool(services.callers.password_of(resource.name))
         document["sso_binding"] = _sso_binding(services, resource.name)
     elif kind.name == "bin":
-        document["capture_path"] = BinSpec.address(resource)
+        is_shown = may_fill(services.access, resource)
+        document["capture_path"] = BinSpec.address(resource) if is_shown else ""
     elif kind.name == "trigger":
         files, settings = document["files"], services.config.scheduler
         folders = WatchedFolders(settings.watched_folders, settings.namespace_folders)

@@ -10,6 +10,7 @@ from app.api.resources import find_resource
 from app.api.routes.executions import find_execution
 from app.gate.refused import forbidden
 from app.services import Services
+from app.visible.capabilities import may_ping
 from engine.guard.caller import Caller, access_of
 from engine.guard.need import Need
 from engine.model.kinds import KINDS
@@ -51,7 +52,7 @@ async def seat_of(services: Services, caller: Caller, name: str) -> Seat:
 
     Raises:
         Refusal: there is no such thing, or they may not see it.
-        Refused: they may not make what would be new.
+        Refused: they may not make what would be new, or may not ping a heartbeat job.
         InvalidDocument: it is the name of no room.
     """
     about, _, ref = name.partition("/")
@@ -66,6 +67,8 @@ async def seat_of(services: Services, caller: Caller, name: str) -> Seat:
         job = services.view.job(ref)
         if job is None:
             raise not_found(about, ref, "the id of one that you may see")
+        if job.spec.runs_elsewhere and not may_ping(access, job):  # its draft may hold its key
+            raise forbidden(caller, Need("job:trigger", job.namespace))
         noun = "workflow" if job.spec.is_workflow else JOB
         return Seat(f"{JOB}/{job.id}", job.namespace in access.where(f"{noun}:update"))
     if about == NEW:

@@ -15,7 +15,7 @@ from starlette.responses import Response
 
 from app.api.body import refuse_body
 from app.api.deps import actor_of, node_services, services_of
-from app.api.middleware.paths import asked_path
+from app.api.middleware.paths import redacted_path
 from app.api.problems import Refusal
 from app.audit.attempts import Noted
 from app.gate.refused import Refused, forbidden
@@ -132,7 +132,7 @@ def _note(request: Request, caller: str, permission: str) -> None:
             getattr(request.scope.get("route"), "name", ""),
             str(caller),
             address_of(caller),
-            job.id if job else asked_path(request.scope),
+            job.id if job else redacted_path(request.scope),
             job.namespace if job else "",
             code="FORBIDDEN",
             permission=permission,

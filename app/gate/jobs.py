@@ -16,13 +16,13 @@ from app.gate.proposer import Proposer
 from app.gate.refused import known_job
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.ids import JobId, job_id
+from engine.core.ids import JobId, job_id, new_ping_key
 from engine.guard.caller import Caller
 from engine.model.canary import CanaryRule
 from engine.model.document import Defaults, parse_job
 from engine.model.job import Job, JobSpec
 from engine.model.request_checks import check_request
-from engine.model.targets.heartbeat import heartbeat_of, key_of
+from engine.model.targets.heartbeat import accepts_key, heartbeat_of
 from engine.model.workflow import jobs_run_by
 from engine.model.written import noted, toggles_retry_policy
 from engine.state.messages.jobs import (
@@ -48,6 +48,7 @@ class Shared(NamedTuple):
     id: JobId
     generation: int
     written: tuple[str, ...] = ()
+    ping_key: str = ""
 
 
 class Jobs:
@@ -188,6 +189,7 @@ class Jobs:
                 by_calendar=by_calendar,
                 canary=canary,
                 generation=shared.generation if shared else 0,
+                ping_key=self._ping_key(spec, present.spec, shared),
             )
 
         if dry_run:
@@ -310,7 +312,8 @@ class Jobs:
                     own = Shared(job_id(request_id, position), 1)
                     spec = self._noted(spec, document)
                 self._check_key(spec)
-                news.append(self._new(own, spec, enabled))
+                ping_key = self._ping_key(spec, None, own if shared else None)
+                news.append(self._new(own, spec, enabled, ping_key))
             except InvalidDocument as error:
                 problems += _placed(error.problems, position, len(documents))
         if problems:
@@ -327,11 +330,25 @@ class Jobs:
         if heartbeat is None or not heartbeat.key:
             return
         for other in self._view.jobs():
-            if other.id != own and key_of(other) == heartbeat.key:
+            if other.id != own and accepts_key(other, heartbeat.key):
                 reason = f"is that of {other.namespace}/{other.name}"
                 raise InvalidDocument([Problem("dispatch.heartbeat.key", reason, "leave it out")])
 
-    def _new(self, own: Shared, spec: JobSpec, enabled: bool) -> NewJob:
+    def _ping_key(self, spec: JobSpec, before: JobSpec | None, shared: Shared | None) -> str:
+        """Return the random ping key that a write gives a job, or "" if it gives none.
+
+        A heartbeat job gets one when it is created and whenever its `key` option changes, so that
+        an earlier URL never becomes valid again.
+        """
+        heartbeat = heartbeat_of(spec)
+        if heartbeat is None or not self._level.has_ping_keys:
+            return ""
+        if shared is not None:
+            return shared.ping_key
+        earlier = heartbeat_of(before) if before else None
+        return "" if earlier and earlier.key == heartbeat.key else new_ping_key()
+
+    def _new(self, own: Shared, spec: JobSpec, enabled: bool, ping_key: str) -> NewJob:
         by_calendar = self._fires.by_calendar(spec)
         next_us = self._fires.next(spec, own.id)
         return NewJob(
@@ -341,6 +358,7 @@ class Jobs:
             next_us=next_us if enabled else None,
             by_calendar=by_calendar,
             generation=own.generation,
+            ping_key=ping_key,
         )
 
     def _preview(self, new: NewJob, actor: str) -> Job:
@@ -354,6 +372,7 @@ class Jobs:
             created_at=now,
             updated_at=now,
             updated_by=actor,
+            ping_key=new.ping_key,
         )
 
 

@@ -44,6 +44,11 @@ class ClusterLevel:
         """Whether all nodes understand a command."""
         return command.needed()[0] <= self._level
 
+    @property
+    def has_ping_keys(self) -> bool:
+        """Whether all nodes accept the random ping URL of a heartbeat job."""
+        return self._level >= 4
+
     def check(self, command: Command) -> None:
         """Let a command pass that all nodes understand.
 

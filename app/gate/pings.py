@@ -8,9 +8,9 @@ from collections.abc import Sequence
 from app.gate.gathering import Gathering
 from app.gate.proposer import Proposer
 from engine.core.clock import Clock
-from engine.core.ids import new_request_id, pinged_job, requested_execution_id
+from engine.core.ids import JobId, new_request_id, pinged_job, requested_execution_id
 from engine.model.job import Job
-from engine.model.targets.heartbeat import key_of
+from engine.model.targets.heartbeat import accepts_key, key_of
 from engine.scheduler.elsewhere import answering
 from engine.state.messages.pings import Ping, RecordPings, Signal
 from engine.state.view import View
@@ -25,19 +25,21 @@ class Pings:
         self._clock = clock
         self._gathering = Gathering(self._propose)
         self._jobs: Sequence[Job] = ()
-        self._by_key: dict[str, Job] = {}
-        """Jobs that keep a key of another service, of `_jobs`."""
+        self._by_key: dict[str, JobId] = {}
+        """The heartbeat jobs of `_jobs`. It is rebuilt only when a lookup fails."""
 
     def find(self, key: str) -> Job | None:
         """The job that a UUID stands for."""
-        job = self._view.job(pinged_job(key))
-        if job is None:
-            if (jobs := self._view.jobs()) is not self._jobs:
-                others = ((key_of(one), one) for one in jobs if one.spec.runs_elsewhere)
-                self._by_key = {known: one for known, one in others if pinged_job(known) != one.id}
-                self._jobs = jobs
-            job = self._by_key.get(key)
-        return job if job and job.spec.runs_elsewhere else None
+        found = self._lookup(key)
+        if found is None and (jobs := self._view.jobs()) is not self._jobs:
+            self._by_key = {key_of(job): job.id for job in jobs if job.spec.runs_elsewhere}
+            self._jobs = jobs
+            found = self._lookup(key)
+        return found
+
+    def _lookup(self, key: str) -> Job | None:
+        job = self._view.job(self._by_key.get(key) or pinged_job(key))
+        return job if job and accepts_key(job, key) else None
 
     async def take(
         self,

@@ -44,4 +44,6 @@ class Before:
         body["enabled"] = is_enabled_in(replica.mark)
         if thing.spec.written:  # which fields somebody wrote is nothing that one would lose
             body["written"] = list(thing.spec.written)
+        if thing.ping_key:  # the history does not record it
+            body["ping"] = thing.ping_key
         return body

@@ -32,7 +32,7 @@ HERE: Final = frozenset(
     {"version", "created_at", "updated_at", "updated_by", "next_run", "last_run"}
 )
 """What of a job's document differs between regions."""
-UNSHOWN: Final = ("id", "written")
+UNSHOWN: Final = ("id", "written", "ping")
 """What of a job's document people neither read nor write."""
 SETTINGS: Final = Placing()
 """How everything else is shared."""
@@ -118,6 +118,8 @@ def body_of(thing: Thing) -> Document:
         body = {name: value for name, value in body.items() if name not in HERE}
         if thing.spec.written:
             body["written"] = thing.spec.written
+        if thing.ping_key:  # under the name of a read-only field, which earlier releases ignore
+            body["ping"] = thing.ping_key
     elif isinstance(thing, Resource):
         if thing.sealed:
             raise HoldsSecret(f"holds a secret: {', '.join(thing.sealed)}")

@@ -115,7 +115,8 @@ class Taking:
 
     def _shared(self, change: Change, generation: int, written: tuple[str, ...]) -> Shared:
         body = change.edition.body or {}
-        return Shared(body["id"], self._sharing.part(change.rule) + generation, written)
+        generation += self._sharing.part(change.rule)
+        return Shared(body["id"], generation, written, body.get("ping", ""))
 
     async def _create(self, changes: Sequence[Change]) -> None:
         """Create jobs together; where one is refused, the others without it."""

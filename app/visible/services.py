@@ -61,6 +61,7 @@ class Visible:
             history = VisibleHistory(whole.history, sight)
             found = replace(
                 whole,
+                access=access,
                 view=VisibleView(whole.view, access, self._jobs),
                 history=history,
                 queries=Queries(history),

@@ -6,6 +6,7 @@ import os
 from base64 import urlsafe_b64encode
 from hashlib import blake2b
 from typing import TypeAlias
+from uuid import UUID
 
 Instant: TypeAlias = int
 """Microseconds since 1970-01-01T00:00:00Z."""
@@ -59,8 +60,13 @@ def started_execution_id(job: JobId, mark: int) -> ExecutionId:
     return "exe_" + _digest("started", job, mark)
 
 
+def new_ping_key() -> str:
+    """A random UUID for the ping URL of a heartbeat job."""
+    return str(UUID(bytes=os.urandom(16), version=4))
+
+
 def ping_key(job: JobId) -> str:
-    """The UUID by which a job that runs elsewhere reports; the job's id can be read from it.
+    """The ping UUID of a heartbeat job that has no random key; it and the id reveal each other.
 
     >>> pinged_job(ping_key("job_0123456789abcdef0123"))
     'job_0123456789abcdef0123'

@@ -360,7 +360,8 @@ class Job(Value, frozen=True, kw_only=True):
     """A spec that the cluster knows.
 
     `version` counts every edit; `generation` counts edits of the schedule, so that no fire time
-    of an old schedule is ever claimed again.
+    of an old schedule is ever claimed again. `ping_key` is the random UUID in the ping URL of a
+    heartbeat job. It is empty for one created before log level 4, whose UUID derives from its id.
     """
 
     id: JobId
@@ -371,6 +372,7 @@ class Job(Value, frozen=True, kw_only=True):
     created_at: Instant
     updated_at: Instant
     updated_by: str
+    ping_key: str = ""
 
     def planned_start(self, fire_us: Instant) -> Instant:
         """When the run of a fire time is to start: then, or later in the window."""

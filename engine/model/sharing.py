@@ -66,7 +66,9 @@ def _first(field: FieldInfo) -> dict[Any, Any]:
     return {} if field.default is NODEFAULT else {field.default: field.default}
 
 
-_JOB: Final = _Sharing(Job, {"id", "spec", "enabled", "version", "generation", "updated_at"})
+_JOB: Final = _Sharing(
+    Job, {"id", "spec", "enabled", "version", "generation", "updated_at", "ping_key"}
+)
 _SPEC: Final = _Sharing(JobSpec, {"name", "webhook", "report", "target", "steps"})
 _WEBHOOK: Final = _Sharing(Webhook, {"url"})
 _NONE: Final[Mapping[JobId, JobId]] = {}

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from typing import Final
+from typing import Any, Final
 from urllib.parse import urlsplit
 
 from engine.core.durations import format_duration
 from engine.model.cloudevent import checked_event
 from engine.model.job import (
+    HEARTBEAT,
     SECOND_US,
     Acceptance,
     Document,
@@ -94,12 +95,37 @@ def read_target(
         return empty
     written = inner.take(kind)
     inner.close()
+    if kind == HEARTBEAT:
+        written = _with_stored_key(written, stored)
     if kind in PROTOCOLS:
         return nothing, None, read_options(kind, written, f"dispatch.{kind}", reader.problems)
     part = Reader(written, f"dispatch.{kind}", reader.problems)
     if kind == "report":
         return nothing, _report(part, report_kinds), None
     return _webhook(part, stored, namespace), None, None
+
+
+def _with_stored_key(options: Any, stored: Job | None) -> Any:
+    """Return a heartbeat's options with the stored `key` in place of a redacted one."""
+    target = stored.spec.target if stored and stored.spec.runs_elsewhere else None
+    if target and isinstance(options, Mapping) and options.get("key") == HIDDEN:
+        return {**options, "key": target.options.get("key", HIDDEN)}
+    return options
+
+
+def _with_redacted_key(document: Document) -> Document:
+    """Return a job's document without a heartbeat's `key`, which is its ping URL."""
+    options = (document.get("dispatch") or {}).get(HEARTBEAT)
+    if not options or not options.get("key"):
+        return document
+    return document | {"dispatch": {"type": HEARTBEAT, HEARTBEAT: options | {"key": HIDDEN}}}
+
+
+def heartbeat_with_key(spec: JobSpec) -> Document:
+    """Return the `dispatch` field of a heartbeat job with its `key` readable; {} for other jobs."""
+    if spec.target is None or not spec.runs_elsewhere:
+        return {}
+    return {"dispatch": {"type": HEARTBEAT, HEARTBEAT: options_document(spec.target)}}
 
 
 def _report(reader: Reader, kinds: Sequence[str]) -> ReportOrder:
@@ -319,7 +345,7 @@ def target_document(spec: JobSpec) -> Document:
     """The part of a job's document that says what its fires do, secrets hidden."""
     if spec.target:
         kind = spec.target.protocol
-        return {"dispatch": {"type": kind, kind: options_document(spec.target)}}
+        return _with_redacted_key({"dispatch": {"type": kind, kind: options_document(spec.target)}})
     if spec.report is None:
         return {"webhook": webhook_document(spec.webhook, spec.namespace)}
     return {"dispatch": {"type": "report", "report": report_document(spec.report)}}
@@ -377,7 +403,7 @@ def recorded_document(job: Document) -> Document:
     if webhook := job.get("webhook"):
         codes = shown_codes(webhook.get("success_codes", ()))
         return job | {"webhook": _LATER | webhook | {"success_codes": codes}}
-    return job
+    return _with_redacted_key(job)
 
 
 def request_document(url: str, method: str, headers: Mapping[str, str], body: str) -> Document:

@@ -51,14 +51,15 @@ def render(console: Console) -> None:
     with st.container(horizontal=True, vertical_alignment="bottom", key="webhooks_bin"):
         name = st.selectbox("Bin", names, key="bin", bind="query-params", width=280)
         one = bins[names.index(name)]
-        may_send = console.may("capture:send", one["namespace"])
+        may_send = console.may("capture:send", one["namespace"]) and one["capture_path"]
         if may_send and st.button("Take a job's request", icon=":material/login:"):
             st.dialog("Take a job's request")(take_job)(console, name)
         if console.may("bin:update", one["namespace"]):
             if st.button("Edit", icon=":material/edit:"):
                 console.go("resources", id=f"bin/{name}")
             with_care(console, name)
-    st.code(console.client.url + one["capture_path"], language=None)
+    if one["capture_path"]:
+        st.code(console.client.url + one["capture_path"], language=None)
     latest = _captures(console, name)
     st.fragment(run_every=PACE, key="webhooks")(_look)(console, name, latest)
     if chosen := st.query_params.get(CHOSEN):

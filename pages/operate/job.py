@@ -59,7 +59,7 @@ def render(console: Console) -> None:
     _last_change(console, job)
     neighbours(console, job)
     placed(console, job)
-    if not job.get("ping"):
+    if not _is_heartbeat(job):
         started_by(console, job)
     suspension_notice(job)
     pause_banner(console, job)
@@ -67,6 +67,10 @@ def render(console: Console) -> None:
         reporting(console, job)
     _facts(console, job)
     comments(console, f"job/{job['id']}", job["namespace"])
+
+
+def _is_heartbeat(job: dict[str, Any]) -> bool:
+    return (job.get("dispatch") or {}).get("type") == "heartbeat"
 
 
 def _last_change(console: Console, job: dict[str, Any]) -> None:
@@ -110,7 +114,7 @@ def _actions(console: Console, job: dict[str, Any]) -> None:
     if console.may("job:delete", place) and st.button("Delete", icon=":material/delete:"):
         _confirm_delete(console, job)
     if (
-        not job.get("ping")
+        not _is_heartbeat(job)
         and console.may("job:trigger", place)
         and st.button("Run now", type="primary", icon=":material/play_arrow:", shortcut="X")
     ):

@@ -7,24 +7,38 @@ job `default`.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from typing import Final
 
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from engine.model.job import Job
+from engine.model.redaction import HIDDEN
 
 ASKED: Final = "chronos.path"
 """Where the scope keeps the path as it was asked for."""
 JOINED: Final = "\x1f"
 """Stands for the slash of `namespace/name` where that is settled; no name has it."""
 _JOBS: Final = "/api/v1/jobs/"
+_SECRET_SEGMENT: Final = re.compile(
+    r"^(/ping/|/api/v3/checks/|/answer/|/in/[^/]+/[^/]+/|/(?=[0-9A-Fa-f-]{32}))[^/]+"
+)
 
 
 def asked_path(scope: Scope) -> str:
     """The path that the caller wrote."""
     path: str = scope.get(ASKED, scope["path"])
     return path
+
+
+def redacted_path(scope: Scope) -> str:
+    """The same path for logs and the audit, without the secret part of a capability URL.
+
+    >>> redacted_path({"path": "/ping/5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278/fail"})
+    '/ping/***/fail'
+    """
+    return _SECRET_SEGMENT.sub(rf"\1{HIDDEN}", asked_path(scope))
 
 
 class Settle:

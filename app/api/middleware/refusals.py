@@ -7,7 +7,7 @@ from typing import Final
 
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from app.api.middleware.paths import asked_path
+from app.api.middleware.paths import redacted_path
 from app.audit.attempts import Noted
 from engine.guard.caller import address_of
 
@@ -46,4 +46,4 @@ def _refused(scope: Scope, code: str) -> Noted:
     route = getattr(scope.get("route"), "name", "")
     if not actor:
         return Noted("authenticate", address=address, code=code)
-    return Noted(route or "call", str(actor), address, asked_path(scope), code=code)
+    return Noted(route or "call", str(actor), address, redacted_path(scope), code=code)

@@ -9,6 +9,7 @@ import structlog
 from starlette.datastructures import Headers, MutableHeaders
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
+from app.api.middleware.paths import redacted_path
 from app.observe.metrics import Metrics
 from engine.core.clock import Clock
 from engine.core.ids import new_request_id
@@ -52,7 +53,7 @@ class Trace:
                 _LOG.debug(
                     "request",
                     method=scope["method"],
-                    path=scope["path"],
+                    path=redacted_path(scope),
                     status=status,
                     duration_ms=duration_us / 1000,
                     actor=scope.get("chronos.actor", ""),

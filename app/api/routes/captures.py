@@ -50,6 +50,7 @@ from app.studio.comparing import compare
 from app.studio.sending import TIMEOUT_US, Wanted, again
 from app.studio.studio import SINCE, Found
 from app.studio.turned import FORMS, Aim
+from app.visible.capabilities import may_fill
 from engine.core.errors import NotReady
 from engine.guard.caller import address_of
 from engine.model.job import Document, Webhook
@@ -170,10 +171,11 @@ async def turn_capture(
     """Make a job, a trigger, a test or a command of a request; nothing is saved."""
     one = _bin(request, ref)
     found = await _capture(request, ref, capture)
+    address = BinSpec.address(one) if may_fill(services_of(request).access, one) else "/BIN"
     aim = Aim(
         name=name or one.name,
         namespace=one.namespace,
-        url=url or _base(request) + BinSpec.address(one) + found.path,
+        url=url or _base(request) + address + found.path,
         job=job,
         sender=str(one.body.get("webhook", "")),
     )
@@ -290,10 +292,12 @@ async def send_test_request(request: Request) -> Response:
     responses=documents(201, Envelope[CaptureDocument], 400, 404, 503),
     openapi_extra=takes(JobToAsk),
 )
+@needs("bin:update")
 async def capture_job_request(request: Request, ref: str) -> Response:
     """Put into a bin what a job would send now; nothing leaves the node, and secrets stay names."""
     said = await read_object(request)
     one = _bin(request, ref)
+    check(request, "bin:update", one.namespace)
     services = services_of(request)
     job = find_job(services, str(said.get("job") or ""))
     made = asked_of(

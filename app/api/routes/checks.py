@@ -7,6 +7,7 @@ the OpenAPI document, which describes our API.
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Sequence
 from typing import Annotated, Any, Final
 from uuid import NAMESPACE_URL, UUID, uuid5
@@ -30,6 +31,7 @@ from app.api.checks import (
     read_check,
     second,
     slug_of,
+    unique_key_of,
     words_of,
 )
 from app.api.deps import Key, actor_of, services_of
@@ -87,16 +89,16 @@ async def create_check(request: Request, key: Key) -> Response:
             return await _told(request, await _update(request, oldest.id, asked, key))
     job = await _create(request, asked, key)
     document = check_document(
-        job, services.view, services.clock.now_us(), Reported(), _base(request)
+        job, services.view, services.access, services.clock.now_us(), Reported(), _base(request)
     )
     return _answer(document, 201)
 
 
-@router.get("/checks/{code:uuid}")
+@router.get("/checks/{code}")
 @needs("job:read")
-async def show_check(request: Request, code: UUID) -> Response:
-    """One check."""
-    return await _told(request, await _find(request, code))
+async def show_check(request: Request, code: str) -> Response:
+    """One check, by its UUID or `unique_key`."""
+    return await _told(request, await _find_for_reading(request, code))
 
 
 @router.post("/checks/{code:uuid}")
@@ -156,12 +158,12 @@ async def read_ping(request: Request, code: UUID, number: int) -> Response:
     return PlainTextResponse(text)
 
 
-@router.get("/checks/{code:uuid}/flips")
+@router.get("/checks/{code}/flips")
 async def list_flips(
-    request: Request, code: UUID, seconds: Time = None, start: Time = None, end: Time = None
+    request: Request, code: str, seconds: Time = None, start: Time = None, end: Time = None
 ) -> Response:
     """When a check went down and came up again, newest first."""
-    services, job = services_of(request), await _find(request, code)
+    services, job = services_of(request), await _find_for_reading(request, code)
     since = (start or 0) * SECOND_US
     if seconds is not None:
         since = max(since, services.clock.now_us() - seconds * SECOND_US)
@@ -230,6 +232,16 @@ async def _find(request: Request, code: UUID) -> Job:
     return job
 
 
+async def _find_for_reading(request: Request, code: str) -> Job:
+    """Return the job with this UUID or `unique_key`."""
+    with contextlib.suppress(ValueError):
+        return await _find(request, UUID(code))
+    for job in await run_in_threadpool(_jobs, services_of(request).view):
+        if unique_key_of(job) == code:
+            return job
+    raise not_found("check", code, f"the UUID or unique_key of one in the namespace {NAMESPACE}")
+
+
 async def _create(request: Request, asked: Asked, key: str) -> Job:
     """A new job, under a name that is free where the client chose none."""
     services = services_of(request)
@@ -294,7 +306,8 @@ def _shown(services: Services, jobs: Sequence[Job], base: str) -> list[Any]:
     known = reported(services.history, [job.id for job in jobs]) if jobs else {}
     now, nothing = services.clock.now_us(), Reported()
     return [
-        check_document(job, services.view, now, known.get(job.id, nothing), base) for job in jobs
+        check_document(job, services.view, services.access, now, known.get(job.id, nothing), base)
+        for job in jobs
     ]
 
 

@@ -1,7 +1,7 @@
 """Pings that name their heartbeat job, and can create it.
 
 A job's UUID is a secret, but its name is not. So unlike the addresses in `pings.py`, this one needs
-an API key. Sending a ping needs `job:read`, which also reveals the UUID.
+an API key. Sending a ping needs `job:trigger`, which also reveals the UUID.
 """
 
 from __future__ import annotations
@@ -15,14 +15,16 @@ from starlette.responses import Response
 from app.api.deps import actor_of, services_of
 from app.api.problems import Refusal, answer, invalid, not_found
 from app.api.routes.pings import RUN_MAX, meaning_of, take_ping
-from app.api.routing import ApiRouter
+from app.api.routing import ApiRouter, check
 from app.api.schemas.envelope import documents
 from app.api.schemas.jobs import HeartbeatPinged
-from app.gate.refused import Refused
+from app.gate.refused import Refused, forbidden
+from app.visible.capabilities import may_ping
 from engine.core.ids import new_request_id
+from engine.guard.need import Need
 from engine.model.job import HEARTBEAT, Document, Job
 
-router = ApiRouter(prefix="/api/v1/heartbeats", tags=["heartbeats"], needs="job:read")
+router = ApiRouter(prefix="/api/v1/heartbeats", tags=["heartbeats"], needs="job:trigger")
 
 _BYTES: Final = {"schema": {"type": "string", "format": "binary"}}
 _OUTPUT: Final = {"requestBody": {"content": {"application/octet-stream": _BYTES}}}
@@ -57,6 +59,7 @@ async def ping_heartbeat(
     meaning = meaning_of(signal.lower())
     if meaning is None:
         raise invalid("signal", "is unknown", "success, start, fail, log, or 0 to 255")
+    check(request, "job:trigger", namespace)
     ref = f"{namespace}/{name}"
     job, created = await _find(request, ref), False
     if job is None and create:
@@ -73,6 +76,8 @@ async def ping_heartbeat(
         raise not_found("job", ref, "add create=true to create it with this ping")
     if not job.spec.runs_elsewhere:
         raise Refusal("CONFLICT", f"{ref} is not a heartbeat job; choose another name")
+    if not may_ping(services_of(request).access, job):  # the role is limited to other tags
+        raise forbidden(actor_of(request), Need("job:trigger", namespace, job.spec.tags))
     await take_ping(request, job, meaning, rid)
     return answer({"job_id": job.id, "created": created}, 201 if created else 200)
 

@@ -206,7 +206,9 @@ class Job(JobDocument):
     last_status: Status | None = None
     paused: Pause | None = None
     canary: Trial | None = None
-    ping: str | None = Field(None, description="Where a job that runs elsewhere reports.")
+    ping: str | None = Field(
+        None, description="The ping URL of a heartbeat job; null unless you may run or edit it."
+    )
     waited_for_by: list[str] = Field([], description="The jobs that wait for it.")
     suspended_reason: str = Field("", description="Present while its owner lacks a permission.")
 

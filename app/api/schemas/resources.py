@@ -35,7 +35,10 @@ BESIDE: Final[dict[str, dict[str, Any]]] = {
         "unwatched": (bool, Field(description="Whether this node may not look for its files."))
     },
     "bin": {
-        "capture_path": (str, Field(description="Where any node takes requests for it; a secret."))
+        "capture_path": (
+            str,
+            Field(description="The bin's secret path; empty without `bin:update`."),
+        )
     },
     "user": {
         "has_password": (bool, Field(description="Whether it is a local account.")),

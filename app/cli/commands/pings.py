@@ -50,9 +50,13 @@ def watch(
                 "enabled": True,
             }
         )
-        address = urljoin(client.url, job["ping"])
+        address = urljoin(client.url, job["ping"] or "")
+    expected = f"{job['namespace']}/{job['name']} is expected from {job['next_run']} on."
+    if not job["ping"]:
+        show(job, output, (f"{expected} Its ping URL is shown to users who may run or edit it.",))
+        return
     said = (
-        f"{job['namespace']}/{job['name']} is expected from {job['next_run']} on. Let it report:",
+        f"{expected} Let it report:",
         f"  {schedule} COMMAND && curl -fsS -m 10 --retry 5 {address}",
         "or, with its duration, exit status and output:",
         f"  {schedule} chronosctl exec {address} -- COMMAND",

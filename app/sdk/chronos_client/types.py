@@ -665,7 +665,7 @@ class Bin(TypedDict):
     """So many are taken by each node, such as 100/m or off; others are answered 429."""
     description: NotRequired[str]
     capture_path: str
-    """Where any node takes requests for it; a secret."""
+    """The bin's secret path; empty without `bin:update`."""
 
 
 class BinRequest(TypedDict):
@@ -2524,7 +2524,7 @@ class EditedJob(TypedDict):
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]
-    """Where a job that runs elsewhere reports."""
+    """The ping URL of a heartbeat job; null unless you may run or edit it."""
     waited_for_by: NotRequired[list[str]]
     """The jobs that wait for it."""
     suspended_reason: NotRequired[str]
@@ -3526,7 +3526,7 @@ class Job(TypedDict):
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]
-    """Where a job that runs elsewhere reports."""
+    """The ping URL of a heartbeat job; null unless you may run or edit it."""
     waited_for_by: NotRequired[list[str]]
     """The jobs that wait for it."""
     suspended_reason: NotRequired[str]
@@ -4133,7 +4133,7 @@ class ListedJob(TypedDict):
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]
-    """Where a job that runs elsewhere reports."""
+    """The ping URL of a heartbeat job; null unless you may run or edit it."""
     waited_for_by: NotRequired[list[str]]
     """The jobs that wait for it."""
     suspended_reason: NotRequired[str]
@@ -8767,7 +8767,7 @@ class Workflow(TypedDict):
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]
-    """Where a job that runs elsewhere reports."""
+    """The ping URL of a heartbeat job; null unless you may run or edit it."""
     waited_for_by: NotRequired[list[str]]
     """The jobs that wait for it."""
     suspended_reason: NotRequired[str]

@@ -82,7 +82,17 @@ def heartbeat_of(spec: JobSpec) -> Heartbeat | None:
 def key_of(job: Job) -> str:
     """The UUID by which a job is pinged; empty where it runs here."""
     heartbeat = heartbeat_of(job.spec)
-    return (heartbeat.key or ping_key(job.id)) if heartbeat else ""
+    return (heartbeat.key or job.ping_key or ping_key(job.id)) if heartbeat else ""
+
+
+def accepts_key(job: Job, key: str) -> bool:
+    """Whether a ping with this UUID counts for a job.
+
+    A job without a random key also accepts the UUID derived from its id, which may be deployed.
+    """
+    if not job.spec.runs_elsewhere:
+        return False
+    return key == key_of(job) or (not job.ping_key and key == ping_key(job.id))
 
 
 def period_of(spec: JobSpec, schedule: Schedule) -> int | None:

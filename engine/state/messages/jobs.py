@@ -24,7 +24,7 @@ class NewJob(Record, frozen=True, kw_only=True):
     """One job of a `CreateJobs`; `next_us` is its first fire time, if it is enabled.
 
     `by_calendar` is the version of the calendar by which that was computed, 0 without one.
-    `generation` is that of the same job in other regions.
+    `generation` is that of the same job in other regions. `ping_key` is as in `Job`.
     """
 
     id: JobId
@@ -33,9 +33,11 @@ class NewJob(Record, frozen=True, kw_only=True):
     next_us: Instant | None
     by_calendar: int = 0
     generation: int = 1
+    ping_key: str = ""
 
 
 SHARED: Final = (3, "jobs that several regions share")
+PING_KEYS: Final = (4, "random ping URLs")
 _FIELDS: Final = attrgetter(
     *("enabled", "spec.namespace", "spec.tags"),
     *("spec.semaphores", "spec.secrets", "spec.report", "spec.connection", "spec.steps"),
@@ -63,6 +65,8 @@ class CreateJobs(Command, frozen=True, kw_only=True):
 
     def needed(self) -> tuple[int, str]:
         """As in `Command`: what the jobs' fields need."""
+        if any(job.ping_key for job in self.jobs):
+            return PING_KEYS
         if any(job.generation != 1 for job in self.jobs):
             return SHARED
         return max((needed_by(job.spec) for job in self.jobs), default=(0, ""))
@@ -89,7 +93,7 @@ class UpdateJob(Command, frozen=True, kw_only=True):
     `is_exact` it is refused where others became due meanwhile, so that none is left out, and
     where `next_us` is no longer ahead, so that none is decided twice. `by_calendar` as in `NewJob`.
     With a `canary` the present version goes on beside the new one. `generation` is that of the same
-    job in other regions; with 0 the edit counts it.
+    job in other regions; with 0 the edit counts it. A `ping_key` replaces that of the job.
     """
 
     ABOUT = "id"
@@ -107,9 +111,12 @@ class UpdateJob(Command, frozen=True, kw_only=True):
     by_calendar: int = 0
     canary: CanaryRule | None = None
     generation: int = 0
+    ping_key: str = ""
 
     def needed(self) -> tuple[int, str]:
         """As in `Command`: what the job's fields need."""
+        if self.ping_key:
+            return PING_KEYS
         if self.generation:
             return SHARED
         return (3, "canaries") if self.canary else needed_by(self.spec)

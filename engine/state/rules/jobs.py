@@ -117,6 +117,7 @@ def create(state: State, command: CreateJobs, context: Context) -> Decision:
             created_at=context.at,
             updated_at=context.at,
             updated_by=context.actor,
+            ping_key=new.ping_key,
         )
         yield JobCreated(job=job, next_us=new.next_us if new.enabled else None)
         yield from own_job(state, job, None, context)
@@ -168,7 +169,8 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
     same = job.spec.fires_like(command.spec)
     generation = command.generation or job.generation + (not same)
     is_equal = job.spec == command.spec and job.enabled == command.enabled
-    is_equal = is_equal and job.generation == generation
+    ping_key = command.ping_key or job.ping_key
+    is_equal = is_equal and job.generation == generation and job.ping_key == ping_key
     if is_equal and not (command.comment or command.canary) and context.level >= 3:
         return Accepted(value=job.version)
     if refusal := _untriable(state, job, command):
@@ -188,6 +190,7 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         generation=generation,
         updated_at=context.at,
         updated_by=context.actor,
+        ping_key=ping_key,
     )
     if not keeps:
         yield from supersede(state, command.superseded)

@@ -180,4 +180,4 @@ async def test_a_ping_by_name_needs_permissions_in_the_namespace(tmp_path: Path)
         operator = await give_key(client, "operator", ["operator"], "ops")
         callers = ({}, viewer, stranger, operator, viewer, stranger)
         answers = [await client.post(f"{BY_NAME}?create=1", headers=key) for key in callers]
-        assert [reply.status_code for reply in answers] == [401, 403, 403, 201, 200, 403]
+        assert [reply.status_code for reply in answers] == [401, 403, 403, 201, 403, 403]

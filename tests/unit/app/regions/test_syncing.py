@@ -58,6 +58,16 @@ async def test_a_job_has_one_id_and_generation_wherever_it_is_edited(tmp_path: P
         await eu.until("jobs/default/b", lambda found: not found)
 
 
+async def test_a_heartbeat_has_one_ping_url_in_all_regions(tmp_path: Path) -> None:
+    async with federated(tmp_path) as (eu, us):
+        document = {"name": "backup", "schedule": "@daily", "dispatch": {"type": "heartbeat"}}
+        made = await eu.write("POST", "jobs", document)
+        assert (await us.until("jobs/default/backup", bool))["ping"] == made["ping"]
+        await us.write("PATCH", "jobs/default/backup", {"description": "edited"})
+        edited = await eu.until("jobs/default/backup", lambda job: job["description"])
+        assert edited["ping"] == made["ping"]
+
+
 async def test_the_later_of_two_edits_holds_and_the_other_is_told(tmp_path: Path) -> None:
     async with federated(tmp_path) as (eu, us):
         await edited_apart(eu, us, {"description": "eu"}, {"description": "us", "timeout": "9s"})
