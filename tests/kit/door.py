@@ -283,7 +283,12 @@ class Door:
         begin = Begin(execution_id, execution.attempt)
         self.store.apply(StartExecutions(epoch=self.store.view.epoch, begins=(begin,)))
 
-    def finish(self, execution_id: str, outcome: AttemptOutcome = AttemptOutcome.SUCCESS) -> None:
+    def finish(
+        self,
+        execution_id: str,
+        outcome: AttemptOutcome = AttemptOutcome.SUCCESS,
+        response: str = "",
+    ) -> None:
         """Report the running attempt of an execution."""
         execution = self.store.view.execution(execution_id)
         assert execution is not None
@@ -294,6 +299,7 @@ class Door:
             started_us=execution.attempt_started_us,
             finished_us=execution.attempt_started_us + 1500,
             status_code=200 if outcome is AttemptOutcome.SUCCESS else 500,
+            response=response,
             trace='[["request",10,{"url":"http://x"}],["complete",1400,{}]]',
         )
         self.store.apply(RecordExecutions(results=(result,)))

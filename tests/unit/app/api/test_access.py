@@ -53,10 +53,10 @@ def test_every_route_needs_a_permission_or_is_open_to_all() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("role", BUILT_IN)
-async def test_each_role_is_let_in_where_it_has_the_permission(
-    pair: tuple[Door, httpx.AsyncClient], role: str
+async def test_a_refusal_names_the_permission_and_every_route_needs_a_key(
+    pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
+    role = "worker"  # test_roles.py calls every route with the other roles
     _, client = pair
     headers = await give_key(client, role, [role], "default", "demo")
     access = Access([Grant(BUILT_IN[role].permissions)])
