@@ -14,7 +14,7 @@ import streamlit as st
 from app.console.people.roles import role_choice
 from app.console.session import Console
 from app.console.widgets.choice import choosing
-from app.console.widgets.format import plain
+from app.console.widgets.format import counted, plain
 from app.console.widgets.groups import group_choice
 from app.console.widgets.layout import card, confirmed
 
@@ -154,6 +154,11 @@ def _way(user: Json | None) -> str:
 
 def _person(console: Console, name: str, user: Json | None, teams: list[Json]) -> None:
     with card(plain(name), plain(user["title"]) if user else "", key="person_chosen"):
+        if owned := console.client.owned_resources(owner=name)["total"]:
+            st.info(
+                f"{plain(name)} owns {counted(owned, 'resource')}. To keep them running, transfer "
+                "them under Owners before you take access away."
+            )
         for team in (one for one in teams if name in one["members"]):
             row = st.container(horizontal=True, vertical_alignment="center")
             where = ", ".join(team["namespaces"])

@@ -64,3 +64,13 @@ def test_a_key_is_made_and_shown_once(pages: Any, client: RecordingClient) -> No
     assert "chr_shown-once" in texts(at)
     press(at, "I have kept it")
     assert "chr_shown-once" not in texts(at)
+
+
+def test_the_resources_of_a_user_are_mentioned_and_can_be_transferred(pages, client):
+    assert "ann owns 1 resource" in pages.open("govern.people", person="ann").info[0].value
+    at = pages.open("govern.people", people_view="Owners")
+    at.multiselect(key="owners_selected").select("trigger/web/push")
+    at.text_input(key="owners_to").set_value("bob").run()
+    press(at, "Transfer resources")
+    ((owner,), options) = client.called("transfer_ownership")[0]
+    assert (owner, options["resources"]) == ("bob", ["trigger/web/push"])

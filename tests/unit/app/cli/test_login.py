@@ -64,3 +64,17 @@ def test_a_key_is_printed_alone_and_rotated(run: Run) -> None:
     assert "viewer" in run(*root, "key", "list").output
     assert run(*root, "key", "delete", "ci").exit_code == 0
     assert run("--api-key", other, "job", "list").exit_code == 1
+
+
+def test_owners_are_listed_and_transferred(run):
+    root = ("--api-key", ADMIN)
+    documents = (
+        "{kind: user, name: bob, roles: [operator]}\n---\n"
+        "{kind: trigger, name: push, namespace: web, job: etl/load}"
+    )
+    assert run(*root, "apply", "-f", "-", stdin=documents).exit_code == 0
+    assert "job:trigger" in run(*root, "owner", "list", "--owner", "root").output
+    assert "trigger/web/push" not in run(*root, "owner", "list", "--suspended").output
+    assert run(*root, "owner", "transfer", "trigger/web/push", "--to", "ann").exit_code == 1
+    assert run(*root, "owner", "transfer", "--from", "root", "--to", "bob").exit_code == 0
+    assert "trigger/web/push" in run(*root, "owner", "list", "--owner", "bob").output

@@ -76,7 +76,7 @@ from tests.unit.pages.answers.operation import (
     TRIGGER_EVENT,
     UNDELIVERED,
 )
-from tests.unit.pages.answers.people import KEY, TEAM, USER
+from tests.unit.pages.answers.people import KEY, OWNED, TEAM, USER
 from tests.unit.pages.answers.reports import QUERY, REPORT, WRITTEN
 from tests.unit.pages.answers.resources import (
     CHANNEL,
@@ -252,6 +252,8 @@ ANSWERS: dict[str, Any] = {
     "trigger_sources": [],
     "can_i": {"allowed": True, "ask": []},
     "who_can": {"users": ["ann"], "keys": ["ci"]},
+    "owned_resources": OWNED,
+    "transfer_ownership": OWNED,
     "create_key": KEY | {"secret": "chr_shown-once"},
     "rotate_key": KEY | {"secret": "chr_another"},
     "set_password": {"user": "ann", "token": None, "expires_at": None},

@@ -26,3 +26,14 @@ KEY = {
     "last_used_at": AT,
     "version": 1,
 }
+OWNED = {
+    "resources": [
+        {
+            "resource": "trigger/web/push",
+            "owner": "ann",
+            "permissions": ["job:trigger in the namespace etl"],
+            "suspended_reason": "suspended: its owner ann no longer has job:trigger",
+        }
+    ],
+    "total": 1,
+}
