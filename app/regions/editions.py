@@ -97,6 +97,15 @@ class Editions:
         return at - self.ahead_us
 
 
+_EDIT_EVENTS: Final = frozenset(
+    {
+        *(JobCreated, JobSwitched, JobDeleted, JobUpdated),
+        *(ResourceSaved, ResourceDeleted, CalendarSaved, CalendarDeleted),
+    }
+)
+"""The events that `keys_of` handles. Most events are about runs, and should cost no call."""
+
+
 class Edits:
     """The keys of what was edited here since somebody asked last; it hears all entries."""
 
@@ -110,7 +119,7 @@ class Edits:
     def take(self, committed: Committed) -> None:
         """Hear of an entry, in the thread of the log."""
         for event in committed.events:
-            for key in keys_of(event):
+            for key in keys_of(event) if type(event) in _EDIT_EVENTS else ():
                 self._keys.append(key)
                 if len(self._keys) == self.MOST or key.startswith(("placement/", "region/")):
                     self.is_over = True
