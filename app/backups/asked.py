@@ -17,7 +17,6 @@ class Place(msgspec.Struct, frozen=True, kw_only=True):
     key: str = ""
     secret: str = ""
     ca: str = ""
-    proxy: str = ""
 
     @property
     def is_bucket(self) -> bool:
