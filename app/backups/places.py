@@ -11,7 +11,6 @@ from app.backups.asked import Place
 from engine.core.errors import ChronosError
 from engine.dispatch.egress import Egress
 from engine.model.kinds.placed import Placed
-from engine.model.targets.server import hosts_of
 
 
 class Places:
@@ -36,8 +35,7 @@ class Places:
         """
         if not spec.connection:
             return Place(path=await asyncio.to_thread(self._permitted, spec.place))
-        server, route = await self._egress.open(spec.connection)
-        proxy = route.proxy_for(server.scheme, hosts_of(server)[0].host)
+        server, route = await self._egress.open_for_cluster(spec.connection)
         return Place(
             path=spec.place,
             endpoint=server.url,
@@ -45,7 +43,6 @@ class Places:
             key=server.username,
             secret=server.password,
             ca=route.authorities(server) if server.scheme == "https" else "",
-            proxy=proxy,
         )
 
     def _permitted(self, folder: str) -> str:

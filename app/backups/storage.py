@@ -10,7 +10,6 @@ from contextlib import contextmanager
 from hashlib import sha256
 from pathlib import Path, PurePosixPath
 from typing import Any, Final
-from urllib.parse import unquote, urlsplit
 
 from pyarrow import fs
 
@@ -20,7 +19,6 @@ from engine.core.errors import ChronosError
 PIECE_BYTES: Final = 8 << 20
 CONNECT_S: Final = 10
 REQUEST_S: Final = 60
-PROXY_PORTS: Final = {"http": 80, "https": 443}
 
 
 class PlaceFault(ChronosError):
@@ -122,22 +120,4 @@ def _bucket(place: Place, spare: Path) -> Any:
         if not bundle.exists() or bundle.read_text() != place.ca:
             bundle.write_text(place.ca)
         how["tls_ca_file_path"] = str(bundle)
-    if place.proxy:
-        how["proxy_options"] = _proxy_options(place.proxy)
     return fs.S3FileSystem(**how)
-
-
-def _proxy_options(url: str) -> dict[str, Any]:
-    proxy = urlsplit(url)
-    if proxy.scheme not in PROXY_PORTS:
-        raise PlaceFault(
-            "a bucket cannot be reached through this type of proxy; use an HTTP proxy, or add the "
-            "storage's host to dispatcher.http.no_proxy"
-        )
-    return {
-        "scheme": proxy.scheme,
-        "host": proxy.hostname,
-        "port": proxy.port or PROXY_PORTS[proxy.scheme],
-        "username": unquote(proxy.username or ""),
-        "password": unquote(proxy.password or ""),
-    }

@@ -139,6 +139,5 @@ class Dialer:
             ChronosError: they are not to be had, or it is no connection for this.
             ValueError: its certificate cannot be used.
         """
-        # Each node is checked when it is called, so one that is gone does not hide the others.
-        server, route = await self._egress.open(cluster.body["connection"], check=False)
+        server, route = await self._egress.open_for_cluster(cluster.body["connection"])
         return await asyncio.to_thread(Calls, server, route)  # it may load the authorities

@@ -158,3 +158,10 @@ class Egress:
         if check:
             await route.check_server(server)
         return server, route
+
+    async def open_for_cluster(self, connection: str) -> tuple[Connection, Route]:
+        """Open a connection for backups, cold storage, regions or the fleet.
+
+        These may call any host: restricting a namespace's jobs must not stop them.
+        """
+        return await settled(lambda: self._open_connection(connection)), self.route()

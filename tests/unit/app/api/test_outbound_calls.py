@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import ssl
 import threading
 from contextlib import contextmanager
@@ -12,7 +11,6 @@ import httpx
 import pytest
 
 from app.backups.places import Places
-from app.backups.storage import PlaceFault, Storage
 from app.config import load_config
 from app.gitops.fetcher import Fetcher
 from app.gitops.forges import ForgeError
@@ -141,7 +139,9 @@ async def test_apprise_is_checked_at_each_redirect_and_address(client, server):
     assert (server.requests, other.connections) == (["POST /in"], 0)
 
 
-async def test_whatever_uses_a_connection_obeys_its_namespace(door, client, server, tmp_path):
+async def test_a_connection_obeys_its_namespace_except_in_infrastructure(
+    door, client, server, tmp_path
+):
     url = f"http://localhost:{server.server_port}"
     await create(client, "connections", namespace="alpha", name="c", url=url)
     await create(client, "clusters", name="other", connection="alpha/c")
@@ -149,21 +149,23 @@ async def test_whatever_uses_a_connection_obeys_its_namespace(door, client, serv
     await create(client, "namespaces", name="beta", allowed_hosts=["localhost"])
     egress = door.services.egress
     with pytest.raises(ChronosError, match=DENIED):
-        await Places("n", egress, []).find(Placed(place="bucket", connection="alpha/c"))
-    with pytest.raises(ChronosError, match=DENIED):
         await Fetcher(egress, tmp_path).checkout(RepositorySpec(url="/a/b", connection="alpha/c"))
     spec = RepositorySpec(url=f"{url}/a/b", forge="gitea", forge_connection="alpha/c")
     async with await Forges(egress, Fetcher(egress, tmp_path)).open(spec) as forge:
         with pytest.raises(ForgeError, match=DENIED):
             await forge.pulls("main")
-    (cluster,) = door.store.view.resources("cluster")
-    async with await door.services.dialer.calls(cluster) as calls:
-        with pytest.raises(ChronosError, match=DENIED):
-            await calls.ask("GET", "/")
     webhook = {"connection": "alpha/c", "url": "/"}
     job = {"namespace": "beta", "name": "a", "schedule": "@daily", "webhook": webhook}
     assert DENIED in (await client.post("/api/v1/jobs", json=job)).text
     assert server.connections == 0
+
+    place = await Places("n", egress, []).find(Placed(place="bucket", connection="alpha/c"))
+    assert place.endpoint == url
+    (cluster,) = door.store.view.resources("cluster")
+    async with await door.services.dialer.calls(cluster) as calls:
+        with pytest.raises(ChronosError):  # the server is no cluster
+            await calls.ask("GET", "/")
+    assert server.requests == ["GET /"]
 
 
 async def test_the_shared_client_checks_the_addresses_of_each_redirect(server):
@@ -194,12 +196,6 @@ async def test_calls_share_the_proxy_and_the_authorities_of_the_node(tmp_path, s
         password = "${secret:v/ops/db#password}"
         await press_test(client, "connections", "db", url=f"http://{remote}", password=password)
         assert server.requests[-1] == f"GET http://{remote}/api/v1/namespaces/ops/secrets/db"
-        login = {"username": "key", "password": "secret", "scope": "us-east-1/s3", "auth": "aws"}
-        await create(client, "connections", name="s3", url=f"http://{remote}", **login)
-        place = await Places("n", egress, []).find(Placed(place="b/c", connection="default/s3"))
-        with pytest.raises(PlaceFault):
-            await asyncio.to_thread(Storage(place, tmp_path).files)
-        assert server.requests[-1].startswith(f"GET http://{remote}/b")
         fetcher = Fetcher(egress, tmp_path / "git")
         with pytest.raises(ChronosError):
             await fetcher.head(await fetcher.checkout(RepositorySpec(url=f"http://{remote}/a")))
