@@ -139,9 +139,7 @@ async def test_apprise_is_checked_at_each_redirect_and_address(client, server):
     assert (server.requests, other.connections) == (["POST /in"], 0)
 
 
-async def test_a_connection_obeys_its_namespace_except_in_infrastructure(
-    door, client, server, tmp_path
-):
+async def test_only_infrastructure_ignores_a_connections_namespace(door, client, server, tmp_path):
     url = f"http://localhost:{server.server_port}"
     await create(client, "connections", namespace="alpha", name="c", url=url)
     await create(client, "clusters", name="other", connection="alpha/c")
