@@ -26,7 +26,14 @@ async def watching(door: Door, client: Any, pattern: Path) -> NewFiles:
     assert (await client.post("/api/v1/jobs", json=job)).is_success
     trigger = {"name": "t", "job": "import", "files": str(pattern)}
     assert (await client.post("/api/v1/triggers", json=trigger)).is_success
+    wait_for_file_clock()
     return again(door, pattern.parent)
+
+
+def wait_for_file_clock():
+    """File times lag by up to a kernel tick, so a new file could seem older than its trigger."""
+    now_ns, coarse_clock = time.time_ns(), 5  # CLOCK_REALTIME_COARSE
+    wait_for(lambda: time.clock_gettime_ns(coarse_clock) > now_ns)
 
 
 def again(door: Door, folder: Path) -> NewFiles:
@@ -161,10 +168,9 @@ async def test_a_folder_of_one_namespace_is_hidden_from_the_others(tmp_path):
             }
             saved = await client.post("/api/v1/triggers", json=trigger)
             assert saved.json()["data"]["unwatched"] is is_unwatched
-        later = time.time() + 60
+        wait_for_file_clock()
         for path in (inbox / "alpha" / "private.csv", inbox / "public" / "shared.csv"):
             path.touch()
-            os.utime(path, (later, later))
         (inbox / "public" / "link.csv").symlink_to(inbox / "alpha" / "private.csv")
         folders = WatchedFolders([inbox], {"alpha": [inbox / "alpha"]})
         watcher = NewFiles(
