@@ -13,7 +13,7 @@ from tests.budgets.counts import DETAILS, measure, per_fire
 
 BUDGETS = {
     "calls per fire": 196,
-    "empty node: own modules": 1171,
+    "empty node: own modules": 1173,
     "empty node: libraries": 52,
     "empty node: library modules": 955,
     "chronosctl job list: own modules": 158,

@@ -14,11 +14,13 @@ import logging
 import random
 from collections.abc import Iterator
 from typing import Any
+from uuid import UUID
 
 import structlog
 
 import app.operate.registration
 import engine.raft.leadership
+from app.gate import jobs as job_writes
 from app.leases import desk
 from app.worker import program
 from engine.core.ids import Instant
@@ -297,9 +299,11 @@ def _alone(rng: random.Random) -> Iterator[None]:
     for module in modules:
         module.new_request_id = lambda: f"req_{draw}_{next(fresh)}"
     salt, origin.new_salt = origin.new_salt, lambda: f"{next(fresh):032x}"
+    ping_key, job_writes.new_ping_key = job_writes.new_ping_key, lambda: str(UUID(int=next(fresh)))
     try:
         yield
     finally:
+        job_writes.new_ping_key = ping_key
         for module, known in zip(modules, before, strict=True):
             module.new_request_id = known
         origin.new_salt = salt

@@ -19,6 +19,7 @@ from app.operate.new_files import NewFiles
 from app.operate.watched_folders import WatchedFolders
 from engine.model.execution import Status
 from engine.scheduler import events as event_runs
+from engine.scheduler import inputs
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.door import open_door
 from tests.kit.item_failures import REASON, Injector
@@ -110,7 +111,7 @@ async def test_an_oversized_internal_event_does_not_block_its_batch(node):
 async def test_an_event_run_that_cannot_be_prepared_fails_with_the_cause(node, injector):
     door, client = node
     await made(client, "triggers", TRIGGER)
-    injector.fail(event_runs, "with_values", lambda _, known: known["event"]["id"] == "bad")
+    injector.fail(inputs, "with_values", lambda _, known: known["event"]["id"] == "bad")
     sent = await send(client, [ORDER | {"id": name} for name in NAMES])
     bad, good = (event["results"][0]["execution_id"] for event in sent)
     view = door.store.view
