@@ -103,6 +103,7 @@ class Executions:
         checkpoint: Checkpoint,
         inputs: Mapping[str, Any],
         *,
+        overrides: Mapping[str, Any] | None = None,
         force: bool,
         actor: str,
         request_id: str,
@@ -111,7 +112,8 @@ class Executions:
 
         Args:
             checkpoint: the finished run, and the work that is not repeated.
-            inputs: of the new run.
+            inputs: of the finished run.
+            overrides: the inputs that the caller changes.
             force: whether to resume a run that was resumed before.
             actor: who asks.
             request_id: of the intention.
@@ -132,6 +134,10 @@ class Executions:
             replay_of=run,
             version=self._tried(job),
         )
+        if overrides:
+            fresh = structs.replace(command, replay_of="")
+            self._proposer.check(given(fresh, job, overrides), actor)
+            inputs = {**inputs, **overrides}
         if self._level.has_checkpoints or checkpoint.entries or checkpoint.sub_runs:
             command = structs.replace(command, checkpoint=checkpoint, force=force)
         else:

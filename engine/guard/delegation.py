@@ -12,11 +12,11 @@ from typing import Any, Final
 
 from engine.guard.need import Known, Need, of_target
 from engine.model.inputs import takes_values
-from engine.model.job import JobSpec
+from engine.model.job import Job, JobSpec
 from engine.model.job_references import job_started_by
 from engine.model.kinds import KINDS, Kind
 from engine.model.resource import REPOSITORY, Resource
-from engine.model.workflow import job_run_by
+from engine.model.workflow import graph_of, job_run_by
 
 OWNED_KINDS: Final = frozenset(
     {"channel", "experiment", REPOSITORY, "rule", "scaler", "subscription", "trigger"}
@@ -32,7 +32,14 @@ def job_delegations(spec: JobSpec, known: Known) -> Iterator[Need]:
     """The delegated permissions of a job or workflow."""
     yield from _crossing(spec, of_target(spec))
     for ref in _jobs_given_inputs(spec):
-        yield from _input_needs(ref, known)
+        yield from _input_needs(ref, known, set())
+
+
+def workflow_input_needs(workflow: Job, inputs: Mapping[str, Any], known: Known) -> Iterator[Need]:
+    """What starting a workflow with inputs other than its defaults needs."""
+    defaults = graph_of(workflow).workflow.inputs
+    if any(value != defaults.get(name) for name, value in inputs.items()):
+        yield from _value_needs(workflow.spec, known, {workflow.id})
 
 
 def is_job_takeover(spec: JobSpec, before: JobSpec | None = None) -> bool:
@@ -58,8 +65,8 @@ def action_needs(kind: Kind, namespace: str, body: Mapping[str, Any]) -> Iterato
 def resource_delegations(resource: Resource, known: Known) -> Iterator[Need]:
     """The delegated permissions of a resource."""
     yield from _fixed_delegations(resource)
-    if ref := job_started_by(resource):
-        yield from _input_needs(ref, known)
+    if (ref := job_started_by(resource)) and _takes_events(known.job(ref)):
+        yield from _input_needs(ref, known, set())
 
 
 def is_resource_takeover(resource: Resource, before: Resource | None = None) -> bool:
@@ -93,13 +100,29 @@ def _jobs_given_inputs(spec: JobSpec) -> Iterator[str]:
                 yield ref
 
 
-def _input_needs(ref: str, known: Known) -> Iterator[Need]:
-    """What a manual trigger with inputs would need, for each version of a job that is in use."""
+def _input_needs(ref: str, known: Known, visited: set[str]) -> Iterator[Need]:
+    """What passing inputs to a job needs, for each of its versions that is in use."""
     job = known.job(ref)
-    if job is not None:
+    if job is not None and job.id not in visited:
+        visited.add(job.id)
         for spec in (job.spec, known.asked(job).spec):
-            if not spec.is_workflow and takes_values(spec):
-                yield from of_target(spec)
+            yield from _value_needs(spec, known, visited)
+
+
+def _value_needs(spec: JobSpec, known: Known, visited: set[str]) -> Iterator[Need]:
+    """The needs of each request that can receive a value. In a workflow, any expression may."""
+    for request in spec.parts:
+        if takes_values(request):
+            yield from of_target(request)
+    for ref in _jobs_given_inputs(spec):
+        yield from _input_needs(ref, known, visited)
+
+
+def _takes_events(job: Job | None) -> bool:
+    """Whether a job can receive values from a trigger. A workflow has to declare them as inputs."""
+    if job is None or not job.spec.is_workflow:
+        return True
+    return not {"event", "events"}.isdisjoint(graph_of(job).workflow.inputs)
 
 
 def _fixed_delegations(resource: Resource) -> Iterator[Need]:

@@ -254,7 +254,12 @@ async def restart_workflow_run(request: Request, ref: str, run: str, key: Key) -
         hint = "set force (--force in chronosctl) to resume it anyway"
         raise Refused("CONFLICT", message, (Problem("force", risks[-1], hint),))
     fresh = await services.gate.executions.restart(
-        plan.checkpoint, plan.inputs | inputs, force=force, actor=actor_of(request), request_id=key
+        plan.checkpoint,
+        plan.inputs,
+        overrides=inputs,
+        force=force,
+        actor=actor_of(request),
+        request_id=key,
     )
     return answer(await _run(services, job, fresh.id), 202, _place(job, fresh.id))
 

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 from msgspec import field
 
 from engine.core.ids import ExecutionId, Instant, JobId
+from engine.guard.delegation import workflow_input_needs
 from engine.guard.need import Known, Need, of_target, on_job
 from engine.model.change import changed
 from engine.model.checkpoint import Checkpoint
@@ -61,6 +62,9 @@ class TriggerJob(Command, frozen=True, kw_only=True):
         yield from on_job("execution:replay" if self.replay_of else "job:trigger", job)
         if self.change and job is not None:
             yield from of_target(changed(job, self.change).spec)
+        # A resumed run repeats inputs that were checked when they were given.
+        if self.inputs and not self.replay_of and job is not None and job.spec.is_workflow:
+            yield from workflow_input_needs(known.asked(job, self.version), self.inputs, known)
 
 
 class CancelExecution(Command, frozen=True, kw_only=True):

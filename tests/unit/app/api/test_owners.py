@@ -366,6 +366,22 @@ async def test_passing_inputs_needs_the_permissions_of_a_manual_run(teams, plura
     await teams.post(plural, document | {"name": "y"}, by="ann")
 
 
+async def test_the_inputs_of_a_workflow_need_the_permissions_of_the_steps_that_take_them(teams):
+    request = {"url": URL, "body": "${{ inputs.path }} ${secret:token}"}
+    common = {"namespace": "beta", "inputs": {"path": "orders"}, "concurrency": "allow"}
+    call = {"type": "sub_workflow", "config": {"workflow": "inner", "inputs": {"path": "x"}}}
+    nodes = {"inner": {"type": "http", "config": request}, "outer": call}
+    for name, node in nodes.items():
+        await teams.post("workflows", common | {"name": name, "nodes": {"a": node}})
+        path = f"workflows/beta/{name}/trigger"
+        refused = await teams.call("POST", path, {"inputs": {"path": "admin"}}, by="dev")
+        assert refused.status_code == 403
+        assert "secret:use" in refused.text
+        await teams.post(path, {"inputs": {"path": "admin"}}, by="ann")
+        await teams.post(path, {"inputs": {"path": "orders"}}, by="dev")
+    await teams.post("triggers", {"name": "x", "namespace": "beta", "job": "outer"}, by="dev")
+
+
 NO_ADMIN_PATH = {
     "name": "no-admin",
     "type": "job",
