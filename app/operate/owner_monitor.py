@@ -85,34 +85,35 @@ class OwnerMonitor:
 
     def _unrecorded(self) -> Iterator[Review]:
         """The jobs and resources that earlier releases stored without the owner that they need."""
-        recorded, unowned = self._view.ownerships(), Ownership(owner="")
+        recorded = self._view.ownerships()
         for job in self._view.jobs():
             if job.id not in recorded:
                 with contained("job", job.id):
                     if is_job_takeover(job.spec):
-                        yield Review(job.id, None, unowned)
+                        yield self._unowned(job.id, job.updated_by)
         for resource in self._view.resources():
             if resource.key not in recorded:
                 with contained("resource", resource.key):
                     if is_resource_takeover(resource):
-                        yield Review(resource.key, None, unowned)
+                        yield self._unowned(resource.key, resource.updated_by)
+
+    def _unowned(self, key: str, editor: str) -> Review:
+        return Review(key, None, Ownership(owner="", by=behind(self._view, editor)))
 
     def _changes(self, owners: Owners) -> Iterator[Review]:
         for key, known in self._view.ownerships().items():
             with contained("owner", key):
-                if known.owner:
-                    current = Ownership(owner=known.owner, missing=owners.missing(known.owner, key))
-                else:
-                    current = Ownership(owner=self._adopter(owners, key))
+                current = self._reviewed(owners, key, known)
                 if current != known:
                     log.info(
                         "ownership changed", key=key, owner=current.owner, missing=current.missing
                     )
                     yield Review(key, known, current)
 
-    def _adopter(self, owners: Owners, key: str) -> str:
-        """The last editor, if they have the permissions. An upgrade must not stop anything."""
-        stored = self._view.resource(key) or self._view.job(key)
-        editor = behind(self._view, stored.updated_by) if stored else ""
-        is_needed = editor and self._view.delegations(key)
-        return editor if is_needed and not owners.missing(editor, key) else ""
+    def _reviewed(self, owners: Owners, key: str, known: Ownership) -> Ownership:
+        if known.owner:
+            return Ownership(owner=known.owner, missing=owners.missing(known.owner, key))
+        # An upgrade must not stop anything, so an editor who lacks a permission is not the owner.
+        if known.by and self._view.delegations(key) and not owners.missing(known.by, key):
+            return Ownership(owner=known.by)
+        return known

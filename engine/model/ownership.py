@@ -15,12 +15,14 @@ SUSPENSION_ALARM: Final = "resources are suspended because their owners lack per
 class Ownership(Record, frozen=True, kw_only=True):
     """Whose permissions a job or resource uses.
 
-    `owner` is empty for one that an earlier release stored and that no owner was found for.
+    `owner` is empty for one that an earlier release stored and that no owner was found for; `by`
+    is then its last editor before the upgrade, who may still become the owner.
     `missing` describes a permission that the owner lacks, and is empty unless it is suspended.
     """
 
     owner: str
     missing: str = ""
+    by: str = ""
 
     @property
     def suspension(self) -> str:

@@ -308,6 +308,8 @@ async def test_what_an_earlier_release_stored_keeps_running_and_is_adopted_if_po
     await teams.set_role("bob", None)
     assert await teams.owners() == {"job/beta/x": "ann", "trigger/beta/x": ""}
     assert not teams.view.suspensions()
+    await teams.ok("PATCH", "triggers/beta/x", {"description": "reviewed"}, by="ann")
+    await teams.monitor.review()
     await teams.set_role("ann", None)
     assert list(teams.view.suspensions()) == [teams.view.job("beta/x").id]
 
