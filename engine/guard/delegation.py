@@ -76,6 +76,12 @@ def is_resource_takeover(resource: Resource, before: Resource | None = None) -> 
     return bool(job_started_by(resource)) or any(_fixed_delegations(resource))
 
 
+def only_disables(resource: Resource, before: Resource | None) -> bool:
+    """Whether an edit leaves a resource disabled, and changes nothing about what it would do."""
+    is_disabled = not resource.body.get("enabled", True)
+    return is_disabled and before is not None and not _acts_differently(resource, before)
+
+
 def describe(need: Need) -> str:
     """A permission and where it applies.
 

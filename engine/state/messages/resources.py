@@ -8,7 +8,12 @@ from typing import Any, Final
 from msgspec import field
 
 from engine.core.value import Record
-from engine.guard.delegation import action_needs, is_resource_takeover, resource_delegations
+from engine.guard.delegation import (
+    action_needs,
+    is_resource_takeover,
+    only_disables,
+    resource_delegations,
+)
 from engine.guard.giving import Gift, gifts
 from engine.guard.need import Known, Need
 from engine.model.job import Document
@@ -91,8 +96,10 @@ class ApplyResources(Command, frozen=True, kw_only=True):
             verb = "update" if stored else "create"
             owner = _owner(kind, draft, stored)
             yield Need(kind.permission(verb), draft.namespace, author=author, owner=owner)
-            yield from action_needs(kind, draft.namespace, draft.body)
-            if is_resource_takeover(resource := draft.as_resource(), stored):
+            resource = draft.as_resource()
+            if not only_disables(resource, stored):
+                yield from action_needs(kind, draft.namespace, draft.body)
+            if is_resource_takeover(resource, stored):
                 yield from resource_delegations(resource, known)
             for ref in draft.refs:
                 other, place, _ = ref.split("/")

@@ -260,6 +260,14 @@ async def test_a_teammate_can_edit_a_job_that_depends_on_a_namespace_they_cannot
     assert await teams.owners() == {"job/beta/x": "ann"}
 
 
+async def test_a_teammate_can_disable_a_subscription_but_not_enable_or_redirect_it(teams):
+    await teams.post("subscriptions", SUBSCRIPTION, by="ann")
+    path = "subscriptions/beta/x"
+    await teams.ok("PATCH", path, {"enabled": False}, by="dev")
+    for changes in ({"enabled": True}, {"url": f"{URL}/dev"}):
+        assert (await teams.call("PATCH", path, changes, by="dev")).status_code == 403
+
+
 async def test_the_list_shows_only_what_the_caller_may_see(teams):
     await teams.post("triggers", {"name": "y", "namespace": "alpha", "job": "beta/z"}, by="ann")
     await teams.post("triggers", TRIGGER, by="ann")
