@@ -48,6 +48,10 @@ class Owners:
         needs = self._view.delegations(key)
         return next((describe(need) for need in needs if not access.permits(need)), "")
 
+    def exists(self, owner: str) -> bool:
+        """Whether a name is that of a user, or of a key or repository that is in force."""
+        return self._access(owner) is not _NO_ACCESS
+
     def _access(self, owner: str) -> Access:
         if not self.is_enforced or owner in self._trusted or owner.startswith(_TRUSTED_PREFIXES):
             return FULL

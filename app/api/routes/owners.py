@@ -57,6 +57,9 @@ async def transfer_ownership(request: Request, key: Key) -> Response:
     owner = document.get("to")
     if not owner or not isinstance(owner, str):
         raise invalid("to", "must name the new owner", "a user, key:NAME or client:NAME")
+    if not services.owners.exists(owner):
+        hint = "a user, a valid key as key:NAME, a key of auth.keys by its name, or client:NAME"
+        raise not_found("owner", owner, hint)
     entries = await run_in_threadpool(_entries, request)
     is_repeated = services.gate.proposer.accepted(key) is not None
     keys = [] if is_repeated else _selected(entries, document)

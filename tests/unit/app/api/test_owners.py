@@ -226,7 +226,7 @@ async def test_a_transfer_needs_an_administrator_and_a_permitted_owner(teams):
     for body, caller, status in (
         ({"from": "ann", "to": "bob"}, "bob", 403),
         ({"from": "ann", "to": "dev"}, "root", 409),
-        ({"from": "ann", "to": "nobody"}, "root", 409),
+        ({"from": "ann", "to": "nobody"}, "root", 404),
         ({"from": "anne", "to": "bob"}, "root", 404),
         ({"resources": ["job/beta/y"], "to": "bob"}, "root", 404),
         ({"to": "bob"}, "root", 400),
