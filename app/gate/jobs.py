@@ -163,9 +163,8 @@ class Jobs:
             # What the node does by itself, such as to balance, is no new text either.
             before = job if is_kept or not isinstance(actor, Caller) else None
             self._policies.check_jobs([(spec, enabled)], before)
-            is_new_text = before is None or not (is_kept or spec.calls_like(job.spec))
-            if is_new_text and shared is None:
-                check_request(spec)
+            if shared is None and not is_kept:
+                check_request(spec, job.spec)
             if before is None:
                 await asyncio.to_thread(self._check, [(spec, enabled)])
 

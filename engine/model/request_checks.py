@@ -26,25 +26,32 @@ _HINT: Final = (
 )
 
 
-def check_request(spec: JobSpec) -> None:
+def check_request(spec: JobSpec, stored: JobSpec | None = None) -> None:
     """Check the request of a job, or those of a workflow's steps.
+
+    Problems that the `stored` version has too are accepted, so that it can still be edited.
 
     Raises:
         InvalidDocument: a reference is malformed, or an expression is unsafe.
     """
+    if problems := _problems(spec):
+        known = _problems(stored) if stored else []
+        if new := [problem for problem in problems if problem not in known]:
+            raise InvalidDocument(new)
+
+
+def _problems(spec: JobSpec) -> list[Problem]:
     if spec.is_workflow:
         requests = {
             f"dispatch.workflow.nodes.{name}.config": step for name, step in spec.steps.items()
         }
     else:
         requests = {"webhook" if spec.target is None else f"dispatch.{spec.protocol}": spec}
-    problems = [
+    return [
         replace(problem, field=f"{path}.{problem.field}")
         for path, request in requests.items()
         for problem in (*malformed_references(request), *unsafe_expressions(request))
     ]
-    if problems:
-        raise InvalidDocument(problems)
 
 
 def malformed_references(spec: JobSpec) -> Iterator[Problem]:

@@ -206,7 +206,7 @@ async def test_scripts_keep_their_own_syntax(client: httpx.AsyncClient) -> None:
         await made(client, "jobs", document | {"name": f"j{index}"})
 
 
-async def test_a_stored_job_opens_and_is_checked_when_it_is_edited(
+async def test_a_stored_job_opens_and_only_its_new_text_is_checked(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await made(client, "vaults", VAULT)
@@ -222,12 +222,12 @@ async def test_a_stored_job_opens_and_is_checked_when_it_is_edited(
     for change, status in (({"timeout": "5s"}, 200), ({"body": "${secret:c d}"}, 400)):
         response = await client.post(replay, json={"change": change}, params={"dry_run": True})
         assert response.status_code == status, response.text
-    assert (
-        await client.patch("/api/v1/jobs/default/a", json={"description": "x"})
-    ).status_code == 400
-    assert (
-        await client.patch("/api/v1/jobs/default/a", json={"webhook": {"body": "b"}})
-    ).is_success
+    for changes, status in (
+        ({"description": "x"}, 200),
+        ({"webhook": {"body": "${secret:c d}"}}, 400),
+        ({"webhook": {"body": "b"}}, 200),
+    ):
+        assert (await client.patch("/api/v1/jobs/default/a", json=changes)).status_code == status
     saved = door.store.view.job("job_a")
     assert saved is not None
     assert saved.spec.secrets == (f"sm/{RDS}#password",)
