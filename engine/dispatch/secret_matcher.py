@@ -125,6 +125,9 @@ def _plain_forms(secret: str) -> set[str]:
     forms = {
         secret,
         secret.encode(errors="replace").decode("latin-1"),  # as HTTP headers are read
+        # As shells write it in single quotes, for `set -x` or `export -p`.
+        secret.replace("'", "'\\''"),
+        re.sub("'+", lambda quotes: f"'\"{quotes[0]}\"'", secret),
         # Recorded steps have been redacted by field name already, which may alter the secret.
         redacted_body(secret),
         redacted_url(secret),

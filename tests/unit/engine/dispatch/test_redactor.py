@@ -159,3 +159,8 @@ def test_the_traceback_of_a_protocol_is_logged_without_secrets():
     with capture_logs() as events:
         log_protocol_failure(request("a", "http"), ValueError(f"bad: {PASSWORD!r}"), [PASSWORD])
     assert events[0]["exception"] == "ValueError: bad: '***'"
+
+
+@pytest.mark.parametrize("quoted", ["'Tr0ub'\\''ador-zq81kd'", "'Tr0ub'\"'\"'ador-zq81kd'"])
+def test_a_secret_that_a_shell_has_quoted_is_masked(quoted):
+    assert redact(f"+ test -n {quoted}\n", ["Tr0ub'ador-zq81kd"]) == "+ test -n '***'\n"
