@@ -131,10 +131,10 @@ class _Walk:
         if isinstance(kind, str):
             if kind.endswith("_NODE") and kind not in NODES:
                 raise refuse(f"holds a {kind.removesuffix('_NODE').replace('_', ' ').lower()}")
+            if kind == "SHOW_REF":
+                raise refuse("is not a SELECT; DESCRIBE, SHOW and SUMMARIZE are not supported")
             if "sample" in node and "alias" in node and kind not in REFERENCES:
                 raise refuse(f"reads from a {kind.replace('_', ' ').lower()}")
-            if kind == "SHOW_REF":
-                raise refuse("is not a SELECT")
             if kind == "BASE_TABLE":
                 self._judge_table(node, ctes)
             if kind == "TABLE_FUNCTION":
