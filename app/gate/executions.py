@@ -11,7 +11,7 @@ from msgspec import structs
 from app.gate.level import ClusterLevel
 from app.gate.policies import Policies
 from app.gate.proposer import Proposer
-from app.gate.refused import Refused, known_job
+from app.gate.refused import Refused, known_job, values_not_stored
 from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, requested_execution_id
@@ -20,7 +20,7 @@ from engine.model.change_document import parse_change
 from engine.model.checkpoint import Checkpoint
 from engine.model.execution import Execution, Status, Trigger
 from engine.model.expression import Faulty
-from engine.model.inputs import with_values
+from engine.model.inputs import lacks_values, with_values
 from engine.model.job import Job
 from engine.model.reader import one_of
 from engine.model.resource import key_of
@@ -189,6 +189,9 @@ class Executions:
             version=self._tried(job),
             change=None if change is None else parse_change(change, job),
         )
+        trigger = open_one.trigger if open_one else (known or {})["trigger"]
+        if lacks_values(changed(job, command.change).spec, trigger):
+            raise values_not_stored(job)
         return await self._start(command, actor, request_id)
 
     async def cancel(self, execution_id: str, *, actor: str, request_id: str) -> None:

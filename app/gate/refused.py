@@ -58,6 +58,13 @@ def suspended(name: str, reason: str) -> Refused:
     return Refused("CONFLICT", f"{name} is {reason}", (Problem("owner", reason, hint),))
 
 
+def values_not_stored(job: Job) -> Refused:
+    """The refusal to repeat a run whose request was filled in with inputs or an event."""
+    reason = f"{job.name} takes values from inputs or events, and a replay does not have them"
+    hint = "trigger it with inputs, send the event with a new id, or replay it with a change"
+    return Refused("CONFLICT", reason, (Problem("change", reason, hint),))
+
+
 def _for_want_of(need: Need, refusal: Refused) -> Refused:
     refusal.need = need
     return refusal

@@ -18,7 +18,7 @@ from pydantic import ValidationError
 from engine.core.errors import Problem
 from engine.model.asked import PLACE
 from engine.model.checked import problem_of
-from engine.model.execution import Change
+from engine.model.execution import Change, Trigger
 from engine.model.expression import (
     EXPRESSION,
     Faulty,
@@ -47,6 +47,15 @@ CODE: Final = {"run": "env, and use it as a variable", "statement": "parameters"
 def takes_values(spec: JobSpec) -> bool:
     """Whether a job's request has expressions."""
     return any(MARK in text for _, text in _texts(spec))
+
+
+def lacks_values(spec: JobSpec, trigger: str) -> bool:
+    """Whether repeating a run that had this trigger would send expressions instead of values.
+
+    A scheduled run has no values, and sends the same text again.
+    """
+    had_none = trigger in (Trigger.SCHEDULE, Trigger.BACKFILL)
+    return not had_none and not spec.is_workflow and takes_values(spec)
 
 
 def misplaced(spec: JobSpec) -> Iterator[Problem]:

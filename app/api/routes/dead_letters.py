@@ -18,11 +18,13 @@ from app.api.routing import ApiRouter, needs
 from app.api.schemas.dead_letters import DeadLetters, RedriveRequest, Redrives
 from app.api.schemas.dead_letters import Redrive as RedriveShape
 from app.api.schemas.envelope import Envelope, documents, takes
+from app.gate.refused import values_not_stored
 from app.services import Services
 from app.workbench.dead_letters import Letter, find_letters, within_a_week
 from engine.core.clock import rfc3339
 from engine.core.errors import Problem
 from engine.core.ids import redrive_id
+from engine.model.inputs import lacks_values
 from engine.model.job import Document
 from engine.model.redrive import Redrive
 from engine.model.redrive_document import MINUTE_US, Chosen, parse_redrive, redrive_document
@@ -92,6 +94,12 @@ async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Re
         raise Refusal(
             "NOT_FOUND", reason, [Problem("executions", reason, "GET /api/v1/dead-letters")]
         )
+    found = letters
+    letters = [letter for letter in found if not lacks_values(letter.job.spec, letter.run.trigger)]
+    if not letters:
+        raise values_not_stored(found[0].job)
+    left_out = len(found) - len(letters)
+    warning = f"{left_out:,} left out, as they need inputs or an event" if left_out else ""
     redrive = Redrive(
         id="" if dry_run else identity,
         # The oldest first, as they were meant.
@@ -99,7 +107,7 @@ async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Re
         namespaces=tuple(sorted({letter.job.namespace for letter in letters})),
         total=len(letters),
         every_us=MINUTE_US // wanted.per_minute,
-        note=wanted.note,
+        note="; ".join(filter(None, (wanted.note, warning))),
         by=actor,
     )
     if dry_run:

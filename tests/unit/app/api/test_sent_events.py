@@ -11,6 +11,7 @@ import pytest
 
 from app.gate import events
 from app.operate.own_events import OwnEvents
+from engine.model.execution import AttemptOutcome
 from engine.scheduler.events import DueBatches, ready
 from engine.state.messages.events import StartBatches
 from tests.kit.door import Door
@@ -247,3 +248,27 @@ async def test_the_nesting_of_an_event_is_limited(shop, headers):
     assert (await post(5000)).status_code == 400
     assert (await post(248)).status_code == 202
     assert (await shop.get("/api/v1/triggers/paid/-/events")).json()["data"]["total"] == 1
+
+
+async def test_a_run_is_not_repeated_without_the_values_of_its_event(client, door):
+    once = {"retry_policy": {"max_attempts": 1}}
+    await made(client, "jobs", JOB | once)
+    await made(client, "triggers", TRIGGER)
+    await made(
+        client, "jobs", JOB | once | {"name": "plain", "webhook": {"url": "http://127.0.0.1:9"}}
+    )
+    (sent,) = await send(client, ORDER)
+    start(door)
+    run = sent["results"][0]["execution_id"]
+    for failed in (run, (await made(client, "jobs/default/plain/trigger", {}))["id"]):
+        door.begin(failed)
+        door.finish(failed, AttemptOutcome.FAILED)
+    assert door.history.wait_for(door.store.index, 60)
+
+    refused = await client.post(f"/api/v1/executions/{run}/replay")
+    assert (refused.status_code, "a replay does not have them" in refused.text) == (409, True)
+    assert (await client.post("/api/v1/redrives", json={"executions": [run]})).status_code == 409
+    redrive = await made(client, "redrives", {"namespace": "default"})
+    assert (redrive["total"], redrive["note"][:10]) == (1, "1 left out")
+    change = {"url": "http://127.0.0.1:9/orders/7", "body": "{}"}
+    await made(client, f"executions/{run}/replay", {"change": change})
