@@ -113,7 +113,7 @@ class WorkerDesk:
             Refused: there is no such worker, or another process is it by now.
             ChronosError: there is no leader.
         """
-        self._note(name)
+        self._note(name, actor)
         arrived_us = self._clock.monotonic_us()
         if renewed := await self._renew(name, asked):
             return renewed
@@ -231,7 +231,7 @@ class WorkerDesk:
         Raises:
             ChronosError: there is no leader; all of it is to be sent again.
         """
-        self._note(name)
+        self._note(name, actor)
         results = self._results(name, told)
         if len(results) < len(told.ended):  # another node may have given them out a moment ago
             await self._proposer.barrier()
@@ -323,8 +323,14 @@ class WorkerDesk:
 
     # ---- who is there ------------------------------------------------------------------------
 
-    def _note(self, name: str) -> None:
-        """Have the log hear of a worker, together with others, within some seconds."""
+    def _note(self, name: str, actor: str) -> None:
+        """Record within a few seconds that a worker is alive, if the caller registered it.
+
+        Otherwise another team's key could keep a dead worker's runs from being reassigned.
+        """
+        worker = self._view.worker(name)
+        if worker is None or worker.by != actor:
+            return
         self._heard.add(name)
         if self._noting is None:
             self._noting = asyncio.create_task(self._tell())

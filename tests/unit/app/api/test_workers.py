@@ -13,6 +13,7 @@ from engine.state.messages.cluster import Barrier
 from engine.state.messages.workers import EndLeases, NoteWorkers
 from engine.state.workers import SILENCE_US
 from tests.kit.access import bearer, give_key, guarded
+from tests.kit.cluster import wait_for
 from tests.kit.door import Door, open_door
 
 ROOT = {"Authorization": "Bearer an-administrator's-key"}
@@ -196,6 +197,19 @@ async def test_a_key_takes_runs_of_its_own_namespaces(tmp_path: Path) -> None:
         assert (await client.post(f"{W1}/claim", json={}, headers=reader)).status_code == 403
         assert blue != red
         assert bearer("x")
+
+
+async def test_another_key_cannot_keep_a_worker_alive(tmp_path: Path) -> None:
+    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+        red, blue = [await give_key(client, name, ["worker"], name) for name in ("red", "blue")]
+        await join(client, headers=red)
+        await join(client, "/api/v1/workers/w2", headers=blue)
+        view = door.store.view
+        before = [view.worker(name).heard_us for name in ("w1", "w2")]
+        for name in ("w1", "w2"):
+            await client.post(f"/api/v1/workers/{name}/report", json={}, headers=blue)
+        await asyncio.to_thread(wait_for, lambda: view.worker("w2").heard_us > before[1])
+        assert view.worker("w1").heard_us == before[0]
 
 
 async def test_runs_that_wait_in_vain_are_shown(door: Door, client: httpx.AsyncClient) -> None:
