@@ -106,7 +106,10 @@ class OwnerMonitor:
                 current = self._reviewed(owners, key, known)
                 if current != known:
                     log.info(
-                        "ownership changed", key=key, owner=current.owner, missing=current.missing
+                        "ownership changed",
+                        resource=key,
+                        owner=current.owner,
+                        missing=current.missing,
                     )
                     yield Review(key, known, current)
 
