@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -40,6 +41,7 @@ from engine.core.clock import Clock, rfc3339
 from engine.core.version import LEVEL, VERSION
 from engine.dispatch.outbox import Outbox
 from engine.dispatch.worker import Worker
+from engine.guard.places import EVERYWHERE, Places
 from engine.history.store import History
 from engine.raft.leadership import Leadership
 from engine.raft.pysync.node import RaftNode
@@ -84,8 +86,8 @@ class Control:
     scalers: Telling
     traces: TraceExporter | None = None
 
-    def status(self) -> dict[str, Any]:
-        """The answer of `GET /api/v1/cluster/status`, all but the counts of jobs."""
+    def status(self, namespaces: Places = EVERYWHERE) -> dict[str, Any]:
+        """As in `NodeControl`, without the counts of jobs."""
         cluster = self.config.cluster
         address, peers = cluster.raft.address, cluster.raft.peers
         known = describe(
@@ -124,18 +126,13 @@ class Control:
                 *silent_worker_alarms(self.view),
                 *suspension_alarms(self.view),
                 *self.keyring.alarms(cluster.node_id),
-                *wait_alarms(self.view, self.clock.now_us(), self.config.scheduler.wait_alarm_us),
                 *self.audit_keeper.alarms(),
-                *self.sources.alarms(),
-                *self.fleet.alarms(),
                 *region_alarms(self.view, self.scheduler.regions.peer),
                 *repository_alarms(self.view),
-                *self.pull_plans.alarms(),
                 *self.disturbed.alarms(),
-                *failing(self.view, self.view.now_us),
                 *backup_alarms(self.view, self.clock.now_us(), self.uptime_s()),
-                *self.history.elsewhere.alarms(),
                 *(self.traces.alarms() if self.traces else ()),
+                *self._restricted_alarms(namespaces),
             ],
             "traces": self.traces
             and {"to": self.traces.url, "sent": self.traces.sent, "dropped": self.traces.dropped},
@@ -147,6 +144,17 @@ class Control:
                 for at, step_us in self.scheduler.steps
             ],
         }
+
+    def _restricted_alarms(self, namespaces: Places) -> Iterator[str]:
+        """The alarms that name a team's jobs or resources, or quote another server's error."""
+        limit_us = self.config.scheduler.wait_alarm_us
+        yield from wait_alarms(self.view, self.clock.now_us(), limit_us, namespaces)
+        yield from self.sources.alarms(namespaces)
+        yield from failing(self.view, self.view.now_us, namespaces)
+        if namespaces.is_everywhere:
+            yield from self.fleet.alarms()
+            yield from self.pull_plans.alarms()
+            yield from self.history.elsewhere.alarms()
 
     def ailment(self) -> Ailment | None:
         """What keeps this node from serving; without a leader it can neither write nor promise."""

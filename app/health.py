@@ -13,6 +13,7 @@ from typing import Any, Final
 from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
 from engine.core.ids import Instant
+from engine.guard.places import EVERYWHERE, Places
 from engine.history.store import History
 from engine.model.ownership import SUSPENSION_ALARM
 from engine.raft.pysync.disk import NO_DESCRIPTOR
@@ -143,9 +144,11 @@ def silent_worker_alarms(view: View) -> Iterator[str]:
         )
 
 
-def wait_alarms(view: View, now_us: Instant, limit_us: int) -> Iterator[str]:
+def wait_alarms(
+    view: View, now_us: Instant, limit_us: int, namespaces: Places = EVERYWHERE
+) -> Iterator[str]:
     """An alarm for each semaphore, quota or job that runs have waited for unusually long."""
-    waits = view.long_waits(now_us, limit_us) if limit_us else {}
+    waits = view.long_waits(now_us, limit_us, namespaces) if limit_us else {}
     for subject in sorted(waits)[:WAIT_ALARMS_MAX]:
         yield (
             f"runs wait unusually long for {subject}: {waits[subject]} waiting for more than "

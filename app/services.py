@@ -43,6 +43,7 @@ from engine.dispatch.commands.live import LiveOutput
 from engine.dispatch.egress import Egress
 from engine.dispatch.vaults.vaults import Vaults
 from engine.guard.access import FULL, Access
+from engine.guard.places import EVERYWHERE, Places
 from engine.history.audit_tree import AuditTree
 from engine.history.queries import Queries
 from engine.history.readable import Readable
@@ -65,8 +66,8 @@ class Reports(Protocol):
 class NodeControl(Protocol):
     """What a door may ask of the node as a whole."""
 
-    def status(self) -> dict[str, Any]:
-        """The answer of `GET /api/v1/cluster/status`."""
+    def status(self, namespaces: Places = EVERYWHERE) -> dict[str, Any]:
+        """The cluster status, with the alarms that a reader of these namespaces may see."""
         ...
 
     def ailment(self) -> Ailment | None:

@@ -10,6 +10,7 @@ from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from engine.core.clock import SECOND_US, Clock
+from engine.guard.places import EVERYWHERE, Places
 
 GRACE_US: Final = 30 * SECOND_US
 """So long a server may be away, as when it starts anew, before somebody should look."""
@@ -73,14 +74,16 @@ class SourceStates(Collector):
             for trigger in sorted({*read, *silent})
         ]
 
-    def alarms(self) -> Iterator[str]:
-        """What somebody should look at."""
+    def alarms(self, namespaces: Places = EVERYWHERE) -> Iterator[str]:
+        """The alarms for the triggers of these namespaces that fail or receive nothing."""
         now_us = self.clock.monotonic_us()
         for trigger, state in sorted(self.read.copy().items()):
-            if state.fault and now_us - state.failing_us >= GRACE_US:
+            is_failing = state.fault and now_us - state.failing_us >= GRACE_US
+            if is_failing and trigger.partition("/")[0] in namespaces:
                 yield f"the trigger {trigger} cannot read its source: {state.fault}"
         for trigger, since in sorted(self.silent.copy().items()):
-            yield f"no event came to the trigger {trigger} for {since}"
+            if trigger.partition("/")[0] in namespaces:
+                yield f"no event came to the trigger {trigger} for {since}"
 
     def collect(self) -> Iterator[Metric]:
         """A series for each."""

@@ -10,6 +10,7 @@ from prometheus_client.registry import Collector
 
 from engine.core.clock import SECOND_US, Clock
 from engine.core.ids import Instant
+from engine.guard.places import Places
 from engine.state.subscriptions import Delivered
 from engine.state.view import View
 
@@ -25,9 +26,11 @@ def served(view: View) -> Iterator[tuple[str, Delivered]]:
             yield f"{one.namespace}/{one.name}", known
 
 
-def failing(view: View, now: Instant) -> Iterator[str]:
-    """What somebody should look at."""
+def failing(view: View, now: Instant, namespaces: Places) -> Iterator[str]:
+    """The alarms for the subscriptions of these namespaces whose events cannot be delivered."""
     for name, known in served(view):
+        if name.partition("/")[0] not in namespaces:
+            continue
         if known.fault and known.waits_since_us and now - known.waits_since_us >= GRACE_US:
             yield f"events wait for the subscription {name}: {known.fault}"
 

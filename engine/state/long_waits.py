@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from engine.core.ids import Instant
+from engine.guard.places import EVERYWHERE, Places
 from engine.model.execution import Execution, Status
 from engine.model.job import Job
 from engine.model.workflow import graph_of
@@ -18,7 +19,9 @@ if TYPE_CHECKING:
     from engine.state.state import State
 
 
-def long_waits(state: State, now: Instant, limit_us: int) -> Counter[str]:
+def long_waits(
+    state: State, now: Instant, limit_us: int, namespaces: Places = EVERYWHERE
+) -> Counter[str]:
     """How many runs have waited longer than `limit_us`, by a description of what they wait for.
 
     Dependencies are meant for long waits, so those also get half of their own timeout.
@@ -29,6 +32,8 @@ def long_waits(state: State, now: Instant, limit_us: int) -> Counter[str]:
         return waits
     causes = _awaited_targets(state) if state.shares.lines else {}
     for execution in state.executions.values():
+        if not namespaces.is_everywhere and state.job_of(execution).namespace not in namespaces:
+            continue
         if execution.after:
             waits.update(_late_dependencies(state, execution, now, limit_us))
         elif execution.in_line and now - execution.due_us > limit_us:

@@ -634,10 +634,12 @@ class View:
         with self._lock:
             return find_deadlock(self._state)
 
-    def long_waits(self, now: Instant, limit_us: int) -> dict[str, int]:
-        """How many runs have waited longer than `limit_us`, by what they wait for."""
+    def long_waits(
+        self, now: Instant, limit_us: int, namespaces: Places = EVERYWHERE
+    ) -> dict[str, int]:
+        """How many runs of these namespaces have waited longer than `limit_us`, by cause."""
         with self._lock:
-            return long_waits(self._state, now, limit_us)
+            return long_waits(self._state, now, limit_us, namespaces)
 
     @property
     def has_queued_runs(self) -> bool:

@@ -306,7 +306,7 @@ class Door:
 
     # ---- NodeControl -------------------------------------------------------------------------
 
-    def status(self) -> dict[str, Any]:
+    def status(self, namespaces: object = None) -> dict[str, Any]:
         return {
             "node_id": "chronos-1",
             "version": VERSION,

@@ -24,6 +24,7 @@ from app.api.schemas.cluster import (
 from app.api.schemas.envelope import Envelope, documents, takes
 from app.gate.refused import Refused
 from engine.core.ids import part_of
+from engine.guard.caller import access_of
 
 router = ApiRouter(prefix="/api/v1/cluster", needs="admin:cluster", tags=["cluster"])
 
@@ -44,7 +45,7 @@ async def cluster_status(request: Request) -> Response:
         "pending": pending,
         "next_runs": [{"job_id": run["job_id"], "next_run": run["next_run"]} for run in runs],
     }
-    status |= services.node.status()
+    status |= services.node.status(access_of(actor_of(request)).where("job:read"))
     if view is not node_services(request).view:
         faults = status["planning_faults"]
         status["planning_faults"] = [one for one in faults if view.job(one["job_id"])]

@@ -20,6 +20,7 @@ from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.egress import Egress
 from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.source import Came, Wanted, sources
+from engine.guard.places import Places
 from engine.history.events import latest_events
 from engine.model.connection import Connection
 from tests.kit.clocks import SetClock
@@ -161,6 +162,7 @@ async def test_a_source_that_cannot_be_read_is_an_alarm_without_secrets(tmp_path
             assert "may not read it" in told["fault"]
             clock.pass_(GRACE_US)
             (alarm,) = states.alarms()
+            assert not [*states.alarms(Places(frozenset({"other"})))]
         assert "default/t cannot read its source" in alarm
         assert SERVER.password not in alarm
         assert not [*states.alarms()]
@@ -173,6 +175,7 @@ async def test_a_silent_source_is_an_alarm_until_something_comes(tmp_path: Path)
         await asyncio.sleep(1.1)
         await read.listen()
         assert [*states.alarms()] == ["no event came to the trigger default/t for 1s"]
+        assert not [*states.alarms(Places(frozenset({"other"})))]
         server.messages.append(Came("orders/0/1", b"{}"))
         async with running(read):
             await until(lambda: taken(door))

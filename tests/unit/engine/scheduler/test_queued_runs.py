@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 from typing import Any
 
+from engine.guard.places import Places
 from engine.model.execution import Status
 from engine.model.job import QUEUED_RUNS_MAX
 from engine.scheduler.queue import DueQueue
@@ -118,3 +119,4 @@ def test_a_long_wait_in_the_queue_is_reported_when_nothing_else_waits():
     assert view.long_waits(leader.log.now + 2 * HOUR, HOUR) == {
         "another run of default/a to end": 1
     }
+    assert not view.long_waits(leader.log.now + 2 * HOUR, HOUR, Places(frozenset({"other"})))
