@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import re
 import zipfile
 import zlib
 from base64 import b64encode
@@ -23,15 +22,15 @@ class Secrets:
     """Texts that must stand nowhere."""
 
     def __init__(self, *texts: str):
-        found = [spelling for text in texts for spelling in _spellings(text.encode())]
-        self._found = re.compile(b"|".join(map(re.escape, found)))
+        self._spellings = [spelling for text in texts for spelling in _spellings(text.encode())]
 
     def within(self, said: bytes) -> list[str]:
         """What surrounds each that stands there, as it is or packed; at most three."""
         around = [
-            said[max(0, one.start() - 100) : one.end() + 60].decode(errors="replace")
-            for said in _unpacked(said)
-            for one in self._found.finditer(said)
+            data[max(0, start - 100) : start + len(spelling) + 60].decode(errors="replace")
+            for data in _unpacked(said)
+            for spelling in self._spellings
+            if (start := data.find(spelling)) >= 0
         ]
         return around[:3]
 
