@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -168,13 +169,16 @@ async def test_a_source_that_cannot_be_read_is_an_alarm_without_secrets(tmp_path
         assert not [*states.alarms()]
 
 
-async def test_a_silent_source_is_an_alarm_until_something_comes(tmp_path: Path) -> None:
-    async with reading(tmp_path, silence="1s") as (door, server, read, states):
+async def test_a_silent_source_is_an_alarm_until_something_comes(tmp_path, monkeypatch):
+    async with reading(tmp_path, silence="1h") as (door, server, read, states):
         await read.listen()
         assert not [*states.alarms()]
-        await asyncio.sleep(1.1)
+        (trigger,) = door.store.view.resources("trigger")
+        an_hour_later = SetClock()
+        an_hour_later.wall = trigger.updated_us + 3_600_000_001
+        monkeypatch.setattr(read, "_reading", replace(read._reading, clock=an_hour_later))
         await read.listen()
-        assert [*states.alarms()] == ["no event came to the trigger default/t for 1s"]
+        assert [*states.alarms()] == ["no event came to the trigger default/t for 1h"]
         assert not [*states.alarms(Places(frozenset({"other"})))]
         server.messages.append(Came("orders/0/1", b"{}"))
         async with running(read):
