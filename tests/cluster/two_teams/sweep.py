@@ -27,8 +27,8 @@ from tests.kit import chats
 from tests.kit.cluster import HTTP, PATIENCE_S, wait_for
 
 REFUSED = (403, 404, 409)
-STARTS_A_PROCESS = ("/sql", "/report", "/queries/", "/assistant/")
-"""These paths are always sent to the leader, because each node would start a process for them."""
+EXPENSIVE = ("/sql", "/report", "/queries/", "/assistant/", "/capacity/", "/search", "/cost/export")
+"""These paths go only to the leader, as each node would start a process or load a library."""
 
 
 class Sweep:
@@ -56,7 +56,7 @@ class Sweep:
         return self.received[-1]
 
     def send(self, request: Request) -> httpx.Response:
-        is_expensive = any(part in f"/{request.path}" for part in STARTS_A_PROCESS)
+        is_expensive = any(part in f"/{request.path}" for part in EXPENSIVE)
         response = self._user.send(*request, node=self._leader if is_expensive else None)
         self.check(request, response.content)
         if response.is_server_error:
