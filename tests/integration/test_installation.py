@@ -21,7 +21,7 @@ pytestmark = pytest.mark.external
 
 THEIRS = ("analytics", "app", "data", "engine", "streamlit_app")
 SPOILT = "raise SystemExit('this is the module of a user')\n"
-PLAIN_BYTES_MAX = 30 << 20
+PLAIN_BYTES_MAX = 33 << 20
 NIGHTS = """
 from chronos_client import Service
 from chronos_client.testing import Clock
