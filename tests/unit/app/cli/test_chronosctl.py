@@ -203,7 +203,7 @@ def test_the_status_of_a_cluster_tells_what_is_alarming(
     ahead["failing_tasks"] = [{"name": name} for name in tasks]
     whole = door.status() | alarms
     whole["nodes"] = [*whole["nodes"], ahead | {"version": "0.1.0"}]
-    monkeypatch.setattr(door, "status", lambda: whole)
+    monkeypatch.setattr(door, "status", lambda *_: whole)
     told = run("cluster", "status").stdout
     assert "the disk of chronos-1 is slow" in told
     assert "cannot be planned, the others go on: job_1: ZeroDivisionError" in told
