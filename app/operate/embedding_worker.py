@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import lru_cache, partial
@@ -9,7 +10,6 @@ from pathlib import Path
 from typing import Final
 
 import numpy as np
-import onnxruntime
 from huggingface_hub import snapshot_download
 from huggingface_hub.errors import HfHubHTTPError, HFValidationError, LocalEntryNotFoundError
 from huggingface_hub.utils.tqdm import disable_progress_bars
@@ -18,6 +18,10 @@ from tokenizers import Tokenizer
 
 from app.operate.tasks import Texts, Vectors
 from engine.core.errors import InvalidDocument, Problem
+
+# ONNX Runtime sends usage data to Microsoft unless this is set before it is imported.
+os.environ["ORT_DISABLE_TELEMETRY"] = "1"
+import onnxruntime
 
 TOKENS_MAX: Final = 128
 AT_ONCE: Final = 16
