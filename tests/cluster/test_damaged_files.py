@@ -39,6 +39,15 @@ def worked(nodes: Cluster, url: str) -> None:
     wait_for(lambda: leader.status()["running"] == leader.status()["pending"] == 0)
     wait_for(nodes.settled, what="all at one index")
 
+    def is_recorded() -> bool:
+        counts = (
+            sum(run["trigger"] == "manual" and bool(run["completed_at"]) for run in runs)
+            for runs in map(Node.executions, nodes.nodes)
+        )
+        return all(count == RUNS for count in counts)
+
+    wait_for(is_recorded, what="every node's history has all runs")
+
 
 def refuses(node: Node) -> bool:
     """Whether the node ends as one that cannot trust its data, rather than serve."""
