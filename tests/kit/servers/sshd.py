@@ -83,7 +83,9 @@ def sshd(folder: Path, password: str, *lines: str) -> Sshd:
         "NSS_WRAPPER_PASSWD": str(folder / "passwd"),
         "NSS_WRAPPER_GROUP": "/etc/group",
         "PAM_WRAPPER": "1",
+        "PAM_WRAPPER_KEEP_DIR": "1",
         "PAM_WRAPPER_SERVICE_DIR": str(services),
     }
-    command = [program, "-D", "-e", "-f", str(folder / "sshd_config")]
+    # Without -r, each connection loads pam_wrapper again, and they race for its temporary folder.
+    command = [program, "-D", "-r", "-e", "-f", str(folder / "sshd_config")]
     return Sshd(command, port, folder, environment)
