@@ -29,7 +29,7 @@ BLOCK: Final = 32
 """A part of a secret is found anywhere in a text if it contains one whole block of this length."""
 _ESCAPE_REST_MAX: Final = 24
 _ESCAPE_REST: Final = re.compile(r"[\\%u0-9a-fA-F\udc00-\udfff\ufffd]*[nrt]?")
-"""What may be left of an escape or a UTF-8 sequence whose beginning was cut off."""
+"""The remainder of an escape or a UTF-8 sequence whose beginning was cut off."""
 
 
 class SecretMatcher:
@@ -198,7 +198,7 @@ def _overlap(text: str, form: str, shortest: int) -> int:
 
 
 def _cut_ending(text: str, form: str) -> int:
-    """Where the ending of `form` ends, if `text` starts with one; otherwise 0."""
+    """The end index of a suffix of `form` with which `text` starts; 0 if there is none."""
     if text.find(form[-ENDING_MIN:], 0, len(form) + _ESCAPE_REST_MAX) < 0:
         return 0
     rest = _ESCAPE_REST.match(text, 0, _ESCAPE_REST_MAX)

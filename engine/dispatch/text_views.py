@@ -28,7 +28,7 @@ _CUT_ESCAPE: Final = re.compile(
     )\Z""".replace("H", "[0-9a-fA-F]"),
     re.VERBOSE,
 )
-"""What truncation leaves of an escape or of a UTF-8 sequence. It matches the empty string too."""
+"""A truncated escape or UTF-8 sequence. It matches the empty string too."""
 _CUT_ESCAPE_MAX: Final = 11
 _WHITESPACE: Final = re.compile(r"([\s+]+)")
 

@@ -1,4 +1,4 @@
-"""What a node and its SQL workers share, so that the node need not import the worker."""
+"""The protocol between a node and its SQL workers; the node need not import the worker."""
 
 from __future__ import annotations
 

@@ -36,9 +36,9 @@ REFERENCE: Final = re.compile(
     rf"\$\{{(?:secret:(?:(?:({NAME})/)?({NAME})|({_VAULT}))|({_LOCAL}))\}}"
 )
 _EXPANSION: Final = r"[-=?+:]| +-|\d+:"
-"""What follows the colon in a shell's `${secret:-default}` or `${file:0:3}`."""
+"""The text after the colon in a shell's `${secret:-default}` or `${file:0:3}`."""
 _KIND: Final = rf" *(?:secret:|(?:env|file):(?!\d))(?!{_EXPANSION})"
-"""What follows `${` in every reference, and in text that is meant as one."""
+"""The text after `${` in every reference, and in text that is meant as one."""
 _REFERENCE_LIKE: Final = re.compile(rf"\$\{{(?={_KIND})")
 _NEEDS_ESCAPE: Final = re.compile(rf"\$\{{(?=!*{_KIND}|!+\{{)")
 _ESCAPE: Final = re.compile(rf"\$\{{!(?=!*(?:{_KIND}|\{{))")

@@ -1,4 +1,4 @@
-"""What a target receives from a job that is given run-time values and secrets."""
+"""The request that a target receives from a job with run-time values and secrets."""
 
 from __future__ import annotations
 

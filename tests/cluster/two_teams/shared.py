@@ -1,4 +1,4 @@
-"""What a member of both teams creates in `beta` to start, read and use things of `alpha`."""
+"""Resources in `beta` by which a member of both teams starts, reads and uses those of `alpha`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Users are bound to their ID at the provider, and service clients are told from users."""
+"""Users are bound to their ID at the provider, and service clients are recognised."""
 
 from __future__ import annotations
 
