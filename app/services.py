@@ -7,6 +7,7 @@ from typing import Any, Protocol
 
 from analytics.reports.document import Report
 from app.audit.attempts import Attempts
+from app.audit.keeper import AuditKeeper
 from app.auth.accounts import Accounts
 from app.auth.callers import Callers
 from app.auth.owners import Owners
@@ -183,6 +184,7 @@ class Services:
     lending: Lending = field(default_factory=Lending)
     attempts: Attempts
     audit_tree: AuditTree
+    audit_keeper: AuditKeeper
     decider: Decider
     studio: Studio
     capture_sender: CaptureSender

@@ -14,6 +14,7 @@ import duckdb
 import structlog
 from msgspec import structs
 
+from app.audit.status import AuditStatus
 from app.keyring import Keyring
 from engine.core.clock import Clock, rfc3339
 from engine.core.errors import ChronosError
@@ -67,6 +68,19 @@ class AuditKeeper:
     def alarms(self) -> Iterator[str]:
         """What is wrong with the audit of this node."""
         yield from filter(None, (self._differs, self._tree.altered))
+
+    def status(self) -> AuditStatus:
+        """Whether the audit log verifies. Blocks."""
+        view = self._store.view
+        head = view.audit_head
+        if head is None:
+            return AuditStatus(None, "nothing is signed yet")
+        if not self._history.wait_for(view.audit_signed, 2.0):
+            return AuditStatus(None, f"{self._node} is still catching up with the log")
+        if problem := difference(self._tree.now(), head) or self._tree.altered:
+            return AuditStatus(False, problem)
+        when = rfc3339(head.at_ms * 1000)
+        return AuditStatus(True, f"{head.size:,} records match the signature of {when}")
 
     async def run(self) -> None:
         """Look again and again, until cancelled."""

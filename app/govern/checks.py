@@ -10,11 +10,11 @@ from collections.abc import Callable, Iterable, Sequence
 from datetime import timedelta
 from typing import Any, Final, NamedTuple, TypeVar
 
-from app.audit.keeper import difference
+from app.audit.status import audit_status
 from app.config import is_loopback
 from app.gate.resources import sealed_connection
 from app.services import Services
-from engine.core.clock import rfc3339, to_datetime
+from engine.core.clock import to_datetime
 from engine.core.hosts import is_this_machine
 from engine.guard.need import Need
 from engine.model.connection import connection_of
@@ -279,15 +279,7 @@ def policies_hold(services: Services) -> Verdict:
 @check("chronosctl audit verify shows which records differ")
 def audit_proven(services: Services) -> Verdict:
     """The records of who did what are those that were signed."""
-    head = services.view.audit_head
-    if head is None:
-        return Verdict(None, "nothing was signed yet")
-    if not services.history.wait_for(services.view.audit_signed, 2.0):
-        return Verdict(None, "this node has yet to write down what was signed")
-    tree = services.audit_tree
-    if wrong := difference(tree.now(), head) or tree.altered:
-        return Verdict(False, wrong)
-    return Verdict(True, f"{head.size:,} records are those signed at {rfc3339(head.at_ms * 1000)}")
+    return Verdict(*audit_status(services))
 
 
 def _kept_days(services: Services) -> list[int]:

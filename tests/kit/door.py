@@ -14,6 +14,7 @@ import httpx
 
 from app.api.main import create_app
 from app.audit.attempts import Attempts, on_forbidden
+from app.audit.keeper import AuditKeeper
 from app.auth.accounts import Accounts
 from app.auth.callers import Callers
 from app.auth.owners import Owners
@@ -154,6 +155,16 @@ class Door:
         self.attempts = Attempts("chronos-1", self.store, self.clock, lambda: LEVEL)
         self.keyring.on_open = self.attempts.use
         self.audit_tree = AuditTree(self.history)
+        self.audit_keeper = AuditKeeper(
+            "chronos-1",
+            self.store,
+            self.clock,
+            history=self.history,
+            tree=self.audit_tree,
+            keyring=self.keyring,
+            epoch=lambda: self.replica.view.epoch,
+            level=self.replica.view.level,
+        )
         self.plugins = Plugins(
             self.replica.view, data_dir / "plugins", self.clock, lambda: self.replica.view.epoch
         )
@@ -236,6 +247,7 @@ class Door:
             ),
             attempts=self.attempts,
             audit_tree=self.audit_tree,
+            audit_keeper=self.audit_keeper,
             decider=Decider(view, self.history),
             planner=self.planner,
             promoter=Promoter(self.planner, Forges(opener.egress, plans), plans),

@@ -40,7 +40,6 @@ from engine.core.ids import part_of
 from engine.guard.caller import OF_KEYS, access_of
 from engine.guard.sight import sight_of
 from engine.history.audit import Wanted, latest, pages
-from engine.history.audit_export import number_of, proof_lines
 from engine.history.audit_tree import Place
 from engine.history.erasure import keys_of
 from engine.model.job import Document
@@ -165,6 +164,8 @@ async def prove_inclusion(
     ] = None,
 ) -> Response:
     """Prove that a record stands in the tree."""
+    from engine.history.audit_export import number_of  # rarely used
+
     services = node_services(request)
     grown = await run_in_threadpool(services.audit_tree.now)
     place = _place(record, "record")
@@ -273,6 +274,8 @@ def _written(services: Services, wanted: Wanted, form: Form) -> Iterator[bytes]:
 
 async def _proof(request: Request, wanted: Wanted, after: int) -> Response:
     """All records with their hashes; those of other namespaces than one may see as hashes alone."""
+    from engine.history.audit_export import proof_lines  # rarely used
+
     if wanted != Wanted():
         raise invalid("format", "a proof has all records", "leave out the filters")
     if after % BLOCK:
