@@ -100,6 +100,11 @@ def alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterato
             f"{node_id} cannot write its history and keeps retrying: check its disk, and see "
             "history.fault in its cluster status for the error"
         )
+    if history.retention_fault:
+        yield (
+            f"retention deletes nothing on {node_id} because legal holds cannot be evaluated: "
+            "see that node's log for the reason"
+        )
     if lost:
         yield f"the history lacks the entries {lost}, and no other node has them: restore a backup"
 

@@ -7,6 +7,7 @@ from typing import Any, Protocol
 
 from analytics.reports.document import Report
 from app.audit.attempts import Attempts
+from app.audit.holds import LegalHolds
 from app.audit.keeper import AuditKeeper
 from app.auth.accounts import Accounts
 from app.auth.callers import Callers
@@ -185,6 +186,7 @@ class Services:
     attempts: Attempts
     audit_tree: AuditTree
     audit_keeper: AuditKeeper
+    holds: LegalHolds
     decider: Decider
     studio: Studio
     capture_sender: CaptureSender

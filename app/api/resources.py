@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Sequence
 
 import structlog
 
@@ -15,6 +16,7 @@ from engine.model.job import Document
 from engine.model.kinds import KINDS, Kind
 from engine.model.kinds.bin import BinSpec
 from engine.model.resource import Resource, as_written
+from engine.state.rules.audit import HOLD
 from engine.state.rules.resources import NAMED_BY_JOBS
 
 log = structlog.get_logger(__name__)
@@ -30,6 +32,20 @@ def find_resource(services: Services, kind: Kind, ref: str) -> Resource:
     if resource is None:
         raise not_found(kind.name, ref, f"a name of GET /api/v1/{kind.plural}")
     return resource
+
+
+def shown_resources(
+    services: Services, kind: Kind, resources: Sequence[Resource]
+) -> list[Document]:
+    """Resources as the API returns them, with their users. Blocks, so call it in a thread."""
+    users = users_of(services, kind)
+    documents = [shown_resource(services, kind, resource, users) for resource in resources]
+    if kind.name == HOLD:
+        for document, protection in zip(
+            documents, services.holds.protection(resources), strict=True
+        ):
+            document["protection"] = protection._asdict()
+    return documents
 
 
 def shown_resource(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from app.audit.attempts import Attempts, Noted
-from app.audit.holds import held
+from app.audit.holds import LegalHolds
 from app.audit.keeper import AuditKeeper
 from app.config import Config
 from app.datadir import KEYS
@@ -87,14 +87,12 @@ class Replicated:
         )
         self.view = view = self.replica.view
         self.history.bytes_max = view.history_quotas
-        # Before the state is read nobody knows what is held.
-        self.history.held = lambda: (
-            held(view) if view.applied_index >= self.history.watermark else None
-        )
         self.raft = RaftNode(
             raft_config(config), self.replica, self.clock, on_role=on_role, on_fatal=on_fatal
         )
         self.store = RaftStore(self.raft, self.replica, self.clock)
+        self.holds = LegalHolds(self.store, self.history)
+        self.history.held = self.holds.held
         self.leader_calls = LeaderCalls(
             self.raft, address=raft.address, tokens=tokens, peers=self.peers
         )

@@ -167,6 +167,7 @@ class Serving:
             attempts=base.attempts,
             audit_tree=base.audit_tree,
             audit_keeper=base.audit_keeper,
+            holds=base.holds,
             planner=reaching.gitops.planner,
             promoter=reaching.gitops.promoter,
             finder=finder,

@@ -51,6 +51,7 @@ class Writing:
             on_forbidden=on_forbidden(base.attempts.note),
             check_jobs=sending.plugins.check,
             confirm=sending.modules.confirm,
+            check_holds=base.holds.problems,
         )
         # Not those of the gate: they are for the loop of the API.
         events = Events(self.gate.proposer, view, base.clock, find_taken, base.history.written_upto)

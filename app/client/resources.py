@@ -12,6 +12,22 @@ def as_written(resource: Json) -> Json:
     return {name: value for name, value in resource.items() if name in own}
 
 
+def describe_protection(hold: Json) -> str:
+    """What a legal hold protects, as the words that follow its name.
+
+    >>> describe_protection({"protection": {"state": "active", "runs": 1200, "unmatched": []}})
+    'protects 1,200 runs'
+    """
+    protection = hold.get("protection") or {"state": "unknown", "error": "the node is outdated"}
+    if protection["state"] == "unknown":
+        return f"protects an unknown number of runs: {protection['error']}"
+    if protection["state"] == "matches_nothing":
+        return "matches nothing and protects no runs"
+    runs, unmatched = protection["runs"], ", ".join(protection["unmatched"])
+    text = f"protects {runs:,} run{'s' * (runs != 1)}"
+    return f"{text}, but nothing matches {unmatched}" if unmatched else text
+
+
 def name_of(resource: Json) -> str:
     """By what a resource is known: its `id`, where its name is a title."""
     return str(resource.get("id") or resource["name"])

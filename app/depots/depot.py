@@ -102,18 +102,23 @@ class Depot:
                 self._ended.wait(took_us / SECOND_US)  # half of the time is for runs
 
     def thin(self) -> None:
-        """Have what has outlived its time go from there, too."""
+        """Apply retention to the days in the depot.
+
+        Raises:
+            NotReady: legal holds cannot be evaluated, or the depot cannot be read.
+        """
         history, now = self._history, self._clock.now_us()
+        if not (self._leads() and history.retention.is_on and self._settled.look(now)):
+            return
         held = history.held()
-        if not (self._leads() and history.retention.is_on) or held is None:
-            return
-        if not self._settled.look(now):
-            return
         for day in [*history.elsewhere.days().values()]:
             wanted = judged(history.retention, held, now, day)
             if day.depot == self._name and day.pieces and wanted and wanted != day.judged:
                 with self._going() as folder:
-                    self._put(folder, thin(history, day, held, now, folder))
+                    thinned = thin(history, day, held, now, folder)
+                    if history.held().entries != held.entries:
+                        return  # a hold changed meanwhile; the next look starts again
+                    self._put(folder, thinned)
 
     def tidy(self) -> None:
         """Delete what no list names, an hour after it was first seen: somebody may read it yet."""

@@ -35,7 +35,7 @@ from app.gate.policies import Policies
 from app.gate.proposer import OnForbidden, Proposer
 from app.gate.redrives import Redrives
 from app.gate.repositories import Repositories
-from app.gate.resources import Confirm, Resources, all_is_well
+from app.gate.resources import CheckHolds, Confirm, Resources, all_is_well
 from app.gate.saved_queries import SavedQueries
 from app.gate.schemas import Schemas
 from app.gate.sessions import EndedSessions
@@ -68,6 +68,7 @@ class Gate:
         on_forbidden: hears of what callers may not do.
         check_jobs: says what plugins find wrong with jobs; it may take a while.
         confirm: lets documents pass that need more than the log.
+        check_holds: finds the legal holds that match nothing.
     """
 
     def __init__(
@@ -87,6 +88,7 @@ class Gate:
         on_forbidden: OnForbidden = lambda *_: None,
         check_jobs: CheckJobs = lambda _: None,
         confirm: Confirm = all_is_well,
+        check_holds: CheckHolds = lambda *_: {},
     ):
         view = store.view
         level = ClusterLevel(view, members)
@@ -122,7 +124,7 @@ class Gate:
         self.targets = Targets(proposer, view, clock)
         self.ended_sessions = EndedSessions(proposer)
         self.audit = Audit(proposer)
-        self.resources = Resources(proposer, view, keyring, policies, confirm)
+        self.resources = Resources(proposer, view, keyring, policies, confirm, check_holds)
         self.discussions = Discussions(self.resources, view, clock)
         self.exceptions = Exceptions(proposer, view)
         self.moved_secrets = MovedSecrets(self.jobs, self.resources, view)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+import asyncio
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from secrets import token_urlsafe
 from typing import Any
@@ -25,10 +26,13 @@ from engine.model.redaction import HIDDEN
 from engine.model.resource import BIN, CONNECTION, SECRET, VAULT, Resource, as_written, key_of
 from engine.model.vault import Vault
 from engine.state.messages.resources import ApplyResources, Draft
+from engine.state.rules.audit import HOLD
 from engine.state.view import View
 
 Confirm = Callable[[Sequence[Written]], Awaitable[None]]
 """Lets documents pass that need more than the log, such as the module of a plugin."""
+CheckHolds = Callable[[Sequence[Written], Collection[str]], Mapping[int, Problem]]
+"""Finds the legal holds that match nothing; see `LegalHolds.problems`."""
 
 
 async def all_is_well(_: Sequence[Written]) -> None:
@@ -44,13 +48,15 @@ class Resources:
         view: View,
         keyring: Keyring,
         policies: Policies,
-        confirm: Confirm = all_is_well,
+        confirm: Confirm,
+        check_holds: CheckHolds,
     ):
         self._proposer = proposer
         self._view = view
         self._keyring = keyring
         self._policies = policies
         self._confirm = confirm
+        self._check_holds = check_holds
 
     async def save(
         self,
@@ -73,6 +79,8 @@ class Resources:
         written = kind.read(document)
         self._permit([written], actor)
         self._judge([written], request_id, is_one=True)
+        if unmatched := await self._unmatched_holds([written]):
+            raise InvalidDocument(unmatched.values())
         await self._confirm([written])
         if written.secrets:
             await self._keyring.ready()
@@ -123,8 +131,11 @@ class Resources:
         actor: str,
         request_id: str,
         dry_run: bool = False,
+        jobs: Collection[str] = (),
     ) -> list[str]:
-        """Keep documents of any kinds, all or none: each `created`, `updated` or `unchanged`.
+        """Save documents of any kinds, all or none: each `created`, `updated` or `unchanged`.
+
+        `jobs` has `namespace/name` of the jobs that the caller saves next; a hold may name them.
 
         Raises:
             InvalidDocument: every fault of every document, as `[3].channels`.
@@ -147,6 +158,8 @@ class Resources:
                 if ref not in keys and self._view.resource(ref) is None:
                     problem = Problem(f"[{place}]", f"names {ref}, which is not there", "add it")
                     problems.append(problem)
+        for place, problem in (await self._unmatched_holds(written, jobs)).items():
+            problems.append(replace(problem, field=f"[{place}].{problem.field}"))
         if problems:
             raise InvalidDocument(problems)
         self._judge(written, request_id)
@@ -162,6 +175,13 @@ class Resources:
             drafts = tuple(map(self._draft, written, stored))
             await self._proposer.propose(ApplyResources(save=drafts), actor, request_id)
         return results
+
+    async def _unmatched_holds(
+        self, written: Sequence[Written], jobs: Collection[str] = ()
+    ) -> Mapping[int, Problem]:
+        if all(document.kind != HOLD for document in written):
+            return {}
+        return await asyncio.to_thread(self._check_holds, written, jobs)
 
     def _permit(self, written: Sequence[Written], actor: str) -> None:
         """Let pass what whoever acts may write."""

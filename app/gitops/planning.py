@@ -169,7 +169,7 @@ class _Check:
         jobs = [thing for thing in plan.wanted.values() if thing.is_job]
         others = [thing for thing in plan.wanted.values() if not thing.is_job]
         if others:
-            await self._others(others)
+            await self._others(others, [job.name for job in jobs])
         waits = {}
         for thing in jobs:
             before = self._view.job(thing.name)
@@ -188,10 +188,10 @@ class _Check:
         job = self._view.job(name)
         return job.spec.depends_on if job else ()
 
-    async def _others(self, things: Sequence[Thing]) -> None:
+    async def _others(self, things: Sequence[Thing], jobs: Sequence[str]) -> None:
         told = [(KINDS[thing.document["kind"]], thing.document) for thing in things]
         try:
-            results = await self._gate.resources.apply(told, **self._how)
+            results = await self._gate.resources.apply(told, jobs=jobs, **self._how)
         except (InvalidDocument, Refused) as error:
             self._note(error, things)
             return

@@ -190,7 +190,9 @@ class Repositories:
             told = [(KINDS[thing.document["kind"]], thing.document) for thing in others]
             await do(
                 others,
-                self._gate.resources.apply(told, actor=actor, request_id=new_request_id()),
+                self._gate.resources.apply(
+                    told, actor=actor, request_id=new_request_id(), jobs=[job.name for job in jobs]
+                ),
             )
         new = [thing for thing in jobs if view.job(thing.name) is None]
         if len(new) > CREATED_AT_ONCE:

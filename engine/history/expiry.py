@@ -45,7 +45,7 @@ OWNER_NAME: Final = (
 )
 """The same as `namespace/name`; the SQL form of `owner_name`."""
 JOB_REFERENCES: Final = f"[job_id, namespace || '/' || job_name, {OWNER_ID}, {OWNER_NAME}]"
-"""Everything by which a rule or a hold can name the job of a row."""
+"""Everything by which a rule can name the job of a row."""
 
 _NO_JOB: Final = "'' AS job_id, '' AS job_name"
 _JOURNAL_ROWS: Final = f"""
@@ -62,6 +62,8 @@ LEFT JOIN (
 _UNDELIVERED_ROWS: Final = (
     f"SELECT rowid AS row_id, raft_index, recorded_at, namespace, {_NO_JOB} FROM undelivered"  # noqa: S608  # our own text
 )
+_EVENT_RUN: Final = "coalesce(event ->> '$.data.execution_id', '')"
+"""The run that an event is about, if any."""
 _INCIDENT_JOBS: Final = """
 SELECT incident.id, coalesce(job.namespace, incident.namespace) AS namespace,
     coalesce(job.job_id, '') AS job_id, coalesce(job.job_name, '') AS job_name
@@ -102,6 +104,11 @@ def protected_runs(is_held: str) -> str:
     """  # noqa: S608  # our own text
 
 
+def held_runs(is_held: str) -> str:
+    """A query for the ids of the finished runs that are held, or are steps of `protected_runs`."""
+    return f"SELECT id FROM executions WHERE {is_held} OR id IN ({protected_runs(is_held)})"  # noqa: S608  # our own text
+
+
 def expired_rows(is_old: str, is_held: str) -> dict[Table, str]:
     """The condition of each table that follows the retention of runs.
 
@@ -115,6 +122,11 @@ def expired_rows(is_old: str, is_held: str) -> dict[Table, str]:
     expired = f"({is_old}) AND NOT {is_held}"
     protected = protected_runs(is_held)
     runs = f"{expired} AND id NOT IN ({protected})"
+    held = held_runs(is_held)
+
+    def events(rows: str) -> str:
+        is_expired = f"rowid IN (SELECT row_id FROM ({rows}) WHERE {expired})"  # noqa: S608  # our own text
+        return f"{is_expired} AND {_EVENT_RUN} NOT IN ({held})"
 
     def with_their_run(table: Table) -> str:
         # Earlier releases removed runs and left their steps behind.
@@ -130,9 +142,10 @@ def expired_rows(is_old: str, is_held: str) -> dict[Table, str]:
     return {
         REPLAY_CHANGES: f"execution_id IN (SELECT id FROM executions WHERE {runs})",  # noqa: S608  # our own text
         WORKFLOW_RECORDS: with_their_run(WORKFLOW_RECORDS),
-        WORKFLOW_STEPS: with_their_run(WORKFLOW_STEPS),
-        JOURNAL: f"rowid IN (SELECT row_id FROM ({_JOURNAL_ROWS}) WHERE {expired})",  # noqa: S608  # our own text
-        UNDELIVERED: f"rowid IN (SELECT row_id FROM ({_UNDELIVERED_ROWS}) WHERE {expired})",  # noqa: S608  # our own text
+        # The step that started a held job has the output of that run.
+        WORKFLOW_STEPS: f"{with_their_run(WORKFLOW_STEPS)} AND execution_id NOT IN ({held})",
+        JOURNAL: events(_JOURNAL_ROWS),
+        UNDELIVERED: events(_UNDELIVERED_ROWS),
         EVENTS: expired,
         ATTEMPTS: f"{expired} AND execution_id NOT IN ({protected})",
         EXECUTIONS: runs,
@@ -153,6 +166,9 @@ def expired_incidents(is_old: str, is_held: str) -> dict[Table, str]:
                 SELECT id FROM {table.name} GROUP BY id HAVING bool_and({is_old})
                 AND arg_max({state}, (raft_index, raft_pos)) FILTER ({is_change}) = 'resolved'
             ) AND id NOT IN (SELECT id FROM {jobs} WHERE {is_held})
+            AND id NOT IN (
+                SELECT id FROM {table.name} WHERE execution_id IN ({held_runs(is_held)})
+            )
         """  # noqa: S608  # our own text
 
     opens_or_resolves = "change IN ('opened', 'reopened', 'resolved')"

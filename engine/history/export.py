@@ -19,6 +19,8 @@ import duckdb
 import orjson
 
 from engine.core.clock import SECOND_US, Clock, to_datetime
+from engine.core.containment import report_item_failure, report_item_success
+from engine.core.errors import NotReady
 from engine.core.ids import Instant
 from engine.core.supervisor import supervised_thread
 from engine.history.jobs import write_jobs
@@ -38,6 +40,8 @@ JOBS_EARLY_US: Final = 60 * SECOND_US  # after a start the state is still being 
 JOBS_EARLY_EVERY_US: Final = 4 * SECOND_US
 JOBS_REST: Final = 9  # times as long as it takes: many jobs cost no more than a tenth of a core
 PRUNE_EVERY_US: Final = 3600 * SECOND_US
+PRUNE_RETRY_US: Final = 20 * SECOND_US
+ALARM_FAILURES: Final = 3  # in a row, so that a start or an election raises no alarm
 MERGE_AT: Final = 16  # small segments of one day, before they become one
 SMALL_BYTES: Final = 16 * 1024 * 1024
 CLOSED_BYTES_MAX: Final = 512 * 1024 * 1024  # of a closed day, to become one file
@@ -67,7 +71,8 @@ class Exporter:
         self._jobs_at = self._jobs_took_us = 0
         self._gave_way = False
         self._begun_at = clock.monotonic_us()
-        self._pruned_at: Instant | None = None
+        self._prune_at = self._begun_at
+        self._prune_failures = 0
         self._settled = Settled(history.data_dir / "retention.json")
 
     def start(self) -> None:
@@ -107,12 +112,18 @@ class Exporter:
         return self._index
 
     def prune(self) -> int:
-        """Remove the runs that have outlived their time or room; return how many rows went."""
+        """Delete the rows that are past their retention or quota, and return how many.
+
+        Raises:
+            NotReady: legal holds cannot be evaluated; nothing is deleted.
+        """
         history = self._history
         beyond = {name: size.keeps_from_us for name, size in self._measure().items()}
         now = self._clock.now_us()
         removed = prune(history, history.retention, self._index, now, beyond)
         if removed:
+            with history.cursor() as cursor:
+                renew(cursor, history.export_dir, STORED, _copy)
             self._history.deriving.run_once()
         return removed
 
@@ -123,14 +134,25 @@ class Exporter:
         self._history.sizes = {name: size.bytes for name, size in found.items()}
         return found
 
-    def _prune_hourly(self) -> None:
+    def prune_if_due(self) -> None:
+        """Prune once an hour. While legal holds cannot be evaluated, retry and raise an alarm."""
         history, now = self._history, self._clock.monotonic_us()
         bounded = history.bytes_max()
-        if self._pruned_at is None or now - self._pruned_at >= PRUNE_EVERY_US:
-            self._pruned_at = now
+        if now >= self._prune_at:
+            self._prune_at = now + PRUNE_EVERY_US
             is_on = history.retention.is_on or bounded
-            if is_on and self._settled.look(self._clock.now_us()):
-                self.prune()
+            try:
+                if is_on and self._settled.look(self._clock.now_us()):
+                    self.prune()
+            except NotReady as error:
+                self._prune_at = now + PRUNE_RETRY_US
+                self._prune_failures += 1
+                if self._prune_failures >= ALARM_FAILURES:
+                    history.retention_fault = str(error)
+                    report_item_failure("retention", "legal holds", error)  # reaches the leader
+            else:
+                self._prune_failures, history.retention_fault = 0, ""
+                report_item_success("retention", "legal holds")
         if bounded.keys() != history.sizes.keys():  # a quota is new
             self._measure()
 
@@ -140,7 +162,7 @@ class Exporter:
             last = self._stop.wait(pause_s(self._clock.now_us(), self._interval_s))
             self.run_once()
             if not last:
-                self._prune_hourly()
+                self.prune_if_due()
 
     def _export(
         self, cursor: duckdb.DuckDBPyConnection, table: Table, after: int, upto: int

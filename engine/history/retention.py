@@ -6,8 +6,8 @@ written down. `expiry.py` says which rows of each table go.
 
 Nothing goes by a time that is new: a clock that leapt ahead for an hour must not empty the history.
 
-Each step may be repeated: a crash leaves rows in the tables whose files are gone, and the next
-round begins with them again.
+Each step may be repeated. Rows are archived first, then deleted, and their exported files are
+rewritten last, so the files never lack a row that the tables still have.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ import logging
 import os
 import shutil
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, fields
 from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
@@ -30,12 +30,14 @@ from engine.core.ids import Instant
 from engine.history.expiry import (
     JOB_REFERENCES,
     OWNER_ID,
+    OWNER_NAME,
+    Condition,
     condition,
     expired_incidents,
     expired_rows,
+    held_runs,
 )
 from engine.history.schema import Table
-from engine.history.segments import read_day, segment_path
 
 if TYPE_CHECKING:
     from engine.history.store import History
@@ -44,7 +46,6 @@ DAY_US: Final = 86_400 * SECOND_US
 GRACE_US: Final = DAY_US
 LOOK_US_MAX: Final = 2 * DAY_US
 """Looks that lie further apart say that the node was away, or the time leapt."""
-CATCH_UP_S: Final = 60.0
 _NAMED: Final = """
 SELECT
     count(*),
@@ -117,40 +118,53 @@ class Retention:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Held:
-    """What legal holds keep: runs of namespaces, of jobs, and of jobs that somebody touched.
+    """What must not be deleted, whatever its age. `app/audit/holds.py` works it out.
 
-    Jobs stand there by id or namespace/name; a workflow includes its steps. `open_runs` are the
-    workflow runs in progress, which keep their steps too. They are left out of the `repr`, by which
-    cold storage notices that the holds have changed.
+    Attributes:
+        entries: the (field, entry) pairs of the holds. While they stay the same, whatever was held
+            stays held.
+        namespaces: those whose rows are held.
+        jobs: those whose rows are held, by id or namespace/name. A workflow includes its steps.
+        runs: the held workflow runs and steps that are in progress, and so in no table yet.
+        open_runs: all workflow runs and steps in progress. They keep their rows until they end.
     """
 
-    namespaces: tuple[str, ...] = ()
-    jobs: tuple[str, ...] = ()
-    people: tuple[str, ...] = ()
-    open_runs: tuple[str, ...] = field(default=(), repr=False)
+    entries: frozenset[tuple[str, str]] = frozenset()
+    namespaces: frozenset[str] = frozenset()
+    jobs: frozenset[str] = frozenset()
+    runs: frozenset[str] = frozenset()
+    open_runs: frozenset[str] = frozenset()
+
+    def __or__(self, other: Held) -> Held:
+        """What either of them keeps."""
+        names = (field.name for field in fields(self))
+        return Held(**{name: getattr(self, name) | getattr(other, name) for name in names})
 
     @property
     def condition(self) -> str:
-        """The SQL condition of the rows that are kept, of tables of runs."""
-        if not (self.namespaces or self.jobs or self.people):
+        """The SQL condition of the held rows, in a table with a namespace and a job."""
+        if not (self.namespaces or self.jobs):
             return "false"
-        return (
-            "coalesce(list_contains($held_namespaces, namespace) "  # noqa: S608  # our own text
-            f"OR list_has_any($held_jobs::VARCHAR[], {JOB_REFERENCES}) OR {OWNER_ID} IN "
-            "(SELECT target FROM audit WHERE list_contains($held_people, actor) AND target <> '' "
-            "UNION ALL "
-            "SELECT job_id FROM job_versions WHERE list_contains($held_people, changed_by)), false)"
+        namespaces = "namespace IN (SELECT unnest($held_namespaces::VARCHAR[]))"
+        jobs = (
+            f"{reference} IN (SELECT unnest($held_jobs::VARCHAR[]))"
+            for reference in ("job_id", OWNER_ID, "namespace || '/' || job_name", OWNER_NAME)
         )
+        return f"coalesce({' OR '.join((namespaces, *jobs))}, false)"
 
     @property
     def values(self) -> dict[str, Any]:
-        """The values of the condition."""
+        """The values of the parameters in `condition` and in `expiry.py`."""
         return {
             "held_namespaces": [*self.namespaces],
             "held_jobs": [*self.jobs],
-            "held_people": [*self.people],
-            "open_runs": [*self.open_runs],
+            "open_runs": [*self.runs | self.open_runs],
         }
+
+    def count_runs(self, db: duckdb.DuckDBPyConnection) -> int:
+        """How many finished runs are kept."""
+        query = f"SELECT count(*) FROM ({held_runs(self.condition)})"  # noqa: S608  # our own text
+        return int(db.execute(*condition(query, self.values)).fetchall()[0][0])
 
 
 NOTHING_HELD: Final = Held()
@@ -187,18 +201,15 @@ def prune(
     now_us: Instant,
     beyond: Mapping[str, Instant] = MappingProxyType({}),
 ) -> int:
-    """Remove the rows up to an entry that have outlived their time; return how many.
+    """Delete the expired rows up to a log entry that nothing holds, and return how many.
 
-    Called by the thread that exports, so that nobody else writes the files. `beyond` has namespaces
-    that have too much text, and from which day on theirs is kept.
+    Their exported files are marked to be rewritten. `beyond` has the namespaces that exceed their
+    quota, each with the first day that it keeps.
 
     Raises:
-        OSError: the archive cannot be written; nothing is removed.
+        NotReady: what is held cannot be worked out; nothing is deleted.
+        OSError: the archive cannot be written; nothing is deleted.
     """
-    held = history.held()
-    # A workflow run that has just ended must be in the tables, or its steps look like orphans.
-    if held is None or not history.wait_for(history.watermark + history.lag, CATCH_UP_S):
-        return 0
     of_runs, values = retention.outlived(now_us)
     for number, (namespace, from_us) in enumerate(beyond.items()):
         if from_us:
@@ -206,23 +217,37 @@ def prune(
             is_beyond = f"recorded_at < make_timestamp($from{number}::BIGINT)"
             of_runs = f"{of_runs} OR (namespace = $full{number} AND {is_beyond})"
     is_exported = f"raft_index <= {int(upto)}"
-    conditions = expired_rows(f"{is_exported} AND ({of_runs})", held.condition)
     if retention.incident_days is not None:
         values["incidents_from"] = max(0, (now_us // DAY_US - retention.incident_days) * DAY_US)
-        is_old = f"{is_exported} AND recorded_at < make_timestamp($incidents_from::BIGINT)"
-        conditions |= expired_incidents(is_old, held.condition)
-    statements = []
+
+    def expired(held: Held) -> dict[Table, Condition]:
+        found = expired_rows(f"{is_exported} AND ({of_runs})", held.condition)
+        if retention.incident_days is not None:
+            is_old = f"{is_exported} AND recorded_at < make_timestamp($incidents_from::BIGINT)"
+            found |= expired_incidents(is_old, held.condition)
+        return {table: condition(f"({sql})", values | held.values) for table, sql in found.items()}
+
+    held = history.held()
+    days: dict[Table, list[str]] = {}
     with history.cursor() as db:
-        for table, sql in conditions.items():
-            gone, used = condition(f"({sql})", values | held.values)
-            days = _days(db, table, gone, used)
-            for day in days:
-                _move_out(db, history.export_dir, table, day, gone, used, retention.archive)
-            if days:
-                statements.append((f"DELETE FROM {table.name} WHERE {gone}", used))  # noqa: S608  # our own text
-    removed = history.remove(statements)
+        for table, gone in expired(held).items():
+            days[table] = _days(db, table, *gone)
+            if (archive := retention.archive) is not None:
+                for day in days[table]:
+                    set_apart(db, history.export_dir, table, day, *gone, archive, table.name)
+    if not any(days.values()):
+        return 0
+    held |= history.held()  # archiving can take long, and a hold may have been set meanwhile
+    statements = [
+        (f"DELETE FROM {table.name} WHERE {gone.sql}", gone.values)  # noqa: S608  # our own text
+        for table, gone in expired(held).items()
+        if days[table]
+    ]
+    removed = history.remove(
+        statements, [(table.name, day) for table in days for day in days[table]]
+    )
     if removed:
-        _log.info("%d rows have outlived their time and left the history", removed)
+        _log.info("retention deleted %d rows from the history", removed)
     return removed
 
 
@@ -234,36 +259,6 @@ def _days(
         values,
     ).fetchall()
     return sorted(day for (day,) in found)
-
-
-def _move_out(
-    db: duckdb.DuckDBPyConnection,
-    export_dir: Path,
-    table: Table,
-    day: str,
-    gone: str,
-    values: dict[str, Any],
-    archive: Path | None,
-) -> None:
-    """Have the files of a day show what stays of it, and the archive what goes."""
-    live, _ = read_day(export_dir / table.name / f"d={day}")
-    first = live[0].first if live else 0
-    last = live[-1].last if live else 0
-    of_day = f"recorded_at::DATE = DATE '{day}'"
-    if archive is not None:
-        set_apart(db, export_dir, table, day, gone, values, archive, table.name)
-    if not live:
-        return
-    exported = f"{of_day} AND raft_index BETWEEN {first} AND {last}"
-    with _written(db, export_dir, table, f"{exported} AND NOT ({gone})", values) as (file, rows, _):
-        if rows:
-            kept = segment_path(export_dir, table.name, day, first, last)
-            file.replace(kept)
-            live = [segment for segment in live if segment.path != kept]
-    for segment in live:
-        segment.path.unlink(missing_ok=True)
-    with contextlib.suppress(OSError):  # it holds files
-        (export_dir / table.name / f"d={day}").rmdir()
 
 
 def set_apart(
@@ -290,7 +285,7 @@ def _written(
     table: Table,
     condition: str,
     values: dict[str, Any],
-    source: str = "",
+    source: str,
 ) -> Iterator[tuple[Path, int, str]]:
     """A file with the rows of a condition, where DuckDB may write; their number, and a name.
 
@@ -298,7 +293,7 @@ def _written(
     """
     path = export_dir / "pruned.tmp"
     chosen = (
-        f"SELECT {', '.join(table.names)} FROM {source or table.name} WHERE {condition} "  # noqa: S608  # our own text
+        f"SELECT {', '.join(table.names)} FROM {source} WHERE {condition} "  # noqa: S608  # our own text
         "ORDER BY raft_index, raft_pos"
     )
     db.execute(f"CREATE OR REPLACE TEMP TABLE pruned AS {chosen}", values)

@@ -36,6 +36,7 @@ from engine.history.load import LOAD_HOURS, LOAD_QUARTERS
 from engine.history.marks import Marks
 from engine.history.places import PLACES
 from engine.history.profile import WEEK_PROFILES
+from engine.history.renewal import renew_later
 from engine.history.retention import NOTHING_HELD, Held, Retention
 from engine.history.schema import STORED
 from engine.state.messages import Committed
@@ -72,7 +73,8 @@ class History:
         deriving: keeps the tables that are derived from the rows.
         set_aside: files that were damaged when they were opened, by their new names.
         retention: how long runs are kept; `removed` counts the rows that went since the start.
-        held: what no retention removes; None while that is not known, when it removes nothing.
+        held: returns what must not be deleted; raises `NotReady` if that cannot be worked out.
+        retention_fault: why retention has been deleting nothing; empty while it works.
         oldest_us: when the oldest run that is there was written down.
         over: why nothing can be read or written until the node starts again; empty while it can.
         on_over: told when that comes, in the thread that saw it.
@@ -108,7 +110,8 @@ class History:
         self._clock = clock
         self._alone = alone
         self.retention = retention
-        self.held: Callable[[], Held | None] = lambda: NOTHING_HELD
+        self.held: Callable[[], Held] = lambda: NOTHING_HELD
+        self.retention_fault = ""
         self.removed = 0
         self.oldest_us: Instant | None = None
         self.set_aside: list[str] = []
@@ -428,13 +431,20 @@ class History:
             for person, name in people.items():
                 erase(cursor, name, person)
 
-    def remove(self, statements: Sequence[tuple[str, dict[str, Any]]]) -> int:
-        """Delete rows at once, and have what is derived made anew; return how many went."""
+    def remove(
+        self, statements: Sequence[tuple[str, dict[str, Any]]], days: Sequence[tuple[str, str]]
+    ) -> int:
+        """Delete rows in one transaction, and return how many.
+
+        The derived tables, and the exported files of these (table, day) pairs, are rebuilt later.
+        """
         with self.deriving.forgotten() as forget, self.changing() as cursor:
             found = [cursor.execute(text, values).fetchone() for text, values in statements]
             count = sum(int(row[0]) for row in found if row)
             if count:
                 forget(cursor)
+                for table, day in days:
+                    renew_later(cursor, table, day)
         self.removed += count
         return count
 

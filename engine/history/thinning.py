@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import UTC, datetime
 from hashlib import sha256
 from pathlib import Path
@@ -25,9 +26,9 @@ FOREVER_US: Final = 1 << 60
 
 
 def judged(retention: Retention, held: Held, now_us: Instant, day: Day) -> str:
-    """What stands for the rules for which a day is old enough, and for what is held all the same.
+    """A digest of the holds, and of the rules under which a day has expired; empty if none.
 
-    Empty where there are no such rules; while it is equal, nothing more goes.
+    While it stays the same, nothing more of that day can be deleted.
     """
     _, values = retention.outlived(now_us)
     end = from_datetime(datetime.fromisoformat(day.day).replace(tzinfo=UTC)) + DAY_US
@@ -36,7 +37,7 @@ def judged(retention: Retention, held: Held, now_us: Instant, day: Day) -> str:
         for name, bound in values.items()
         if name.startswith("bound") and bound is not None and end <= bound
     ]
-    return sha256(repr((rules, held)).encode()).hexdigest()[:16] if rules else ""
+    return sha256(repr((rules, sorted(held.entries))).encode()).hexdigest()[:16] if rules else ""
 
 
 def thin(history: History, day: Day, held: Held, now_us: Instant, folder: Path) -> Day:
@@ -47,8 +48,8 @@ def thin(history: History, day: Day, held: Held, now_us: Instant, folder: Path) 
         NotReady: the depot cannot be read.
     """
     is_old, all_values = history.retention.outlived(now_us)
-    # A day is not looked at again when a run ends, so open runs must not keep rows here.
-    all_values |= held.values | {"open_runs": []}
+    # A day is not looked at again when a run ends, so only held open runs keep rows here.
+    all_values |= replace(held, open_runs=frozenset()).values
     conditions = expired_rows(is_old, held.condition)
     pieces: list[Piece] = []
     for table in TABLES:

@@ -12,6 +12,7 @@ import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError
+from app.client.resources import describe_protection
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.choice import choosing
@@ -208,6 +209,7 @@ def _holds(console: Console) -> None:
                     width="stretch",
                 )
                 _lifting(console, one["name"])
+            st.markdown(_protection(one))
         with st.popover("Hold", icon=":material/gavel:"), st.form("hold", border=False):
             given = {
                 "name": st.text_input("Name", placeholder="case-2027-04"),
@@ -221,6 +223,13 @@ def _holds(console: Console) -> None:
                 name = f"hold_{sorted(given.items())}"
                 if console.carry_out(name, lambda key: act(idempotency_key=key), "Held"):
                     st.rerun()
+
+
+def _protection(hold: dict[str, Any]) -> str:
+    protection, text = hold.get("protection", {}), plain(describe_protection(hold))
+    if protection.get("state") == "active" and not protection["unmatched"]:
+        return text
+    return f":orange[:material/warning: {text}]"
 
 
 def _lifting(console: Console, name: str) -> None:

@@ -112,7 +112,7 @@ def test_what_outlived_its_time_goes_but_not_what_is_held(nodes: Make, tmp_path:
     now = NOON + 5 * DAY_US
     going = node.export_dir / "going"
     assert judged(node.retention, NOTHING_HELD, NOON, day) == ""
-    held = Held(namespaces=(JOBS[1].namespace,))
+    held = Held(namespaces=frozenset({JOBS[1].namespace}))
     thinner = thin(node, day, held, now, going)
     assert [piece.rows for piece in thinner.pieces] == [1, 1]
     assert (thinner.edition, thinner.judged) == (2, judged(node.retention, held, now, day))

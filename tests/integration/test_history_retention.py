@@ -23,6 +23,12 @@ from engine.model.finding import FindingState
 from engine.state.messages.findings import FindingChanged
 from engine.state.messages.incidents import IncidentChanged
 from engine.state.messages.jobs import JobCreated
+from engine.state.messages.subscriptions import (
+    EventsPublished,
+    EventsUndelivered,
+    PublishedEvent,
+    Undelivered,
+)
 from tests.kit.incidents import incident
 from tests.unit.engine.history.events import NOON, committed, ended, make_finding, make_job, story
 
@@ -238,7 +244,7 @@ def test_every_table_is_emptied_or_exempt_for_a_stated_reason(project, tmp_path)
 
 def test_a_hold_on_their_namespaces_protects_the_rows_of_every_table(project):
     history, exporter = project(resolving_story())
-    history.held = lambda: Held(namespaces=("ops", "shop"))
+    history.held = lambda: Held(namespaces=frozenset({"ops", "shop"}))
     assert exporter.prune() == 0
 
 
@@ -273,20 +279,44 @@ def workflow_run():
     return entries
 
 
-@pytest.mark.parametrize(
-    "held", [Held(jobs=("ops/backup-1",)), Held(jobs=("job_1",)), Held(people=("alice",))]
-)
-def test_a_hold_on_a_workflow_protects_its_steps_at_any_depth(project, held):
+@pytest.mark.parametrize("job", ["ops/backup-1", "job_1"])
+def test_a_hold_on_a_workflow_protects_its_steps_at_any_depth(project, job):
     history, exporter = project(workflow_run())
-    history.held = lambda: held
+    history.held = lambda: Held(jobs=frozenset({job}))
     assert exporter.prune() == 0
-    history.held = lambda: Held(jobs=("ops/other",))
+    history.held = lambda: Held(jobs=frozenset({"ops/other"}))
     assert exporter.prune() == 4 + 4 + 3
+
+
+def test_a_held_run_keeps_the_step_that_started_it(project):
+    history, exporter = project(workflow_run())
+    history.held = lambda: Held(jobs=frozenset({"job_2"}))
+    exporter.prune()
+    steps = column(history, "SELECT execution_id FROM workflow_steps ORDER BY ALL")
+    assert steps == ["inner", "inner-step"]
+
+
+def test_a_hold_that_is_set_while_rows_are_archived_protects_them(project):
+    history, exporter = project(workflow_run())
+    history.held = iter([Held(), Held(jobs=frozenset({"job_1"}))]).__next__
+    assert exporter.prune() == 0
+    assert len(read(history.export_dir, "executions")) == 4
+
+
+def test_events_and_anomalies_about_a_held_run_stay(project):
+    event = '{"id": "e", "source": "/s", "type": "t", "data": {"execution_id": "inner"}}'
+    undelivered = EventsUndelivered(events=(Undelivered("subscription/shop/crm", event, 1, 0, ""),))
+    published = EventsPublished(events=(PublishedEvent("shop", 1, event),))
+    finding = make_finding(job_id="job_2", execution_id="inner", state=FindingState.RESOLVED)
+    about = (undelivered, published, FindingChanged(finding=finding, job=JOBS[1]))
+    history, exporter = project([*workflow_run(), committed(6, "RecordExecutions", *about)])
+    history.held = lambda: Held(jobs=frozenset({"job_1"}))
+    assert exporter.prune() == 0
 
 
 def test_a_workflow_run_in_progress_keeps_its_steps(project):
     history, exporter = project(workflow_run()[:-1])
-    history.held = lambda: Held(open_runs=("outer",))
+    history.held = lambda: Held(open_runs=frozenset({"outer"}))
     assert exporter.prune() == 0
 
 

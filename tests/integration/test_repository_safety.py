@@ -53,6 +53,15 @@ async def test_resources_are_removed_before_what_they_refer_to(tmp_path):
         assert ((await keeper.now())["state"], keeper.jobs()) == ("synced", set())
 
 
+async def test_a_hold_must_match_something_in_the_cluster_or_the_commit(tmp_path):
+    hold = "kind: hold\nname: case\njobs: [a]\n"
+    async with keeping(tmp_path, namespaces=["*"]) as (forge, keeper):
+        forge.commit({"hold.yaml": hold})
+        assert "hold.yaml: case.jobs: nothing matches" in (await keeper.look())["fault"]
+        forge.commit({"a.yaml": job("a")})
+        assert (await keeper.now())["state"] == "synced"
+
+
 async def test_a_mistyped_or_linked_file_fails_the_sync_and_deletes_nothing(tmp_path):
     async with keeping(tmp_path) as (forge, keeper):
         forge.commit({"a.yaml": job("a"), "b.yaml": job("b"), "c.yaml": job("c")})

@@ -14,6 +14,7 @@ import httpx
 
 from app.api.main import create_app
 from app.audit.attempts import Attempts, on_forbidden
+from app.audit.holds import LegalHolds
 from app.audit.keeper import AuditKeeper
 from app.auth.accounts import Accounts
 from app.auth.callers import Callers
@@ -176,6 +177,8 @@ class Door:
             others=0,
             lacking=self.plugins.lacking,
         )
+        self.holds = LegalHolds(self.store, self.history)
+        self.history.held = self.holds.held
         self.gate = Gate(
             self.store,
             self.clock,
@@ -189,6 +192,7 @@ class Door:
             on_forbidden=on_forbidden(self.attempts.note),
             check_jobs=self.plugins.check,
             confirm=self.modules.confirm,
+            check_holds=self.holds.problems,
         )
         view = self.store.view
         self.opener = opener = Opener(
@@ -248,6 +252,7 @@ class Door:
             attempts=self.attempts,
             audit_tree=self.audit_tree,
             audit_keeper=self.audit_keeper,
+            holds=self.holds,
             decider=Decider(view, self.history),
             planner=self.planner,
             promoter=Promoter(self.planner, Forges(opener.egress, plans), plans),

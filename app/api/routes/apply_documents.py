@@ -54,7 +54,11 @@ async def apply_documents(
     told = [(KINDS[given[place]["kind"]], given[place]) for place in others]
     wanted = [_as_job(given[place]) for place in jobs]
     names = [f"documents[{place}]" for place in jobs]
-    how: dict[str, Any] = {"actor": actor, "request_id": part_of(key, "others")}
+    how: dict[str, Any] = {
+        "actor": actor,
+        "request_id": part_of(key, "others"),
+        "jobs": [_job_name(given[place]) for place in jobs],
+    }
     problems: list[Problem] = []
     broken: list[Violated] = []
     results = dict.fromkeys(range(len(given)), "")
@@ -108,6 +112,11 @@ def _as_job(document: Document) -> Document:
     if document.get("kind") == workflow_document.KIND:
         return workflow_document.as_job(document)
     return {name: one for name, one in document.items() if name != "kind"}
+
+
+def _job_name(document: Document) -> str:
+    """`namespace/name` of a job whose document has not been validated yet."""
+    return f"{document.get('namespace') or 'default'}/{document.get('name')}"
 
 
 def _shown_name(document: Document) -> str:

@@ -235,6 +235,10 @@ async def erase_person(request: Request, key: Key) -> Response:
     services, actor = node_services(request), actor_of(request)
     await run_in_threadpool(_catch_up, services)
     keys = await run_in_threadpool(keys_of, services.history, name)
+    gone = [OF_KEYS + own for own in keys if services.view.resource(KINDS["key"].key(own)) is None]
+    if hold := await run_in_threadpool(services.holds.hold_blocking_erasure, [name, *gone]):
+        message = f"the legal hold {hold.name} keeps records that name {name}"
+        raise Refusal("CONFLICT", message, [Problem("person", message, "lift the hold first")])
     person = await services.gate.audit.erase(name, actor=actor, request_id=key)
     for own in keys:  # what they did by these is theirs, too; another may have the name by now
         if services.view.resource(KINDS["key"].key(own)) is None:

@@ -9,7 +9,7 @@ from starlette.responses import Response
 
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.problems import answer, fetched, not_found
-from app.api.resources import find_resource, shown_resource, users_of
+from app.api.resources import find_resource, shown_resources
 from app.api.routes.versions import Number, catch_up
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.envelope import Envelope, documents
@@ -52,10 +52,10 @@ def routes_of(kind: Kind) -> ApiRouter:
             actor=actor_of(request),
             request_id=key,
         )
-        users = await run_in_threadpool(users_of, services, kind)
+        (shown,) = await run_in_threadpool(shown_resources, services, kind, [resource])
         return answer(
             {
-                "resource": shown_resource(services, kind, resource, users),
+                "resource": shown,
                 "rolled_back_from": before.version if before else 0,
                 "new_version": resource.version,
                 "kept": kept,

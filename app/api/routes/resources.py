@@ -13,7 +13,7 @@ from app.api.body import read_object
 from app.api.deps import IfVersion, Key, actor_of, confirm_read, services_of
 from app.api.merge import merged, until_it_holds
 from app.api.problems import answer, fetched, invalid
-from app.api.resources import find_resource, shown_resource, users_of
+from app.api.resources import find_resource, shown_resources
 from app.api.routes.job_edits import Comment
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.envelope import documents, takes, takes_part
@@ -40,12 +40,10 @@ def routes_of(kind: Kind) -> ApiRouter:
         request: Request, namespace: Annotated[str | None, Query()] = None
     ) -> Response:
         services = services_of(request)
-        users = await run_in_threadpool(users_of, services, kind)
-        found = [
-            shown_resource(services, kind, one, users)
-            for one in services.view.resources(kind.name)
-            if namespace in (None, one.namespace)
+        resources = [
+            one for one in services.view.resources(kind.name) if namespace in (None, one.namespace)
         ]
+        found = await run_in_threadpool(shown_resources, services, kind, resources)
         return fetched(request, {kind.plural: found, "total": len(found)})
 
     @needs(kind.asked("create"))
@@ -57,8 +55,7 @@ def routes_of(kind: Kind) -> ApiRouter:
     async def read(request: Request, ref: str) -> Response:
         services = services_of(request)
         resource = find_resource(services, kind, ref)
-        users = await run_in_threadpool(users_of, services, kind)
-        shown = shown_resource(services, kind, resource, users)
+        (shown,) = await run_in_threadpool(shown_resources, services, kind, [resource])
         return fetched(request, shown, version=resource.version)
 
     @needs(kind.asked("update"))
@@ -86,11 +83,11 @@ def routes_of(kind: Kind) -> ApiRouter:
     async def delete(request: Request, ref: str, key: Key, comment: Comment = "") -> Response:
         services = services_of(request)
         resource = find_resource(services, kind, ref)
-        gone = shown_resource(services, kind, resource, {})
+        (gone,) = await run_in_threadpool(shown_resources, services, kind, [resource])
         await services.gate.resources.delete(
             resource, actor=actor_of(request), request_id=key, comment=comment
         )
-        return answer(gone)
+        return answer(gone | {"used_by": []})
 
     writes = (400, 404, 409, 503)
     for function, method, where, words, how in (
@@ -175,8 +172,8 @@ async def _save(request: Request, kind: Kind, document: Document, edit: Edit) ->
         request_id=str(edit.key),
         comment=edit.comment,
     )
-    users = await run_in_threadpool(users_of, services, kind)
-    return shown_resource(services, kind, saved, users)
+    (shown,) = await run_in_threadpool(shown_resources, services, kind, [saved])
+    return shown
 
 
 routers = [routes_of(kind) for kind in KINDS.values()]

@@ -29,7 +29,17 @@ class SsoBinding(Shape):
     groups: list[str] = Field(description="The groups last presented that give a role.")
 
 
+class HoldProtection(Shape):
+    """What a legal hold protects, according to the responding node."""
+
+    state: str = Field(description="active, matches_nothing or unknown.")
+    runs: int | None = Field(description="Finished runs, including steps; null if unknown.")
+    unmatched: list[str] = Field(description="Entries that match nothing, such as `job shop/x`.")
+    error: str = Field(description="Why the state is unknown.")
+
+
 BESIDE: Final[dict[str, dict[str, Any]]] = {
+    "hold": {"protection": (HoldProtection, ...)},
     "key": {"last_used_at": (str | None, Field(description="On other nodes, minutes ago."))},
     "trigger": {
         "unwatched": (bool, Field(description="Whether this node may not look for its files."))

@@ -3291,11 +3291,25 @@ class Hold(TypedDict):
     reason: NotRequired[str]
     """The case, or who asked."""
     namespaces: NotRequired[list[str]]
-    """All runs of these."""
+    """Names, or patterns such as pay-*."""
     jobs: NotRequired[list[str]]
-    """Runs of these: an id, or namespace/name."""
+    """Ids, or names such as etl/*; without a /, of any namespace."""
     people: NotRequired[list[str]]
     """Runs of all jobs that they changed or started, and their names."""
+    protection: HoldProtection
+
+
+class HoldProtection(TypedDict):
+    """What a legal hold protects, according to the responding node."""
+
+    state: str
+    """active, matches_nothing or unknown."""
+    runs: int | None
+    """Finished runs, including steps; null if unknown."""
+    unmatched: list[str]
+    """Entries that match nothing, such as `job shop/x`."""
+    error: str
+    """Why the state is unknown."""
 
 
 class HoldRequest(TypedDict):
@@ -3305,9 +3319,9 @@ class HoldRequest(TypedDict):
     reason: NotRequired[str]
     """The case, or who asked."""
     namespaces: NotRequired[list[str]]
-    """All runs of these."""
+    """Names, or patterns such as pay-*."""
     jobs: NotRequired[list[str]]
-    """Runs of these: an id, or namespace/name."""
+    """Ids, or names such as etl/*; without a /, of any namespace."""
     people: NotRequired[list[str]]
     """Runs of all jobs that they changed or started, and their names."""
 

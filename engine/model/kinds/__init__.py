@@ -30,7 +30,7 @@ READ_ONLY: Final = (
     "set_by",
     "used_by",
     *("last_used_at", "has_password", "sso_binding", "unwatched", "capture_path"),
-    "suspended_reason",
+    *("suspended_reason", "protection"),
 )
 """What an answer carries beside; it may be sent back, and is not read."""
 

@@ -1,4 +1,4 @@
-"""Legal holds: what may not be removed, however old it is."""
+"""Legal holds: history that must not be deleted, whatever its age."""
 
 from __future__ import annotations
 
@@ -15,8 +15,10 @@ class HoldSpec(Spec):
     """Keeps runs from retention, and people from being erased, until it is deleted."""
 
     reason: Annotated[str, Field(max_length=2_000, description="The case, or who asked.")] = ""
-    namespaces: Annotated[Names, Field(description="All runs of these.")] = ()
-    jobs: Annotated[Names, Field(description="Runs of these: an id, or namespace/name.")] = ()
+    namespaces: Annotated[Names, Field(description="Names, or patterns such as pay-*.")] = ()
+    jobs: Annotated[
+        Names, Field(description="Ids, or names such as etl/*; without a /, of any namespace.")
+    ] = ()
     people: Annotated[
         Names, Field(description="Runs of all jobs that they changed or started, and their names.")
     ] = ()

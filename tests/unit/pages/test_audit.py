@@ -1,7 +1,7 @@
 from __future__ import annotations
 
 from app.console.session import WHO
-from tests.unit.pages.answers.governance import AUDITED
+from tests.unit.pages.answers.governance import AUDITED, HOLD
 from tests.unit.pages.conftest import Pages, RecordingClient
 
 
@@ -25,7 +25,13 @@ def test_one_click_leads_there_from_a_job(pages: Pages) -> None:
 
 
 def test_a_hold_is_made_and_lifted(client: RecordingClient, pages: Pages) -> None:
+    nothing = {"state": "matches_nothing", "runs": 0, "unmatched": ["job x"], "error": ""}
+    unknown = {"state": "unknown", "runs": None, "unmatched": [], "error": "behind"}
+    others = [HOLD | {"name": case["state"], "protection": case} for case in (nothing, unknown)]
+    client.answers["resources"] = lambda _: [HOLD, *others]
     at = pages.open("govern.audit")
+    shown = "".join(element.value for element in at.markdown)
+    assert all(text in shown for text in ("1,200 runs", "matches nothing", "unknown number"))
     next(one for one in at.text_input if one.label == "Name").set_value("case-18")
     next(one for one in at.text_input if one.label == "Namespaces").set_value("shop, web")
     next(one for one in at.button if one.label == "Save").click().run(timeout=30)

@@ -10,7 +10,6 @@ from pathlib import Path
 import httpx
 import pytest
 
-from app.audit.holds import held
 from app.audit.keeper import AuditKeeper
 from engine.core.ids import new_salt
 from engine.proof.check import BLOCK, Checker, check
@@ -198,7 +197,6 @@ async def test_a_person_is_erased_and_the_audit_still_holds(
     assert (await erase("key:ann")).status_code == 409, "the key is there"
     await client.delete("/api/v1/keys/ann", headers=ROOT)
     await client.post("/api/v1/holds", json={"name": "case", "people": ["key:ann"]}, headers=ROOT)
-    assert held(door.store.view).people == ("key:ann",)
     assert "legal hold" in (await erase("key:ann")).text
     await client.delete("/api/v1/holds/case", headers=ROOT)
     person = (await erase("key:ann")).json()["data"]["person"]
@@ -245,9 +243,6 @@ async def test_what_names_a_person_elsewhere_forgets_them_too(
     made = await send("POST", "keys", {"name": "zoes-ci", "owner": "zoe"}, **mine)
     own = bearer(made.json()["data"]["secret"])
     assert (await send("POST", "jobs", JOB, **own)).is_success
-    await send("POST", "holds", {"name": "case", "people": ["zoe"]})
-    assert held(door.store.view).people == ("zoe", "key:zoes-ci")
-    await send("DELETE", "holds/case")
     eve = await give_key(client, "eve", ["viewer"], "default")
     assert (await send("GET", "users/zoe", **eve)).status_code == 403
     assert (await send("POST", "auth/logout", **mine)).is_success

@@ -63,6 +63,7 @@ HOLD = STORED | {
     "namespaces": ["billing"],
     "jobs": [],
     "people": ["ann"],
+    "protection": {"state": "active", "runs": 1200, "unmatched": [], "error": ""},
 }
 AUDITED = {
     "id": "7-0",

@@ -1,0 +1,245 @@
+"""Legal holds, from the request that sets one to the runs that retention leaves."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from engine.core.containment import ItemFailures, item_failures
+from engine.core.errors import NotReady
+from engine.guard.access import FULL
+from engine.guard.caller import Caller
+from engine.history.export import ALARM_FAILURES, PRUNE_RETRY_US, Exporter
+from engine.history.retention import DAY_US, Retention, Settled, prune
+from engine.state.messages.resources import ApplyResources, Draft
+from tests.integration.test_depots import Later, attempts_in, node_with_depot
+from tests.kit.access import ADMIN, bearer, guarded
+from tests.kit.door import open_door
+from tests.unit.app.api.test_workflows import Leader
+
+JOB = {"schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
+HTTP = {"type": "http", "config": JOB["webhook"]}
+
+
+class Cluster:
+    """A node whose runs are all past their retention."""
+
+    def __init__(self, door, client):
+        self.door, self.client, self.leader = door, client, Leader(door)
+
+    async def call(self, method, path, body=None, *, status=None, key=ADMIN):
+        response = await self.client.request(
+            method, f"/api/v1/{path}", json=body, headers=bearer(key)
+        )
+        assert response.status_code in ([status] if status else [200, 201, 202]), response.text
+        return response.text if status else response.json()["data"]
+
+    async def job(self, ref, **how):
+        namespace, name = ref.split("/")
+        document = JOB | {"namespace": namespace, "name": name}
+        return (await self.call("POST", "jobs", document, **how))["id"]
+
+    async def run(self, *jobs):
+        for job in jobs:
+            await self.call("POST", f"jobs/{job}/trigger")
+            self.leader.finish()
+
+    async def hold(self, **entries):
+        return await self.call("POST", "holds", {"name": "case", **entries})
+
+    def store_hold(self, name, **body):
+        """Store a hold without checking it, as another release would."""
+        draft = Draft(kind="hold", namespace="", name=name, body=body)
+        self.door.store.apply(ApplyResources(save=(draft,)))
+
+    async def prune(self):
+        """Apply retention, and return the job names of the remaining runs."""
+        history, index = self.door.history, self.door.store.index
+        assert history.wait_for(index, 60)
+        await asyncio.to_thread(prune, history, Retention(days=1), index, Later().now_us())
+        return self.column("SELECT job_name FROM executions ORDER BY ALL")
+
+    def column(self, query):
+        assert self.door.history.wait_for(self.door.store.index, 60)
+        with self.door.history.cursor() as db:
+            return [value for (value,) in db.execute(query).fetchall()]
+
+
+@pytest.fixture
+async def cluster(tmp_path):
+    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+        door.export()  # stops the exporter, because the tests prune by themselves
+        yield Cluster(door, client)
+
+
+@pytest.mark.parametrize(
+    "entries", [{"jobs": ["pay-eu/second"]}, {"jobs": ["first"]}, {"namespaces": ["pay-*"]}]
+)
+async def test_a_hold_follows_renames_moves_and_deletion(cluster, entries):
+    job, other = await cluster.job("shop/first"), await cluster.job("shop/other")
+    await cluster.run(job, other)
+    await cluster.call("PATCH", f"jobs/{job}", {"name": "second", "namespace": "pay-eu"})
+    await cluster.run(job)
+    await cluster.hold(**entries)
+    await cluster.call("PATCH", f"jobs/{job}", {"name": "third", "namespace": "ops"})
+    await cluster.run(job)
+    await cluster.call("DELETE", f"jobs/{job}")
+    assert await cluster.prune() == ["first", "second", "third"]
+    assert len(cluster.column("SELECT execution_id FROM attempts")) == 3
+    protection = (await cluster.call("GET", "holds/case"))["protection"]
+    assert protection == {"state": "active", "runs": 3, "unmatched": [], "error": ""}
+    await cluster.call("DELETE", "holds/case")
+    assert await cluster.prune() == []
+
+
+async def create_workflows(cluster, **last_step):
+    """`outer` has a step of its own and runs `inner`, which runs the job `started`."""
+    await cluster.job("default/started")
+    inner = {"call": {"type": "job", "config": {"job": "started"}}}
+    await cluster.call("POST", "workflows", {"name": "inner", "nodes": inner})
+    nodes = {"own": HTTP, "sub": {"type": "sub_workflow", "config": {"workflow": "inner"}}}
+    await cluster.call("POST", "workflows", {"name": "outer", "nodes": nodes | last_step})
+
+
+async def test_a_hold_on_a_workflow_keeps_and_counts_all_its_steps(cluster):
+    await create_workflows(cluster)
+    await cluster.run("default/outer", "default/started")
+    await cluster.call("PATCH", "jobs/default/outer", {"name": "renamed"})
+    await cluster.hold(jobs=["default/renamed"])
+    assert await cluster.prune() == ["inner", "outer", "outer.own", "started"]
+    assert len(cluster.column("SELECT step FROM workflow_steps")) == 3
+    assert (await cluster.call("GET", "holds/case"))["protection"]["runs"] == 4
+    await cluster.call("PUT", "holds/case", {"jobs": ["renamed.own"]})
+    assert await cluster.prune() == ["outer.own"]
+
+
+async def test_cold_storage_keeps_the_steps_of_a_renamed_workflow_that_still_runs(tmp_path):
+    async with node_with_depot(tmp_path) as node:
+        cluster = Cluster(node.door, node.client)
+        await create_workflows(cluster, sign={"type": "approval", "config": {"message": "Go?"}})
+        await cluster.run("default/outer")
+        held = cluster.column("SELECT execution_id FROM attempts")
+        await node.run("other")
+        await cluster.call("PATCH", "jobs/default/outer", {"name": "renamed"})
+        await cluster.hold(jobs=["default/renamed"])
+        node.door.history.retention = Retention(days=1)
+        await node.depots.look()
+        before = sorted((tmp_path / "depot").rglob("*.parquet"))
+        node.clock.ahead_us += DAY_US
+        node.door.store.is_ready = False
+        await node.depots.look()
+        assert "legal holds cannot be evaluated" in node.door.history.elsewhere.alarms()[0]
+        assert sorted((tmp_path / "depot").rglob("*.parquet")) == before
+        node.door.store.is_ready = True
+        await node.depots.look()
+        kept = attempts_in(tmp_path / "depot", before)
+        assert sorted(kept) == sorted(held)
+        assert len(kept) >= 2
+
+
+async def test_an_entry_that_matches_nothing_is_refused(cluster):
+    await cluster.job("shop/export")
+    for entries in (
+        {"jobs": ["shop/exprot"]},
+        {"jobs": ["export", "job_0123"]},
+        {"namespaces": ["pay-*"]},
+        {"people": ["nobody"]},
+    ):
+        hold = {"kind": "hold", "name": "case", **entries}
+        assert "nothing matches" in await cluster.call("POST", "holds", hold, status=400)
+        refusal = await cluster.call("POST", "apply", {"documents": [hold]}, status=400)
+        assert f"documents[0].{next(iter(entries))}" in refusal
+    assert (await cluster.hold(jobs=["export"]))["protection"]["runs"] == 0
+    await cluster.call("PATCH", "holds/case", {"jobs": ["exprot"]}, status=400)
+    await cluster.call("PUT", "holds/case", await cluster.call("GET", "holds/case"))
+
+
+async def test_a_hold_may_name_what_is_applied_with_it(cluster):
+    hold = {"jobs": ["new"], "namespaces": ["empty"], "people": ["ann"]}
+    documents = [
+        {"kind": "hold", "name": "case", **hold},
+        {"kind": "namespace", "name": "empty"},
+        {"kind": "user", "name": "ann"},
+        JOB | {"name": "new"},
+    ]
+    await cluster.call("POST", "apply", {"documents": documents})
+    assert (await cluster.call("GET", "holds/case"))["protection"]["unmatched"] == []
+
+
+async def test_a_stored_hold_that_matches_nothing_says_so_and_stays_in_force(cluster):
+    cluster.store_hold("case", jobs=["shop/later"])
+    (hold,) = (await cluster.call("GET", "holds"))["holds"]
+    assert (hold["protection"]["state"], hold["protection"]["runs"]) == ("matches_nothing", 0)
+    await cluster.call("POST", "apply", {"documents": [hold]})
+    await cluster.call("PATCH", "holds/case", {"reason": "Still nothing."}, status=400)
+    await cluster.job("ops/other")
+    extended = await cluster.call("PATCH", "holds/case", {"namespaces": ["ops"]})
+    assert extended["protection"]["unmatched"] == ["job shop/later"]
+    await cluster.run(await cluster.job("shop/later"))
+    assert await cluster.prune() == ["later"]
+
+
+async def test_a_hold_that_this_release_cannot_read_stops_retention(cluster):
+    await cluster.run(await cluster.job("shop/export"))
+    await cluster.hold(jobs=["export"])
+    cluster.store_hold("newer", tags=["team:data"])
+    holds = (await cluster.call("GET", "holds"))["holds"]
+    assert [hold["protection"]["state"] for hold in holds] == ["active", "unknown"]
+    with pytest.raises(NotReady, match="unknown field tags"):
+        await cluster.prune()
+
+
+async def test_a_node_without_a_leader_deletes_nothing_and_raises_an_alarm(cluster):
+    await cluster.run(await cluster.job("shop/export"))
+    history, clock = cluster.door.history, Later()
+    history.retention = Retention(days=1)
+    Settled(history.data_dir / "retention.json").look(clock.now_us() - DAY_US)
+    exporter, failures = Exporter(history, clock=clock), ItemFailures("history-export")
+    assert cluster.column("SELECT job_name FROM executions") == ["export"]
+    exporter.run_once()
+
+    def retry():
+        item_failures.set(failures)
+        clock.ahead_us += PRUNE_RETRY_US
+        exporter.prune_if_due()
+        return history.retention_fault
+
+    cluster.door.store.is_ready = False
+    faults = [await asyncio.to_thread(retry) for _ in range(ALARM_FAILURES)]
+    assert [bool(fault) for fault in faults] == [False, False, True]
+    assert len(failures.current()) == 1
+    assert cluster.column("SELECT job_name FROM executions") == ["export"]
+    cluster.door.store.is_ready = True
+    assert await asyncio.to_thread(retry) == ""
+    assert cluster.column("SELECT job_name FROM executions") == []
+
+
+async def test_deleting_or_erasing_a_key_does_not_weaken_the_hold_on_its_owner(cluster):
+    await cluster.call("POST", "users", {"name": "zoe", "roles": ["admin"]})
+    key = await cluster.call("POST", "keys", {"name": "ci", "owner": "zoe"})
+    await cluster.run(await cluster.job("shop/hers", key=key["secret"]))
+    await cluster.run(await cluster.job("shop/other"))
+    await cluster.hold(people=["zoe"])
+    await cluster.call("DELETE", "users/zoe")
+    assert await cluster.prune() == ["hers"]
+    for name in ("zoe", "key:ci"):
+        refusal = await cluster.call("POST", "audit/erase", {"person": name}, status=409)
+        assert "legal hold case" in refusal
+    await cluster.call("PUT", "holds/case", {"people": ["key:ci"]})
+    await cluster.call("POST", "audit/erase", {"person": "zoe"}, status=409)
+    assert "zoe" in cluster.column("SELECT name FROM resource_versions"), "not erased in part"
+    await cluster.call("PUT", "holds/case", {"jobs": ["hers"]})
+    await cluster.call("POST", "audit/erase", {"person": "zoe"})
+    assert await cluster.prune() == ["hers"]
+
+
+async def test_erasing_someone_else_does_not_take_a_job_out_of_a_hold(cluster):
+    await cluster.job("shop/export")
+    nodes = {"call": {"type": "job", "config": {"job": "shop/export"}}}
+    await cluster.call("POST", "workflows", {"name": "flow", "nodes": nodes})
+    flow = cluster.door.store.view.job("default/flow")
+    ownerships = cluster.door.gate.ownerships
+    await ownerships.transfer([flow.id], "bob", actor=Caller("ann", FULL), request_id="transfer")
+    await cluster.hold(people=["ann"])
+    await cluster.call("POST", "audit/erase", {"person": "bob"}, status=409)
