@@ -11,6 +11,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 _ARRAYS: Final = (*("ids", "at_us", "duration_ms", "lateness_ms", "failed", "attempts", "version"),)
+_FOLLOWS: Final = "follows_experiment"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -26,6 +27,8 @@ class Runs:
         attempts: how many attempts it took.
         version: the version of the job that ran.
         timezone: the job's IANA zone.
+        follows_experiment: whether runs just before it were left out, because an experiment
+            affected them; None if that is not known.
     """
 
     ids: NDArray[np.str_]
@@ -36,6 +39,7 @@ class Runs:
     attempts: NDArray[np.int64]
     version: NDArray[np.int64]
     timezone: str = "UTC"
+    follows_experiment: NDArray[np.bool_] | None = None
 
     def __len__(self) -> int:
         return len(self.at_us)
@@ -47,7 +51,8 @@ class Runs:
 
     def only(self, chosen: NDArray[np.bool_] | NDArray[np.intp] | slice) -> Runs:
         """Those that are chosen, by a mask, a stretch, or by their places, which may repeat."""
-        return replace(self, **{name: getattr(self, name)[chosen] for name in _ARRAYS})
+        names = _ARRAYS if self.follows_experiment is None else (*_ARRAYS, _FOLLOWS)
+        return replace(self, **{name: getattr(self, name)[chosen] for name in names})
 
     @classmethod
     def of_table(cls, table: pa.Table, timezone: str) -> Runs:
@@ -66,6 +71,9 @@ class Runs:
             attempts=column("attempts", np.int64),
             version=column("job_version", np.int64),
             timezone=timezone,
+            follows_experiment=column(_FOLLOWS, np.bool_)
+            if _FOLLOWS in table.column_names
+            else None,
         )
 
     @classmethod

@@ -14,7 +14,8 @@ from engine.timing.explain import explain
 def looked_at(services: Services, jobs: Sequence[Job], most: int) -> list[Document]:
     """For each job `words`, and `recent_runs`: its latest `most` scheduled runs, oldest first."""
     runs: dict[str, list[Document]] = defaultdict(list)
-    for row in services.queries.runs_of_jobs([job.id for job in jobs], most).to_pylist():
+    table = services.queries.runs_of_jobs([job.id for job in jobs], most, with_injected=True)
+    for row in table.to_pylist():
         runs[row["job_id"]].append(
             {
                 "execution_id": row["id"],

@@ -105,6 +105,7 @@ class Sending:
             clock=base.store.log_time,
             may_send=base.raft.lease_valid,
             on_results=self.outbox.put,
+            on_held=self.outbox.put_held,
             own=own_protocols(
                 config,
                 self.outputs,

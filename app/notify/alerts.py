@@ -124,7 +124,8 @@ class _Failure(NamedTuple):
 class Heard:
     """A log subscriber that remembers each job's latest failed, missed and lost run.
 
-    It also remembers automatic rollbacks of canaries.
+    It also remembers automatic rollbacks of canaries. What an experiment caused is remembered
+    separately, so that it never replaces a real failure.
 
     Attributes:
         skipped_through: the last log entry that a snapshot replaced, so that this subscriber never
@@ -162,12 +163,21 @@ class Heard:
             if job is None or (failure.trigger == Trigger.WORKFLOW and not job.enabled):
                 continue
             event = failure_event(failure, job)
-            known = self._events.get((_missed if type(event) is FiresSkipped else _failed, job.id))
+            make: _MakeAlert = _missed if type(event) is FiresSkipped else _failed
+            known = self._events.get((_injected if failure.experiment else make, job.id))
             if known is None or known[1] < failure.recorded_us:
                 self._examine(event, "", failure.recorded_us)
 
     def _examine(self, event: Event, actor: str, at: Instant) -> None:
         match event:
+            case ExecutionEnded(execution=run, job=job) if run.failed_by:
+                is_lost = event.status in _FAILURES or event.reason.startswith(_UNINTENDED)
+                if is_lost and self._is_unattended(run, job):
+                    failure = _Failure(event, _workflows_of(self._view, job, run), None, "")
+                    self._keep(_injected, failure, job.id, at)
+            case FiresSkipped(job=job, reason=reason) if event.experiment:
+                if reason.startswith(_UNINTENDED):
+                    self._keep(_injected, event, job.id, at)
             case ExecutionEnded(execution=run, job=job, status=status) if status in _FAILURES:
                 # A paused heartbeat job is under maintenance.
                 is_paused = run.is_reported and self._view.pause_at(job, event.completed_us)
@@ -284,6 +294,9 @@ def _failed(failure: _Failure, seen: Instant) -> Alert:
     job, run, result = event.job, event.execution, event.result
     is_silent = result is not None and result.status_code in _NO_ANSWER
     cause = (result.error if result else "") or event.reason
+    if result is not None and result.injected and result.is_injected_failure:
+        name, is_silent = result.injected.experiment, False
+        cause = f"an earlier attempt failed, and the experiment {name} failed the last one"
     cause = f"{calling_step}: {cause}" if calling_step else cause
     is_down = is_silent and reaches_others(job.spec.protocol)
     alert = _run_alert(job, run, cause, seen, is_down=is_down)
@@ -308,6 +321,33 @@ def _run_alert(job: Job, run: Execution, cause: str, seen: Instant, *, is_down: 
         execution_id=run.id,
         group=group,
         runs_disabled=not job.enabled and run.trigger is not Trigger.SCHEDULE,
+    )
+
+
+def _injected(failure: _Failure | FiresSkipped, seen: Instant) -> Alert:
+    if isinstance(failure, FiresSkipped):
+        cause = f"skipped: {failure.reason}"
+        alert = _experiment_alert(failure.experiment, failure.job, failure.last_us, seen, cause)
+        return alert._replace(execution_id=failure.id)
+    event, run = failure.event, failure.event.execution
+    cause = (event.result.error if event.result else "") or event.reason
+    alert = _experiment_alert(run.failed_by, event.job, run.scheduled_us, seen, cause)
+    return alert._replace(execution_id=run.id, workflows=failure.workflows)
+
+
+def _experiment_alert(experiment: str, job: Job, at: Instant, seen: Instant, cause: str) -> Alert:
+    """The alert for a run that an experiment failed. All its jobs in a namespace share one."""
+    title = f"Experiment {experiment}: injected failures"
+    return _job_alert(
+        AlertKind.EXPERIMENT,
+        "experiment",
+        job,
+        "failed in an experiment",
+        at=at,
+        seen=seen,
+        cause=cause,
+        group=Group(f"experiment:{experiment}", title, is_certain=True),
+        runs_disabled=not job.enabled,
     )
 
 
@@ -430,6 +470,10 @@ def _long(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
             job = view.job(one.job_id)
             if job is not None and rule.applies_to(job, AlertKind.LONG):
                 title = f"{name_of(job)} has run for more than {rule.spec.longer_than}"
+                if one.failed_by:
+                    alert = _experiment_alert(one.failed_by, job, one.scheduled_us, now, title)
+                    yield alert._replace(execution_id=one.id)
+                    continue
                 key = f"long:{rule.key}:{one.id}"
                 kind, at = AlertKind.LONG, one.scheduled_us
                 yield Alert(kind, key, at, now, title, "it has not ended", job.id, one.id)
@@ -446,7 +490,8 @@ def _not_done(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
         ):
             continue
         last = view.last_run(job.id)
-        if last and last.status is Status.SUCCESS and last.scheduled_us > since:
+        runs = (last, last.real) if last else ()
+        if any(run and run.status is Status.SUCCESS and run.scheduled_us > since for run in runs):
             continue
         try:
             fire = view.fires(job).next_after(max(since, job.created_at))

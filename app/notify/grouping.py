@@ -188,7 +188,8 @@ class Grouper:
         return {
             server_reached(job.spec)
             for job in self._view.jobs()
-            if (last := self._view.last_run(job.id))
+            if (latest := self._view.last_run(job.id))
+            and (last := latest.real)
             and last.status is Status.SUCCESS
             and last.scheduled_us > since
         }

@@ -37,6 +37,8 @@ def failure_event(failure: PastFailure, job: Job) -> ExecutionEnded | FiresSkipp
         status=Status.RUNNING,
         epoch=ELSEWHERE if job.spec.runs_elsewhere else 0,
     )
+    if failure.experiment:
+        run = run.exposed(failure.experiment, fails_attempt=True)
     result = AttemptResult(
         execution_id=run.id,
         attempt=run.attempt,

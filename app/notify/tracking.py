@@ -15,7 +15,7 @@ from engine.model.incident import AffectedJob, AlertKind, Incident, News
 from engine.model.workflow import graph_of, is_step, workflow_id
 from engine.state.view import View
 
-TRACKED: Final = frozenset({AlertKind.FAILED, AlertKind.MISSED})
+TRACKED: Final = frozenset({AlertKind.FAILED, AlertKind.MISSED, AlertKind.EXPERIMENT})
 BACK_US: Final = 600_000_000
 """A problem that returns within this time counts as the same problem."""
 NOTED_US: Final = 60_000_000
@@ -86,6 +86,8 @@ def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
     if job.namespace != incident.namespace and is_shared(incident):
         return True
     last = view.last_run(workflow_id(job_id))  # steps have no record of their own
+    if last is not None and incident.kind is not AlertKind.EXPERIMENT:
+        last = last.real
     if last is None or last.status is not Status.SUCCESS or _is_workflow_open(view, failure):
         return False
     if last.scheduled_us == failure.fire_us and is_step(job_id):

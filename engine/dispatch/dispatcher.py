@@ -98,10 +98,6 @@ class Answered(AttemptResult, frozen=True, kw_only=True):
     """A fault of the attempt alone: its target is there, and others may do well."""
 
 
-class Disturbed(AttemptResult, frozen=True, kw_only=True):
-    """An attempt that an experiment had fail, or late: it says nothing of its target."""
-
-
 def result_of(ended: AttemptResult | Ended) -> AttemptResult:
     """The result itself."""
     return ended.make() if isinstance(ended, Ended) else ended

@@ -1,7 +1,7 @@
-"""Faults on purpose: what experiments do to attempts, as long as somebody looks after them.
+"""Injects the faults of experiments into attempts, and labels the attempts that it affects.
 
-Each order lasts for some seconds and has to be given again. So no fault outlives who gives them by
-more than that, nor the node that has them.
+The list of faults expires after a few seconds unless it is renewed, so no fault outlives the leader
+that ordered it. An attempt is held only while its own fault is on the list.
 """
 
 from __future__ import annotations
@@ -11,14 +11,14 @@ from functools import partial
 from typing import NamedTuple
 from zlib import crc32
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from engine.core.clock import Clock
 from engine.core.ids import ExecutionId
 from engine.core.lasting import LASTS_US
-from engine.dispatch.dispatcher import Disturbed, Ended, Request, result_of
+from engine.dispatch.dispatcher import Ended, Request, result_of
 from engine.dispatch.reactor import Reactor
-from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.execution import AttemptOutcome, AttemptResult, Effect, Injection
 from engine.model.faults import FAILS, SLOW
 from engine.model.selecting import matches_name
 
@@ -35,7 +35,7 @@ class Fault(NamedTuple):
     delay_us: int
 
     def meets(self, request: Request) -> bool:
-        """Whether it is an attempt that it disturbs; for the same one always the same."""
+        """Whether it affects an attempt. The answer for one attempt is always the same."""
         spec, run = request.job.spec, request.execution
         return (
             spec.namespace == self.namespace
@@ -43,37 +43,60 @@ class Fault(NamedTuple):
             and matches_name(self.jobs, request.job.id, spec.name)
         )
 
+    def label(self, effect: Effect, *, is_held: bool = False) -> Injection:
+        """The label of an attempt that it affects."""
+        return Injection(experiment=self.experiment, effect=effect, is_held=is_held)
+
+
+class _Held(NamedTuple):
+    """A held attempt: the timer that ends it, and its result if the fault ends first."""
+
+    fault: Fault
+    timer: Callable[[], None]
+    early: Callable[[], AttemptResult]
+
 
 class Disturber:
-    """Stands among the dispatchers of a worker, and is used by its thread alone."""
+    """Stands between a worker and its dispatchers. Only the worker's thread uses it.
 
-    def __init__(self, reactor: Reactor, clock: Clock):
+    Args:
+        on_held: is notified when an attempt is held, so that its run is labelled while it is open.
+    """
+
+    def __init__(
+        self,
+        reactor: Reactor,
+        clock: Clock,
+        on_held: Callable[[AttemptResult], None] = lambda _: None,
+    ):
         self._reactor = reactor
         self._clock = clock
+        self._on_held = on_held
         self._faults: tuple[Fault, ...] = ()
         self._until_us = 0
-        self._held: dict[tuple[ExecutionId, int], Callable[[], None]] = {}
-        """Attempts that are here, and what ends each as soon as its fault does."""
-        self._ended: list[AttemptResult | Ended] = []
+        self._held: dict[tuple[ExecutionId, int], _Held] = {}
+        self._ended: list[AttemptResult] = []
 
     def obey(self, faults: Iterable[Fault]) -> None:
-        """Have these faults for a while, and no others."""
+        """Inject these faults for the next few seconds, and release what other faults hold."""
         self._faults = tuple(faults)
         self._until_us = self._clock.monotonic_us() + LASTS_US
-        if not self._faults:
-            self._let_go()
+        self._reactor.call_after(LASTS_US if self._faults else None, self._expire)
+        for attempt, held in [*self._held.items()]:
+            if held.fault not in self._faults:
+                self._end(attempt, held.early)
 
     def takes(self, request: Request) -> bool:
-        """Whether an attempt meets its fault here, and never its target."""
-        fault = self._fault_of(request)
-        if fault is None or fault.kind == SLOW:
+        """Fail or hold an attempt if a fault applies. If so, it must not be sent."""
+        fault = self._fault_of(request, is_slow=False) if self._faults else None
+        if fault is None:
             return False
         began, name = self._clock.now_us(), fault.experiment
 
         def failed(
             reason: str, outcome: AttemptOutcome = AttemptOutcome.FAILED, status: int = 0
         ) -> AttemptResult:
-            return Disturbed(
+            return AttemptResult(
                 execution_id=request.execution.id,
                 attempt=request.execution.attempt,
                 outcome=outcome,
@@ -82,6 +105,7 @@ class Disturber:
                 status_code=status,
                 error=reason,
                 reached=False,
+                injected=fault.label(Effect.FAILURE),
             )
 
         if fault.kind == FAILS:
@@ -90,70 +114,99 @@ class Disturber:
         else:
             self._hold(
                 request,
+                fault.label(Effect.FAILURE, is_held=True),
+                fault,
                 request.job.spec.timeout_us,
-                lambda: failed(f"the experiment {name} gave no answer", AttemptOutcome.TIMEOUT),
-                lambda: failed(f"it hung, until the experiment {name} ended"),
+                due=partial(
+                    failed, f"the experiment {name} gave no answer", AttemptOutcome.TIMEOUT
+                ),
+                early=partial(failed, f"it hung until the experiment {name} ended"),
             )
         return True
 
     def delays(self, request: Request, ended: AttemptResult | Ended) -> bool:
-        """Whether the result of an attempt is reported later, as if its target were slow."""
-        fault = self._fault_of(request)
-        if fault is None or fault.kind != SLOW:
+        """Hold a result if a fault applies, as if the target were slow; return whether it does.
+
+        Only a success can turn into a timeout. A real failure keeps its own error.
+        """
+        fault = self._fault_of(request, is_slow=True) if self._faults else None
+        if fault is None:
             return False
-        wait_us = min(fault.delay_us, request.job.spec.timeout_us)
+        result = result_of(ended)
+        has_succeeded = result.outcome is AttemptOutcome.SUCCESS and result.lease is UNSET
+        left_us = max(0, request.job.spec.timeout_us - (result.finished_us - result.started_us))
 
-        def late() -> AttemptResult:
-            result = result_of(ended)
-            known = structs.asdict(result) | {"finished_us": result.finished_us + wait_us}
-            if wait_us < fault.delay_us:
-                reason = f"the experiment {fault.experiment} had it answer too late"
-                known |= {"outcome": AttemptOutcome.TIMEOUT, "error": reason}
-            return Disturbed(**known)
+        def delayed() -> AttemptResult:
+            now = max(result.finished_us, self._clock.now_us())
+            return structs.replace(result, finished_us=now, injected=fault.label(Effect.DELAY))
 
-        self._hold(request, wait_us, late, lambda: ended)
+        def timed_out() -> AttemptResult:
+            return structs.replace(
+                delayed(),
+                outcome=AttemptOutcome.TIMEOUT,
+                error=f"the experiment {fault.experiment} delayed the response past the timeout",
+                injected=fault.label(Effect.FAILURE),
+            )
+
+        self._hold(
+            request,
+            fault.label(Effect.FAILURE if has_succeeded else Effect.DELAY, is_held=True),
+            fault,
+            min(fault.delay_us, left_us),
+            due=timed_out if has_succeeded and fault.delay_us > left_us else delayed,
+            early=delayed,
+        )
         return True
 
     def abort(self, request: Request) -> bool:
-        """Forget an attempt; whether it is here."""
-        return self._held.pop((request.execution.id, request.execution.attempt), None) is not None
+        """Forget an attempt, and return whether it was held."""
+        return self._forget((request.execution.id, request.execution.attempt))
 
-    def collect(self) -> Sequence[AttemptResult | Ended]:
-        """What has ended since."""
+    def collect(self) -> Sequence[AttemptResult]:
+        """The attempts that have ended since the last call."""
         ended, self._ended = self._ended, []
         return ended
 
-    def _fault_of(self, request: Request) -> Fault | None:
-        if not self._faults or self._clock.monotonic_us() >= self._until_us:
+    def _fault_of(self, request: Request, *, is_slow: bool) -> Fault | None:
+        if self._clock.monotonic_us() >= self._until_us:
             return None
-        return next((fault for fault in self._faults if fault.meets(request)), None)
+        faults = (fault for fault in self._faults if (fault.kind == SLOW) is is_slow)
+        return next((fault for fault in faults if fault.meets(request)), None)
 
     def _hold(
         self,
         request: Request,
+        label: Injection,
+        fault: Fault,
         wait_us: int,
+        *,
         due: Callable[[], AttemptResult],
-        early: Callable[[], AttemptResult | Ended],
+        early: Callable[[], AttemptResult],
     ) -> None:
-        """Keep an attempt for so long, or until its fault ends, and say what came of it then."""
-        attempt = request.execution.id, request.execution.attempt
+        """End an attempt with `due` after `wait_us`, or with `early` when its fault ends."""
+        run, now = request.execution, self._clock.now_us()
+        timer = partial(self._end, (run.id, run.attempt), due)
+        self._held[run.id, run.attempt] = _Held(fault, timer, early)
+        self._reactor.call_after(wait_us, timer)
+        notice = AttemptResult(
+            execution_id=run.id,
+            attempt=run.attempt,
+            outcome=AttemptOutcome.TIMEOUT,
+            started_us=now,
+            finished_us=now,
+            injected=label,
+        )
+        self._on_held(notice)
 
-        def end(result: Callable[[], AttemptResult | Ended]) -> None:
-            if self._held.pop(attempt, None) is not None:
-                self._ended.append(result())
+    def _end(self, attempt: tuple[ExecutionId, int], result: Callable[[], AttemptResult]) -> None:
+        if self._forget(attempt):
+            self._ended.append(result())
 
-        self._held[attempt] = partial(end, early)
-        self._reactor.call_after(wait_us, partial(end, due))
-        self._look()
+    def _forget(self, attempt: tuple[ExecutionId, int]) -> bool:
+        held = self._held.pop(attempt, None)
+        if held is not None:
+            self._reactor.call_after(None, held.timer)
+        return held is not None
 
-    def _look(self) -> None:
-        """Let go of all once nobody looks after the faults any more."""
-        left_us = self._until_us - self._clock.monotonic_us()
-        if left_us <= 0:
-            self._let_go()
-        elif self._held:
-            self._reactor.call_after(left_us, self._look)
-
-    def _let_go(self) -> None:
-        for end in [*self._held.values()]:
-            end()
+    def _expire(self) -> None:
+        self.obey(())

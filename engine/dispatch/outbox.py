@@ -127,6 +127,11 @@ class Outbox:
                 self._is_called = True
                 self._loop.call_soon_threadsafe(self._call)
 
+    def put_held(self, notice: AttemptResult) -> None:
+        """Record that an experiment holds an attempt. Older nodes would take it for a result."""
+        if self._store.view.level() >= 4:
+            self.put([notice])
+
     def _call(self) -> None:
         self._idle.clear()
         self._arrived.set()

@@ -118,8 +118,8 @@ class Reactor:
                     report_item_failure("socket", str(descriptor), error)
         if self._due and min(self._due.values()) <= (now := self._clock.monotonic_us()):
             for action in [action for action, due in self._due.items() if due <= now]:
-                del self._due[action]
-                action()
+                if self._due.pop(action, None) is not None:  # an earlier action may cancel it
+                    action()
 
     def _until_due(self, most_s: float) -> float:
         if not self._due or not most_s:

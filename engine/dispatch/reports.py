@@ -6,7 +6,7 @@ from collections.abc import Callable
 from itertools import islice
 from typing import Final
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from engine.core.clock import Clock
 from engine.core.containment import report_item_failure
@@ -82,7 +82,8 @@ class Reports:
             log_protocol_failure(taken.request, error, taken.secrets)
             reason = f"its protocol failed to report: {type(error).__name__}: {error}"
             return self.failed(taken, reason)
-        if taken.target.guard is not None or result.outcome is not _SUCCESS:
+        is_of_interest = taken.target.guard is not None or result.outcome is not _SUCCESS
+        if is_of_interest and result.injected is UNSET:
             try:
                 self._guards.note(taken, result)
             except Exception as error:  # the result is still valid

@@ -77,6 +77,7 @@ class Worker:
         resolver: gives what jobs only name, such as secrets.
         weight_of: the share of a namespace beside others, where there is no room for all.
         between: changes what is sent, and judges answers.
+        on_held: is notified of each attempt that an experiment holds, in the worker's thread.
     """
 
     def __init__(
@@ -90,6 +91,7 @@ class Worker:
         resolver: Resolver | None = None,
         weight_of: Callable[[str], float] = lambda _: 1.0,
         between: Between | None = None,
+        on_held: Callable[[AttemptResult], None] = lambda _: None,
     ):
         self._limits = limits
         self._clock = clock
@@ -117,7 +119,7 @@ class Worker:
         self._reactor = Reactor(clock)
         self.guards = Guards(self._waiting, self._reactor, clock)
         self._reports = Reports(clock, self._resolver, self.guards, on_results)
-        self._disturber = Disturber(self._reactor, clock)
+        self._disturber = Disturber(self._reactor, clock, on_held)
         self._dispatchers: dict[str, Dispatcher] = {}
         self._stopping = threading.Event()
         self._aborting = threading.Event()
@@ -208,7 +210,7 @@ class Worker:
         self._reactor.order(lambda: self._cancel(execution_id))
 
     def disturb(self, faults: Sequence[Fault]) -> None:
-        """Have attempts meet these faults; for some seconds, unless it is said again."""
+        """Inject these faults and no others. They expire unless this is called again."""
         self._reactor.order(lambda: self._disturber.obey(faults))
 
     def forget(self) -> None:
@@ -329,7 +331,8 @@ class Worker:
                 break
             request, spec = taken.request, taken.request.job.spec
             try:
-                if not self._disturber.takes(request):
+                is_sent = not self._disturber.takes(request)
+                if is_sent:
                     self._resolver.resolve(taken)
                     self._dispatcher(spec.protocol).begin(taken.request)
             except Awaited as awaited:
@@ -344,7 +347,7 @@ class Worker:
                 reason = f"its protocol failed while sending: {type(error).__name__}: {error}"
                 refused.append(self._reports.failed(taken, reason))
             else:
-                if (guard := taken.target.guard) is not None:
+                if is_sent and (guard := taken.target.guard) is not None:
                     guard.begun(request.execution.id)
                 # Exact enough for whole seconds past its time-out.
                 taken.started_us = started_us
@@ -401,6 +404,7 @@ class Worker:
             result = one
             try:
                 if protocol and self._disturber.delays(taken.request, one):
+                    self.guards.note(taken, result_of(one))  # what the target really did
                     continue
                 if not is_judged and self._between.judges(taken.request):
                     self._judge(taken, result_of(one))

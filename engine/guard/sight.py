@@ -57,6 +57,7 @@ _OF_RUNS: Final = "job_id IN (SELECT job_id FROM executions WHERE {runs})"
 _ROWS: Final = {
     "executions": "{runs}",
     "attempts": "{runs}",
+    "injections": "{runs}",
     "findings": "{runs}",
     "replay_changes": _OF_RUNS,
     "week_profiles": _OF_RUNS,

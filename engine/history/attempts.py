@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
 import duckdb
@@ -17,11 +18,20 @@ from engine.history.sqlfiles import sql
 from engine.model.job import Document
 
 
+def labels_of(
+    db: duckdb.DuckDBPyConnection, ids: Sequence[ExecutionId]
+) -> dict[tuple[ExecutionId, int | None], Document]:
+    """What experiments did, by execution and attempt. None stands for the whole execution."""
+    rows = db.execute(sql("labels"), {"ids": list(ids)}).fetchall()
+    return {(row[0], row[1]): {"experiment": row[2], "effect": row[3]} for row in rows}
+
+
 def attempts(
     db: duckdb.DuckDBPyConnection, execution_id: ExecutionId, since: Instant, until: Instant
 ) -> list[Document]:
     """Those that are over and in the node's tables, in their order."""
-    return [_document(row) for row in _found(db, execution_id, since, until, "")]
+    rows, labels = _found(db, execution_id, since, until, ""), labels_of(db, [execution_id])
+    return [_document(row, labels.get((execution_id, row[0]))) for row in rows]
 
 
 def attempts_detail(
@@ -34,6 +44,7 @@ def attempts_detail(
     with history.cursor() as db, one_moment(db):
         gone = moved(db)
         rows = _found(db, execution_id, since, until, "")
+        labels = labels_of(db, [execution_id])
     missing = ""
     days = [day for name, day in history.elsewhere.days().items() if name in gone]
     if days and len(rows) < wanted:
@@ -46,7 +57,8 @@ def attempts_detail(
         except ChronosError as error:
             missing = str(error)
     in_order = sorted(rows, key=lambda row: row[0])
-    found: Document = {"attempts_detail": [_document(row) for row in in_order]}
+    documents = [_document(row, labels.get((execution_id, row[0]))) for row in in_order]
+    found: Document = {"attempts_detail": documents}
     return found | ({"attempts_missing": missing} if missing else {})
 
 
@@ -61,7 +73,7 @@ def _found(
     return db.execute(source + sql("attempts"), values).fetchall()
 
 
-def _document(row: tuple[Any, ...]) -> Document:
+def _document(row: tuple[Any, ...], label: Document | None) -> Document:
     return {
         "attempt": row[0],
         "node_id": row[1],
@@ -72,6 +84,7 @@ def _document(row: tuple[Any, ...]) -> Document:
         "error": row[6],
         "response": row[7],
         "steps": steps_of(row[8], row[2]),
+        "injected": label,
     }
 
 

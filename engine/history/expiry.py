@@ -15,6 +15,7 @@ from engine.history.schema import (
     EXECUTIONS,
     FINDINGS,
     INCIDENTS,
+    INJECTIONS,
     JOURNAL,
     REPLAY_CHANGES,
     UNDELIVERED,
@@ -141,6 +142,7 @@ def expired_rows(is_old: str, is_held: str) -> dict[Table, str]:
 
     return {
         REPLAY_CHANGES: f"execution_id IN (SELECT id FROM executions WHERE {runs})",  # noqa: S608  # our own text
+        INJECTIONS: f"execution_id IN (SELECT id FROM executions WHERE {runs})",  # noqa: S608  # our own text
         WORKFLOW_RECORDS: with_their_run(WORKFLOW_RECORDS),
         # The step that started a held job has the output of that run.
         WORKFLOW_STEPS: f"{with_their_run(WORKFLOW_STEPS)} AND execution_id NOT IN ({held})",

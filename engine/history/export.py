@@ -27,7 +27,7 @@ from engine.history.jobs import write_jobs
 from engine.history.renewal import GONE, renew
 from engine.history.retention import Settled, prune
 from engine.history.rounds import pause_s
-from engine.history.schema import STORED, Table
+from engine.history.schema import INJECTIONS, STORED, Table
 from engine.history.segments import Segment, days, read_day, segment_path
 from engine.history.sizes import Size, sizes_of
 
@@ -97,7 +97,8 @@ class Exporter:
         self._begin_again()
         if upto > self._index:
             with self._history.cursor() as cursor:
-                for table in STORED:
+                # Labels come first, so that no model reads an affected run without its label.
+                for table in sorted(STORED, key=lambda table: table is not INJECTIONS):
                     if self._history.may_have_rows_after(table.name, self._index):
                         self._export(cursor, table, self._index, upto)
             self._index = upto

@@ -17,7 +17,7 @@ import pyarrow as pa
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.attempts import attempts, attempts_detail
+from engine.history.attempts import attempts, attempts_detail, labels_of
 from engine.history.calendar import Year, calendar
 from engine.history.imported import ImportedName, imported_names
 from engine.history.lanes import Window, lanes
@@ -324,12 +324,13 @@ class Queries:
             rows = db.execute(sql("load_hours"), values).fetchall()
         return [(row[1], row[2], row[3], row[4], row[5]) for row in rows]
 
-    def runs_of_jobs(self, job_ids: Sequence[JobId], most: int) -> pa.Table:
+    def runs_of_jobs(
+        self, job_ids: Sequence[JobId], most: int, *, with_injected: bool = False
+    ) -> pa.Table:
         """The latest `most` scheduled runs of each job, oldest first; see `sql/job_runs.sql`."""
+        values = {"jobs": list(job_ids), "most": most, "with_injected": with_injected}
         with self._history.cursor() as db:
-            table: pa.Table = db.sql(
-                sql("job_runs"), params={"jobs": list(job_ids), "most": most}
-            ).to_arrow_table()
+            table: pa.Table = db.sql(sql("job_runs"), params=values).to_arrow_table()
         return table
 
     def job_quantiles(self, job_id: JobId) -> tuple[list[float] | None, list[float] | None]:
@@ -396,6 +397,7 @@ def _documents(db: duckdb.DuckDBPyConnection, rows: list[tuple[Any, ...]]) -> li
         identity: orjson.loads(text)
         for identity, text in db.execute(sql("changes"), {"ids": ids}).fetchall()
     }
+    labels = labels_of(db, ids)
     keys = sorted({(row[3], row[6]) for row in rows})
     found = db.execute(
         sql("requests"),
@@ -408,7 +410,7 @@ def _documents(db: duckdb.DuckDBPyConnection, rows: list[tuple[Any, ...]]) -> li
     zones = {(row[0], row[1]): row[3] or "" for row in found}
     return [
         _document(row, asked.get((row[3], row[6]), (None, None)), replays, changes.get(row[2]))
-        | {"timezone": zones.get((row[3], row[6]), "")}
+        | {"timezone": zones.get((row[3], row[6]), ""), "injected": labels.get((row[2], None))}
         for row in rows
     ]
 

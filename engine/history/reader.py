@@ -19,7 +19,8 @@ from engine.model.finding import Finding, FindingState
 
 MEMORY_MB: Final = 512
 FAILURES_MAX: Final = 20_000
-TABLES: Final = ("executions",)
+TABLES: Final = ("executions", "injections")
+"""In the reverse order of their export."""
 TRIES: Final = 3
 T = TypeVar("T")
 
@@ -58,8 +59,8 @@ class SegmentReader:
         return [str(row[0]) for row in rows], newest
 
     def runs(self, job_ids: Sequence[JobId], most: int) -> pa.Table:
-        """The latest `most` finished runs of each of the jobs, oldest first, as `job_runs` says."""
-        values = {"jobs": list(job_ids), "most": most}
+        """The latest `most` runs of each job that no experiment affected; see `job_runs.sql`."""
+        values = {"jobs": list(job_ids), "most": most, "with_injected": False}
         return self._ask(lambda db: db.sql(sql("job_runs"), params=values).to_arrow_table())
 
     def job_hours(self, job_ids: Sequence[JobId], most: int) -> pa.Table:
@@ -140,7 +141,7 @@ class SegmentReader:
                     found = db.read_parquet(paths, union_by_name=True)
                     found.filter(self._rows).create_view(table)
                 else:
-                    db.execute(sql("no_executions"))
+                    db.execute(sql(f"no_{table}"))
             yield db
 
 

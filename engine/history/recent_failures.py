@@ -21,6 +21,7 @@ class PastFailure(NamedTuple):
     reason: str
     error: str
     status_code: int
+    experiment: str = ""
 
 
 def recent_failures(history: Readable, since_us: Instant, through: int) -> list[PastFailure] | None:

@@ -12,6 +12,7 @@ from typing import Any, Final, TypeAlias
 
 import msgspec
 import orjson
+from msgspec import UNSET
 
 from engine.core.ids import Instant, JobId
 from engine.history.audited import changes_of, halves, noted, signed
@@ -22,7 +23,7 @@ from engine.history.schema import STORED
 from engine.history.workflow_records import record_row
 from engine.model.change import change_document, changed
 from engine.model.document import job_document
-from engine.model.execution import AttemptResult, Execution, Status
+from engine.model.execution import AttemptResult, Effect, Execution, Injection, Status
 from engine.model.job import Job, JobSpec
 from engine.model.redaction import redacted_url
 from engine.model.workflow import StepStatus
@@ -171,15 +172,21 @@ def project(committed: Committed, rows: Rows) -> int:
             follows = events[place + 1] if place + 1 < len(events) else None
             rows["attempts"].append(_attempt(head, count, event, follows))
             count += 1
+            if event.result.injected is not UNSET:
+                count += _project_label(head, count, event, rows)
         elif type(event) is ExecutionEnded:
             rows["executions"].append(_execution(head, count, event))
             count += 1
             if event.execution.part is not None:
                 rows["workflow_steps"].append(_step(head, count, event))
                 count += 1
+            if event.execution.exposure is not UNSET:
+                count += _project_label(head, count, event, rows)
         elif type(event) is FiresSkipped:
             rows["executions"].append(_skipped(head, count, event))
             count += 1
+            if event.experiment:
+                count += _project_label(head, count, event, rows)
         elif type(event) in _RARE:
             count += _project_rare(head, count, event, committed.actor, rows)
     if _is_audited(committed):
@@ -190,6 +197,28 @@ def project(committed: Committed, rows: Rows) -> int:
         rows["journal"] += [_row(head, place, one) for place, one in enumerate(watched, count)]
         count += len(watched)
     return count
+
+
+def _project_label(
+    head: tuple[int, Instant],
+    position: int,
+    event: AttemptEnded | ExecutionEnded | FiresSkipped,
+    rows: Rows,
+) -> int:
+    """Append the row that says what an experiment did to an attempt or a run."""
+    attempt, label = None, None
+    if isinstance(event, FiresSkipped):
+        identity, fire_us = event.id, event.first_us
+        label = Injection(experiment=event.experiment, effect=Effect.FAILURE)
+    else:
+        identity, fire_us = event.execution.id, event.execution.scheduled_us
+        label = event.execution.injection
+    if isinstance(event, AttemptEnded):
+        attempt, label = event.result.attempt, event.result.injected or None
+    assert label is not None
+    run = identity, event.job.id, event.job.namespace, fire_us
+    rows["injections"].append(_row(head, position, (*run, attempt, label.experiment, label.effect)))
+    return 1
 
 
 def _project_rare(

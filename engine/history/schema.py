@@ -225,7 +225,9 @@ INCIDENTS: Final = Table(
         *_RAFT,
         Column("id", "VARCHAR", "Id of the incident"),
         Column(
-            "kind", "VARCHAR", "failed, missed, not_done, long, budget, finding, forecast or alarm"
+            "kind",
+            "VARCHAR",
+            "failed, missed, not_done, long, budget, finding, forecast, alarm or experiment",
         ),
         Column(
             "change",
@@ -329,10 +331,29 @@ UNDELIVERED: Final = Table(
     ),
 )
 
+INJECTIONS: Final = Table(
+    "injections",
+    "One row per attempt, and one per execution, that a chaos experiment affected",
+    (
+        *_RAFT,
+        Column("execution_id", "VARCHAR", "Id of the execution"),
+        Column("job_id", "VARCHAR", "Id of the job"),
+        Column("namespace", "VARCHAR", "Namespace of the job"),
+        Column("scheduled_time", "TIMESTAMP", "Fire time of the execution, UTC"),
+        Column("attempt", "INTEGER", "Number of the attempt; null for the execution as a whole"),
+        Column("experiment", "VARCHAR", "The experiment, as namespace/name"),
+        Column(
+            "effect",
+            "VARCHAR",
+            "failure if only the experiment kept it from succeeding, otherwise delay",
+        ),
+    ),
+)
+
 STORED: Final = (
     *(EXECUTIONS, ATTEMPTS, JOB_VERSIONS, AUDIT, FINDINGS, REPLAY_CHANGES),
     *(RESOURCE_VERSIONS, INCIDENTS, EVENTS, WORKFLOW_STEPS, JOURNAL, UNDELIVERED),
-    WORKFLOW_RECORDS,
+    *(WORKFLOW_RECORDS, INJECTIONS),
 )
 """What is projected from the log; append-only, ordered by (raft_index, raft_pos)."""
 

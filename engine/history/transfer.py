@@ -18,6 +18,7 @@ from engine.history.schema import (
     AUDIT,
     EXECUTIONS,
     FINDINGS,
+    INJECTIONS,
     JOB_VERSIONS,
     REPLAY_CHANGES,
     STORED,
@@ -38,7 +39,7 @@ RELEASED: Final = (
     *(FINDINGS, REPLAY_CHANGES),
 )
 """The tables as they were in that schema."""
-_SCHEMA_9: Final = tuple(table for table in STORED if table is not WORKFLOW_RECORDS)
+_SCHEMA_9: Final = tuple(table for table in STORED if table not in (WORKFLOW_RECORDS, INJECTIONS))
 """The tables that a peer of the second release knows."""
 
 _MAGIC: Final = b"CHRH"

@@ -375,6 +375,7 @@ def job_document(
 def execution_document(execution: Execution, job: Job | None) -> Document:
     """An open execution in the public shape; finished ones come from the history."""
     spec = changed(job, execution.change).spec if job else None
+    label = execution.injection
     return {
         "id": execution.id,
         "job_id": execution.job_id,
@@ -398,6 +399,7 @@ def execution_document(execution: Execution, job: Job | None) -> Document:
         "replay_of": execution.replay_of,
         "change": change_document(execution.change),
         "replay_count": 0,
+        "injected": {"experiment": label.experiment, "effect": label.effect} if label else None,
     }
 
 

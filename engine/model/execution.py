@@ -10,10 +10,10 @@ from __future__ import annotations
 from enum import StrEnum
 from typing import Any, Final, NamedTuple
 
-from msgspec import UNSET, UnsetType
+from msgspec import UNSET, UnsetType, structs
 
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.core.value import Record
+from engine.core.value import Record, Value
 
 ELSEWHERE: Final = 1 << 62
 """The epoch of what runs elsewhere: no change of leadership loses it."""
@@ -55,6 +55,42 @@ class AttemptOutcome(StrEnum):
     TIMEOUT = "timeout"
     CANCELLED = "cancelled"
     LOST = "lost"
+
+
+class Effect(StrEnum):
+    """What an experiment did to an attempt or a run.
+
+    `failure`: only the experiment kept it from succeeding. `delay`: its outcome is its own, but its
+    duration is not.
+    """
+
+    FAILURE = "failure"
+    DELAY = "delay"
+
+
+class Injection(Value, frozen=True, kw_only=True):
+    """The label of an attempt or a run that an experiment affected.
+
+    Attributes:
+        experiment: its `namespace/name`.
+        is_held: the attempt is not over. `effect` applies if it is cut short now.
+    """
+
+    experiment: str
+    effect: Effect
+    is_held: bool = False
+
+
+class Exposure(Value, frozen=True, kw_only=True):
+    """What experiments have done to an open run.
+
+    Attributes:
+        experiment: the latest that affected it.
+        failed_attempts: how many attempts in a row, from the first, were failed or are held.
+    """
+
+    experiment: str
+    failed_attempts: int = 0
 
 
 class Change(Record, frozen=True, kw_only=True):
@@ -154,6 +190,32 @@ class Execution(Record, frozen=True, kw_only=True):
     captures_output: bool = False
     has_yielded: bool = False
     """Whether it released its permits to wait for its target, and needs them before it retries."""
+    exposure: Exposure | UnsetType = UNSET
+
+    @property
+    def injection(self) -> Injection | None:
+        """The run's label, if an experiment affected it.
+
+        A failure is the experiment's only if it failed every attempt, so it hides no real one.
+        """
+        if self.exposure is UNSET:
+            return None
+        begun = self.attempt if self.status is Status.RUNNING else self.attempt - 1
+        effect = Effect.FAILURE if self.exposure.failed_attempts >= begun else Effect.DELAY
+        return Injection(experiment=self.exposure.experiment, effect=effect)
+
+    @property
+    def failed_by(self) -> str:
+        """The experiment that alone keeps the run from succeeding; empty if there is none."""
+        label = self.injection
+        return label.experiment if label and label.effect is Effect.FAILURE else ""
+
+    def exposed(self, experiment: str, *, fails_attempt: bool) -> Execution:
+        """A copy that records whether an experiment fails the current attempt."""
+        before = min(self.exposure.failed_attempts if self.exposure else 0, self.attempt - 1)
+        count = self.attempt if fails_attempt and before == self.attempt - 1 else before
+        exposure = Exposure(experiment=experiment, failed_attempts=count)
+        return structs.replace(self, exposure=exposure)
 
     @property
     def is_admitted(self) -> bool:
@@ -206,7 +268,8 @@ class AttemptResult(Record, frozen=True, kw_only=True):
     `retry_after_us` is how long the target asks to be left alone after a failure, microseconds;
     None where its answer will not change, so that it is not tried again. With a `lease` the
     attempt is not over: its target works on. `output` is the value for later steps, encoded as in
-    `step_output.py`; it is set only if the execution has `captures_output`.
+    `step_output.py`; it is set only if the execution has `captures_output`. `injected` is set
+    only by `engine/dispatch/disturbing.py`, never from a response.
     """
 
     execution_id: ExecutionId
@@ -223,6 +286,13 @@ class AttemptResult(Record, frozen=True, kw_only=True):
     retry_after_us: int | None = 0
     lease: Lease | UnsetType = UNSET
     output: str | UnsetType = UNSET
+    injected: Injection | UnsetType = UNSET
+
+    @property
+    def is_injected_failure(self) -> bool:
+        """Whether an experiment failed the attempt. A plugin may have turned it into a success."""
+        is_failure = self.injected is not UNSET and self.injected.effect is Effect.FAILURE
+        return is_failure and self.outcome is not AttemptOutcome.SUCCESS
 
     @property
     def is_doubtful(self) -> bool:

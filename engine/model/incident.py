@@ -32,6 +32,7 @@ class AlertKind(StrEnum):
     FINDING = "finding"
     FORECAST = "forecast"
     ALARM = "alarm"
+    EXPERIMENT = "experiment"
 
 
 class News(StrEnum):

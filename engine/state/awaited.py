@@ -14,6 +14,8 @@ from itertools import islice
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from msgspec import UNSET, UnsetType
+
 from engine.core.clock import rfc3339
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Record
@@ -39,7 +41,7 @@ class Fate(Record, frozen=True):
     """What became of the fire times of a job from `fire_us` to `last_us`, mostly a single one.
 
     It is `pending` until the run is over. `runs` are that one, and the latest by which it was run
-    again.
+    again. `experiment` is set if one caused that outcome.
     """
 
     fire_us: Instant
@@ -47,6 +49,7 @@ class Fate(Record, frozen=True):
     status: Status
     runs: tuple[ExecutionId, ...] = ()
     reason: str = ""
+    experiment: str | UnsetType = UNSET
 
 
 @dataclass(slots=True)
@@ -67,12 +70,13 @@ class Awaited:
 class Answer(NamedTuple):
     """Jobs `after` which a run comes, and what it waits for of these; or why it is not run.
 
-    It begins where it says nothing.
+    It begins where it says nothing. `experiment` is set if only injected failures prevent the run.
     """
 
     after: tuple[JobId, ...] = ()
     words: str = ""
     reason: str = ""
+    experiment: str = ""
 
 
 BEGINS: Final = Answer()
@@ -107,7 +111,7 @@ def asked(state: State, spec: JobSpec, at: Instant) -> Answer:
     if given is None:
         return BEGINS
     jobs, open_ = [], []
-    suits, others = 0, []
+    suits, others, experiments = 0, [], []
     for name in given.depends_on:
         job_id = job_named(state, name)
         jobs.append(job_id)
@@ -121,6 +125,7 @@ def asked(state: State, spec: JobSpec, at: Instant) -> Answer:
             suits += 1
         else:
             others.append(_became(name, fate, at))
+            experiments.append(fate.experiment or "")
     if given.condition in (Condition.ALL_SUCCESS, Condition.ALL_COMPLETE):
         is_settled = bool(others) or not open_
     else:
@@ -128,7 +133,10 @@ def asked(state: State, spec: JobSpec, at: Instant) -> Answer:
         others = [] if suits else others
     if not is_settled:
         return Answer(after=tuple(jobs), words=_listed(open_))
-    return Answer(reason=f"dependencies: {_listed(others)}") if others else BEGINS
+    if not others:
+        return BEGINS
+    experiment = experiments[0] if all(experiments) else ""
+    return Answer(reason=f"dependencies: {_listed(others)}", experiment=experiment)
 
 
 def awaited_runs(state: State, execution: Execution) -> list[list[ExecutionId]]:

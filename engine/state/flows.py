@@ -71,6 +71,7 @@ class Flow:
         in_doubt: an `at_most_once` step that may have had its effect. It rules out a retry.
         abort: set while the run only cleans up.
         keeps_all_outputs: set if a step computes which output it reads.
+        injected: by step, how many of its executions in this attempt an experiment failed.
     """
 
     inputs: dict[str, Any] = field(default_factory=dict)
@@ -89,6 +90,7 @@ class Flow:
     in_doubt: str = ""
     abort: Abort | None = None
     keeps_all_outputs: bool = False
+    injected: dict[str, int] = field(default_factory=dict)
 
     def keeps_output(self, graph: Graph, node: str) -> bool:
         """Whether another step may read the output of a step."""

@@ -63,11 +63,22 @@ def full_name(namespace: str, name: str) -> str:
 
 
 class LastRun(msgspec.Struct, frozen=True, gc=False):
-    """How a job's latest execution went; `failures` counts those in a row."""
+    """How a job's latest execution went.
+
+    Attributes:
+        failures: real failures in a row.
+        before_experiment: set if an experiment caused this outcome; see `real`.
+    """
 
     scheduled_us: Instant
     status: Status
     failures: int = 0
+    before_experiment: LastRun | msgspec.UnsetType | None = msgspec.UNSET
+
+    @property
+    def real(self) -> LastRun | None:
+        """The latest run whose outcome no experiment caused."""
+        return self if self.before_experiment is msgspec.UNSET else self.before_experiment
 
 
 class Erased(msgspec.Struct, frozen=True, gc=False):

@@ -17,7 +17,7 @@ from app.console.replay.walk import failing_step
 from app.console.session import Console
 from app.console.widgets.comments import comments
 from app.console.widgets.differences import differences_table
-from app.console.widgets.format import clock, counted, on_clock, plain, status_badge
+from app.console.widgets.format import clock, counted, injected, on_clock, plain, status_badge
 from app.console.widgets.layout import card, confirmed, empty_state, header
 from app.console.widgets.reasons import link_reason
 
@@ -25,6 +25,10 @@ PAGE = Page("Execution", ":material/receipt_long:", 21, "Operate", hidden=True)
 OPEN = ("running", "pending")
 FAILED = ("failed", "unknown")
 SHOWN_MAX = 16 * 1024
+EFFECTS = {
+    "failure": "Injected by the experiment **{}**. This run says nothing about its target.",
+    "delay": "Affected by the experiment **{}**. The outcome is real, but the duration is not.",
+}
 
 
 def render(console: Console) -> None:
@@ -35,6 +39,10 @@ def render(console: Console) -> None:
     execution = console.client.execution(identity)
     with header(execution["job_name"] or execution["job_id"], f"execution {identity}"):
         _actions(console, execution)
+    if label := execution.get("injected"):
+        st.info(
+            EFFECTS[label["effect"]].format(plain(label["experiment"])), icon=":material/science:"
+        )
     _facts(console, execution)
     if execution["status"] in OPEN:
         _watch(console, execution)
@@ -207,7 +215,7 @@ def imported_under(execution: dict[str, Any]) -> str | None:
 def _known(attempt: dict[str, Any], zone: str, *, is_http: bool) -> list[str]:
     """An attempt in a line: outcome, what was answered, node, when it began."""
     answered = answer_words(attempt, is_http=is_http)
-    parts = [attempt["outcome"] or "running", answered, attempt["node_id"]]
+    parts = [attempt["outcome"] or "running", injected(attempt), answered, attempt["node_id"]]
     return [plain(part) for part in parts if part] + [clock(attempt["started_at"], zone)]
 
 

@@ -37,6 +37,7 @@ KINDS: Final = {
     "finding": "anomalies",
     "forecast": "batches that will probably be late",
     "alarm": "alarms of the cluster",
+    "experiment": "failures that experiments inject",
 }
 PACE_S: Final = 5.0
 ADDRESSES: Final = """

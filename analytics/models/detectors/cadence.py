@@ -39,6 +39,8 @@ class Cadence:
         gaps = np.diff(runs.at_us, prepend=np.nan) / 1e6
         # A changed job may have another schedule: the gap before its first run says nothing.
         gaps[1:][np.diff(runs.version) != 0] = np.nan
+        if runs.follows_experiment is not None:
+            gaps[runs.follows_experiment] = np.nan
         series = pd.Series(gaps)
         rolling = series.rolling(WINDOW, min_periods=self.least)
         usual = rolling.median().shift(1).to_numpy()

@@ -33,6 +33,16 @@ class Step(Shape):
     detail: dict[str, Any]
 
 
+class Injected(Shape):
+    """What a chaos experiment did to a run or an attempt. A target cannot set this."""
+
+    experiment: str = Field(description="As namespace/name.")
+    effect: Literal["failure", "delay"] = Field(
+        description="`failure` if only the experiment kept it from succeeding. `delay` if its "
+        "outcome is its own, but its duration is not."
+    )
+
+
 class AttemptDetail(Shape):
     """One try of an execution."""
 
@@ -45,6 +55,7 @@ class AttemptDetail(Shape):
     error: str
     response: str
     steps: list[Step]
+    injected: Injected | None = None
 
 
 class RunInputs(Shape):
@@ -81,6 +92,7 @@ class Execution(Shape):
     replay_of: str
     change: ChangeDocument | None = Field(None, description="Of a replay with a change.")
     replay_count: int
+    injected: Injected | None = None
 
 
 class CancelledExecution(Execution):

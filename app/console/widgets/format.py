@@ -63,9 +63,22 @@ def cause(run: Mapping[str, Any], zone: str) -> str:
     'HTTP 503'
     >>> cause({"status": "skipped", "error": "", "reason": "paused by ann"}, "UTC")
     'paused by ann'
+    >>> label = {"experiment": "shop/slow", "effect": "delay"}
+    >>> cause({"status": "success", "error": "", "reason": "", "injected": label}, "UTC")
+    'delayed by experiment shop/slow'
     """
     said = run["error"] if run["status"] == "failed" else run["reason"]
-    return on_clock(without_ids(said or run["reason"] or run["error"]), zone)
+    text = on_clock(without_ids(said or run["reason"] or run["error"]), zone)
+    return " · ".join(filter(None, (injected(run), text)))
+
+
+def injected(run: Mapping[str, Any]) -> str:
+    """What an experiment did to a run or an attempt; empty if nothing."""
+    label = run.get("injected")  # older nodes do not report it
+    if not label:
+        return ""
+    verb = "injected" if label["effect"] == "failure" else "delayed"
+    return f"{verb} by experiment {label['experiment']}"
 
 
 def without_ids(reason: str) -> str:

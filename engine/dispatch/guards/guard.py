@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.durations import format_duration
 from engine.core.ids import ExecutionId, JobId
-from engine.dispatch.dispatcher import Answered, Disturbed, Request
+from engine.dispatch.dispatcher import Answered, Request
 from engine.dispatch.guards.breaker import Breaker
 from engine.dispatch.guards.budget import Budget, Pace
 from engine.dispatch.guards.limits import DEFAULT, LimitBook, Limits
@@ -63,8 +63,6 @@ class Aside(NamedTuple):
 
 def fault_of(result: AttemptResult, slow_us: int = 0) -> str:
     """What an attempt says against its target; empty where it is the job's own trouble."""
-    if isinstance(result, Disturbed):
-        return ""
     if slow_us and result.finished_us - result.started_us > slow_us:
         return f"an answer only after {format_duration(slow_us)}"
     if isinstance(result, Answered):

@@ -5,4 +5,5 @@ SELECT job_id,
     count(*) FILTER (WHERE outcome IN ('failed', 'timeout')) AS failed
 FROM attempts
 WHERE completed_at >= make_timestamp($since)
+    AND execution_id NOT IN (SELECT execution_id FROM injections)
 GROUP BY ALL

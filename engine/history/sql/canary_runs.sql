@@ -11,6 +11,7 @@ SELECT * FROM (
     WHERE job_id = $job_id AND completed_at >= make_timestamp($since) AND job_version >= $base
         AND started_at >= make_timestamp($since)
         AND trigger IN ('schedule', 'event') AND status IN ('success', 'failed', 'unknown')
+        AND id NOT IN (SELECT execution_id FROM injections)
     ORDER BY raft_index DESC, raft_pos DESC
     LIMIT $most
 )

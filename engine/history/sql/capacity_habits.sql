@@ -7,6 +7,7 @@ SELECT
     trigger = 'schedule' AS is_known
 FROM executions
 WHERE status IN ('success', 'failed', 'unknown') AND duration_ms IS NOT NULL
+    AND id NOT IN (SELECT execution_id FROM injections)
     AND scheduled_time >= make_timestamp($since) AND completed_at < make_timestamp($until)
     AND job_id IN (SELECT unnest($jobs))
 QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY scheduled_time DESC) <= $most

@@ -8,6 +8,7 @@ SELECT * FROM (
         trigger = 'schedule' AS is_known
     FROM executions
     WHERE status IN ('success', 'failed', 'unknown') AND duration_ms IS NOT NULL
+        AND id NOT IN (SELECT execution_id FROM injections)
         AND scheduled_time >= make_timestamp($since) AND job_id IN (SELECT unnest($jobs))
     ORDER BY due_us DESC, job_id
     LIMIT $most

@@ -7,4 +7,5 @@ SELECT job_id,
 FROM executions
 WHERE completed_at >= make_timestamp($since) AND completed_at < make_timestamp($until)
     AND attempts > 0 AND status <> 'skipped'
+    AND id NOT IN (SELECT execution_id FROM injections WHERE attempt IS NULL AND effect = 'failure')
 GROUP BY job_id

@@ -27,6 +27,7 @@ FROM (
     ) clocks USING (job_id, job_version)
     WHERE raft_index > $after AND raft_index <= $upto
         AND trigger = 'schedule' AND status IN ('success', 'failed', 'unknown')
+        AND id NOT IN (SELECT execution_id FROM injections)
         AND ($job_id IS NULL OR job_id = $job_id)
 ) runs
 JOIN (

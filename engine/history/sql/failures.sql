@@ -3,5 +3,6 @@ SELECT job_id, id, epoch_us(scheduled_time) AS at_us, error
 FROM executions
 WHERE trigger = 'schedule' AND status IN ('failed', 'unknown')
     AND epoch_us(scheduled_time) >= $since
+    AND id NOT IN (SELECT execution_id FROM injections)
 QUALIFY row_number() OVER (ORDER BY scheduled_time DESC) <= $most
 ORDER BY scheduled_time, job_id

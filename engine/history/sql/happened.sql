@@ -13,6 +13,11 @@ chains AS (
         AND execution_id IN (SELECT id FROM ended WHERE trigger = 'event')
     GROUP BY execution_id
 ),
+labels AS (
+    SELECT execution_id, json_object('experiment', experiment, 'effect', effect) AS injected
+    FROM injections
+    WHERE attempt IS NULL AND raft_index >= $entry AND raft_index <= $upto
+),
 found AS (
     SELECT
         raft_index, raft_pos, epoch_us(completed_at) AS at_us, namespace,
@@ -29,10 +34,11 @@ found AS (
             'status', status, 'trigger', trigger, 'scheduled_time_us', epoch_us(scheduled_time),
             'started_at_us', epoch_us(started_at), 'duration_ms', duration_ms,
             'attempts', attempts, 'status_code', status_code, 'reason', reason, 'error', error,
-            'tags', tags, 'chain', coalesce(chain, 0) + 1
+            'injected', injected, 'tags', tags, 'chain', coalesce(chain, 0) + 1
         ) AS data,
         NULL AS event
     FROM ended LEFT JOIN chains ON chains.execution_id = ended.id
+        LEFT JOIN labels ON labels.execution_id = ended.id
     UNION ALL
     SELECT
         raft_index, raft_pos, epoch_us(recorded_at), namespace, 'chronos.definition.' || change, '',

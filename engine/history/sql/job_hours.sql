@@ -12,6 +12,7 @@ SELECT
 FROM executions
 WHERE list_contains($jobs, job_id) AND trigger = 'schedule'
     AND status IN ('success', 'failed', 'unknown')
+    AND id NOT IN (SELECT execution_id FROM injections)
 GROUP BY job_id, date_trunc('hour', scheduled_time)
 QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY min(scheduled_time) DESC) <= $most
 ORDER BY job_id, at_us

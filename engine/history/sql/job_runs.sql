@@ -1,15 +1,30 @@
 -- The latest $most scheduled runs of each of $jobs that ran, oldest first; times in microseconds.
+-- Runs that an experiment affected are left out unless $with_injected. `follows_experiment` marks
+-- the run after the gap that they leave.
+WITH runs AS (
+    SELECT
+        job_id,
+        id,
+        epoch_us(scheduled_time) AS at_us,
+        duration_ms,
+        lateness_ms,
+        status IN ('failed', 'unknown') AS failed,
+        attempts,
+        job_version
+    FROM executions
+    WHERE list_contains($jobs, job_id) AND trigger = 'schedule'
+        AND status IN ('success', 'failed', 'unknown')
+        AND id NOT IN (SELECT execution_id FROM injections WHERE NOT $with_injected)
+    QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY scheduled_time DESC) <= $most
+),
+affected AS (
+    SELECT job_id, epoch_us(scheduled_time) AS affected_us
+    FROM injections
+    WHERE list_contains($jobs, job_id)
+)
 SELECT
-    job_id,
-    id,
-    epoch_us(scheduled_time) AS at_us,
-    duration_ms,
-    lateness_ms,
-    status IN ('failed', 'unknown') AS failed,
-    attempts,
-    job_version
-FROM executions
-WHERE list_contains($jobs, job_id) AND trigger = 'schedule'
-    AND status IN ('success', 'failed', 'unknown')
-QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY scheduled_time DESC) <= $most
-ORDER BY job_id, scheduled_time
+    runs.*,
+    coalesce(affected_us > lag(at_us) OVER (PARTITION BY runs.job_id ORDER BY at_us), false)
+        AS follows_experiment
+FROM runs ASOF LEFT JOIN affected ON runs.job_id = affected.job_id AND at_us > affected_us
+ORDER BY runs.job_id, at_us

@@ -8,6 +8,7 @@ WITH own AS (
     FROM executions
     WHERE job_id = $job_id AND started_at IS NOT NULL
         AND status IN ('success', 'failed', 'unknown')
+        AND id NOT IN (SELECT execution_id FROM injections)
         AND completed_at >= make_timestamp($since)
 ),
 good AS (

@@ -3,6 +3,7 @@ SELECT median(duration_ms)
 FROM (
     SELECT duration_ms FROM executions
     WHERE job_id = $job_id AND status = 'success' AND duration_ms IS NOT NULL
+        AND id NOT IN (SELECT execution_id FROM injections)
     ORDER BY completed_at DESC
     LIMIT 100
 )

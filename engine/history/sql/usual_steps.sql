@@ -7,6 +7,7 @@ FROM (
     JOIN (
         SELECT id FROM executions
         WHERE job_id = $job_id AND status <> 'skipped'
+            AND id NOT IN (SELECT execution_id FROM injections)
         ORDER BY completed_at DESC
         LIMIT 100
     ) run ON run.id = s.run_id

@@ -33,7 +33,8 @@ class RuleSpec(Spec):
         tuple[AlertKind, ...],
         Field(
             description="What is reported; `finding` and `forecast` only where they are named. "
-            "`not_done` goes by done_by, `long` by longer_than, `budget` by objective."
+            "`not_done` goes by done_by, `long` by longer_than, `budget` by objective. "
+            "`experiment` is for failures that a chaos experiment injected."
         ),
     ] = _USUAL
     jobs: JobNames = ()

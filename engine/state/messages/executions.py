@@ -214,6 +214,12 @@ class AttemptBegun(Event, frozen=True, kw_only=True):
         return summary(kind, said) | reading.execution(execution)
 
 
+class RunLabelled(Event, frozen=True, kw_only=True):
+    """An experiment affected an open run, or one of its steps."""
+
+    execution: Execution
+
+
 class AttemptEnded(Event, frozen=True, kw_only=True):
     """An attempt is over. Followed by `RetryScheduled` or `ExecutionEnded` in the same entry."""
 
@@ -260,7 +266,10 @@ class ExecutionEnded(Event, frozen=True, kw_only=True):
 
 
 class FiresSkipped(Event, frozen=True, kw_only=True):
-    """`fires` fire times were decided as not run. `id` is the execution id of the first."""
+    """`fires` fire times were decided as not run. `id` is the execution id of the first.
+
+    `experiment` is set if they were skipped because of a run that it affected.
+    """
 
     KINDS = ("skipped",)
 
@@ -271,6 +280,7 @@ class FiresSkipped(Event, frozen=True, kw_only=True):
     fires: int
     next_us: Instant | None
     reason: str
+    experiment: str = ""
 
     def shown(self, reading: Reading) -> Document:
         """As in `Event`."""

@@ -16,6 +16,7 @@ from engine.guard.delegation import (
 )
 from engine.guard.giving import Gift, gifts
 from engine.guard.need import Known, Need
+from engine.model.incident import AlertKind
 from engine.model.job import Document
 from engine.model.kinds import KINDS, Kind
 from engine.model.resource import Resource, key_of
@@ -77,6 +78,8 @@ class ApplyResources(Command, frozen=True, kw_only=True):
             for name in LEVEL_4_FIELDS.get(draft.kind, ()):
                 if name in draft.body:
                     return 4, f"the field {name} of a {draft.kind}"
+            if draft.kind == "rule" and AlertKind.EXPERIMENT in draft.body.get("on", ()):
+                return 4, "an alert rule for experiments"
         return self.LEVEL, self.FEATURE
 
     @property

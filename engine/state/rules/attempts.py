@@ -20,10 +20,12 @@ from engine.state.messages.executions import (
     RecordExecutions,
     RecoverExecutions,
     RetryScheduled,
+    RunLabelled,
 )
 from engine.state.messages.workers import AttemptLeased
 from engine.state.rules.cluster import fenced
 from engine.state.rules.endings import (
+    attributed,
     cut_short,
     end_execution,
     end_stopped,
@@ -55,6 +57,13 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
         ):
             late += 1
             continue
+        if (label := result.injected) is not UNSET:
+            if context.level >= 4:
+                execution = yield from _label(state, execution, label.experiment, result)
+            else:  # older nodes would write other rows
+                result = structs.replace(result, injected=UNSET)
+            if label.is_held:
+                continue
         if result.lease is not UNSET and context.level >= 3:
             yield AttemptLeased(execution=_leased(execution, result, context))
             continue
@@ -66,6 +75,24 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
         else:
             yield from conclude(state, execution, result, context)
     return Accepted(value=len(command.results) - late)
+
+
+def _label(
+    state: State, execution: Execution, experiment: str, result: AttemptResult
+) -> Generator[Event, None, Execution]:
+    """Label a run, and the workflow runs that it is a step of."""
+    for workflow_run in state.lineage(execution)[1:]:
+        if workflow_run.exposure is UNSET:
+            yield RunLabelled(execution=workflow_run.exposed(experiment, fails_attempt=False))
+    execution = execution.exposed(experiment, fails_attempt=result.is_injected_failure)
+    yield RunLabelled(execution=execution)
+    return execution
+
+
+@evolves(RunLabelled)
+def labelled(state: State, event: RunLabelled) -> None:
+    """The run stays open, with its label."""
+    state.executions[event.execution.id] = event.execution
 
 
 def _leased(execution: Execution, result: AttemptResult, context: Context) -> Execution:
@@ -98,6 +125,8 @@ def conclude(
         yield from end_stopped(state, execution, result, context)
         return
     yield from stop_steps(state, execution, result.error, context)
+    if execution.exposure is not UNSET:
+        execution = attributed(state, execution, result)
     sender = state.sent_by(execution)
     yield AttemptEnded(execution=execution, job=sender, result=result)
     yield _what_follows(state, sender, execution, result, context)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from engine.core.ids import Instant, JobId, execution_id
 from engine.model.execution import Execution, Status, Trigger
@@ -120,6 +120,7 @@ def note_skip(state: State, event: FiresSkipped) -> None:
             status=Status.SKIPPED,
             runs=(event.id,),
             reason=event.reason[:REASON_MAX],
+            experiment=event.experiment or UNSET,
         )
         _note(state, event.job.id, fate)
 
@@ -131,7 +132,9 @@ def note_end(state: State, event: ExecutionEnded) -> None:
     for place, fate in enumerate(fates):
         if fate.status is Status.PENDING and fate.runs[-1] == run.id:
             reason = event.reason[:REASON_MAX] if event.status is Status.SKIPPED else ""
-            fates[place] = structs.replace(fate, status=event.status, reason=reason)
+            fates[place] = structs.replace(
+                fate, status=event.status, reason=reason, experiment=run.failed_by or UNSET
+            )
             settle(state, run.job_id, fate.fire_us)
 
 

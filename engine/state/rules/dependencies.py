@@ -150,6 +150,8 @@ def next_wait(
         reason = f"no room: it would have waited for {lacks}" if lacks else ""
     if reason:
         told = structs.replace(execution, waited="")
+        if answer.experiment:
+            told = told.exposed(answer.experiment, fails_attempt=False)
         return end_execution(state.sent_by(told), told, Status.SKIPPED, reason, at)
     # From now on it is late.
     free = paced(state, structs.replace(execution, after=(), due_us=at, planned_us=at), at)

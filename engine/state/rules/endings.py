@@ -6,13 +6,14 @@ from collections.abc import Generator
 from dataclasses import replace
 from typing import Final
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from engine.core.ids import Instant, JobId, execution_id
 from engine.model.backfill import Backfill, BackfillState
 from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from engine.model.job import Job
 from engine.model.steps import steps_until
+from engine.model.workflow import graph_of
 from engine.state.command_leases import is_command, stopping
 from engine.state.messages import Event, Rejected
 from engine.state.messages.backfills import BackfillEnded
@@ -22,7 +23,7 @@ from engine.state.rules.awaited import change_wait, note_end
 from engine.state.rules.offers import withdraw
 from engine.state.rules.registry import Context, evolves
 from engine.state.rules.shares import move
-from engine.state.rules.steps import step_over
+from engine.state.rules.steps import failed_by_injection, step_over
 from engine.state.state import LastRun, State
 
 _SUCCESS: Final = Status.SUCCESS
@@ -37,8 +38,8 @@ def claimable(state: State, job_id: JobId, generation: int, fire_us: Instant) ->
     return None if job_id in state.unaimed else job
 
 
-def skipped_fires(job: Job, skip: Skip) -> FiresSkipped:
-    """The fact that fire times are not run."""
+def skipped_fires(job: Job, skip: Skip, experiment: str = "") -> FiresSkipped:
+    """The event for fire times that are not run, possibly because of an experiment."""
     return FiresSkipped(
         id=execution_id(job.id, skip.generation, skip.first_us),
         job=job,
@@ -47,6 +48,7 @@ def skipped_fires(job: Job, skip: Skip) -> FiresSkipped:
         fires=skip.fires,
         next_us=skip.next_us,
         reason=skip.reason,
+        experiment=experiment,
     )
 
 
@@ -110,7 +112,17 @@ def cut_short(
         error=error,
         response=execution.said,
         trace=steps_until(execution, end, error) if context.level >= 3 else "[]",
+        injected=(execution.failed_by and execution.injection) or UNSET,
     )
+
+
+def attributed(state: State, run: Execution, result: AttemptResult) -> Execution:
+    """A labelled run whose attempt is ending, with whether the experiment failed that attempt."""
+    assert run.exposure is not UNSET
+    is_injected, job = result.is_injected_failure, state.sent_by(run)
+    if job.spec.is_workflow and result.outcome is not AttemptOutcome.SUCCESS:
+        is_injected = failed_by_injection(state.flows[run.id], graph_of(job))
+    return run.exposed(run.exposure.experiment, fails_attempt=is_injected)
 
 
 def stop(
@@ -148,6 +160,8 @@ def stop_now(
     job = state.sent_by(execution)
     if execution.status is Status.RUNNING and context.level >= 3:
         result = cut_short(execution, AttemptOutcome.CANCELLED, reason, context)
+        if execution.exposure is not UNSET:
+            execution = attributed(state, execution, result)
         yield AttemptEnded(execution=execution, job=job, result=result)
     yield end_execution(job, execution, Status.CANCELLED, reason, context.at)
 
@@ -213,20 +227,28 @@ def ended(state: State, event: ExecutionEnded) -> None:
         step_over(state, event)
         if execution.job_id not in state.jobs:  # a step of its own, which is no job for people
             return
-    if state.flows:
-        state.flows.pop(execution.id, None)
+    flow = state.flows.pop(execution.id, None) if state.flows else None
     if state.former:
         forget_versions(state, execution.job_id)
     if execution.backfill:
         _count(state, execution.backfill, event)
         return
     last = state.last_runs.get(execution.job_id)
+    # A workflow that handled an injected failure does not show that the step works.
+    if execution.exposure is not UNSET and (execution.failed_by or (flow and flow.injected)):
+        state.last_runs[execution.job_id] = injected_run(last, execution.scheduled_us, event.status)
+        return
     failures = last.failures if last else 0
     if event.status is _SUCCESS:
         failures = 0
     elif event.status in _FAILURES:
         failures += 1
     state.last_runs[execution.job_id] = LastRun(execution.scheduled_us, event.status, failures)
+
+
+def injected_run(last: LastRun | None, scheduled_us: Instant, status: Status) -> LastRun:
+    """The record of a run whose outcome an experiment caused. It preserves the last real one."""
+    return LastRun(scheduled_us, status, last.failures if last else 0, last.real if last else None)
 
 
 def _count(state: State, identity: str, event: ExecutionEnded) -> None:

@@ -29,7 +29,7 @@ from engine.state.rules.canaries import note_shared
 from engine.state.rules.cleanup import cancel_run
 from engine.state.rules.cluster import fenced
 from engine.state.rules.dependencies import next_wait, waiting
-from engine.state.rules.endings import claimable, forget_versions, skipped_fires, stop
+from engine.state.rules.endings import claimable, forget_versions, injected_run, skipped_fires, stop
 from engine.state.rules.jobs import missing
 from engine.state.rules.offers import offer, offered, withdraw
 from engine.state.rules.registry import Context, Decision, decides, evolves
@@ -68,14 +68,14 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
         if state.canaries:
             job = state.shared_out(job)
         bounded = is_bounded(state, job)
-        reason, answer = _hindrance(state, job, fire.fire_us), BEGINS
+        (reason, experiment), answer = _hindrance(state, job, fire.fire_us), BEGINS
         if job.spec.dependencies is not None and not reason:
             answer = asked(state, job.spec, fire.fire_us)
-            reason = answer.reason
+            reason, experiment = answer.reason, answer.experiment
         if bounded and not (reason or answer.after) and job.spec.on_full is _SKIP:
             reason = _no_room(state, job, context.at)
         if reason:
-            yield _not_run(job, fire, reason)
+            yield _not_run(job, fire, reason, experiment)
             continue
         fresh = execution_id(job.id, fire.generation, fire.fire_us)
         if job.spec.concurrency is _REPLACE:
@@ -146,19 +146,29 @@ def begin_attempt(
     return AttemptBegun(execution=running, claimed=False, next_us=None)
 
 
-def _hindrance(state: State, job: Job, fire_us: Instant) -> str:
-    """Why a fire time is decided as not run; empty where it is run."""
+def _hindrance(state: State, job: Job, fire_us: Instant) -> tuple[str, str]:
+    """Why a fire time is skipped, and the experiment that causes that; each empty if none."""
     # The leader may have proposed before it heard of a pause.
     if state.pauses and (pause := pause_of(state.pauses.values(), job, fire_us)):
-        return pause_words(pause)
+        return pause_words(pause), ""
     open_ids = state.open_by_job.get(job.id)
     if open_ids and job.spec.concurrency is _FORBID:
         before = state.executions[open_ids[0]]
         waits = f", and waits for {before.waits_for}" if before.waits_for else ""
-        return f"concurrency: execution {before.id} is still open{waits}"
+        return f"concurrency: execution {before.id} is still open{waits}", _held_by(state, before)
     if open_ids and job.spec.concurrency is _QUEUE and len(open_ids) > QUEUED_RUNS_MAX:
-        return f"concurrency: the queue is full ({QUEUED_RUNS_MAX} runs are waiting)"
-    return ""
+        reason = f"concurrency: the queue is full ({QUEUED_RUNS_MAX} runs are waiting)"
+        return reason, _held_by(state, state.executions[open_ids[0]])
+    return "", ""
+
+
+def _held_by(state: State, run: Execution) -> str:
+    """The experiment that keeps a run open, or one of its steps; empty if there is none."""
+    if not run.exposure:
+        return ""
+    keys = state.flows[run.id].executions if run.id in state.flows else ()
+    steps = (_held_by(state, state.executions[key]) for key in keys if key in state.executions)
+    return run.failed_by or next(filter(None, steps), "")
 
 
 def _no_room(state: State, job: Job, at: Instant) -> str:
@@ -168,9 +178,10 @@ def _no_room(state: State, job: Job, at: Instant) -> str:
     return f"no room: it would have waited for {lacks}" if lacks else ""
 
 
-def _not_run(job: Job, fire: Fire, reason: str) -> FiresSkipped:
+def _not_run(job: Job, fire: Fire, reason: str, experiment: str) -> FiresSkipped:
     first = last = fire.fire_us
-    return skipped_fires(job, Skip(job.id, fire.generation, first, last, 1, fire.next_us, reason))
+    skip = Skip(job.id, fire.generation, first, last, 1, fire.next_us, reason)
+    return skipped_fires(job, skip, experiment)
 
 
 def _claim(
@@ -260,6 +271,9 @@ def skipped(state: State, event: FiresSkipped) -> None:
     if state.awaited.users:
         note_skip(state, event)
     last = state.last_runs.get(event.job.id)
+    if event.experiment:
+        state.last_runs[event.job.id] = injected_run(last, event.last_us, Status.SKIPPED)
+        return
     failures = last.failures if last else 0
     state.last_runs[event.job.id] = LastRun(event.last_us, Status.SKIPPED, failures)
 

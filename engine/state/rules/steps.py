@@ -50,7 +50,7 @@ def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
     else:
         again = graph.behind(after.node for name in failed for after in graph.after.get(name, ()))
     flow.sub_runs = {name: runs for name, runs in flow.sub_runs.items() if name not in again}
-    flow.abort = None
+    flow.abort, flow.injected = None, {}
     for name, step in flow.steps.items():
         if step.status is StepStatus.SUCCESS and name not in again:
             flow.known[name] = step
@@ -173,6 +173,8 @@ def step_over(state: State, event: ExecutionEnded) -> None:
     status = _AS_ENDED.get(event.status, StepStatus.FAILED)
     if status is not StepStatus.SUCCESS and state.level >= 4:
         remember_for_retry(state, flow, event)
+        if event.execution.failed_by:
+            flow.injected[part.node] = flow.injected.get(part.node, 0) + 1
     result = event.result
     output = result.response if result and status is StepStatus.SUCCESS else ""
     if event.execution.captures_output and result and status is StepStatus.SUCCESS:
@@ -237,6 +239,15 @@ def broken(flow: Flow, graph: Graph) -> list[str]:
         for name, step in flow.steps.items()
         if step.status in _FAILED and not graph.handles_failure(name)
     ]
+
+
+def failed_by_injection(flow: Flow, graph: Graph) -> bool:
+    """Whether the run has failures that it does not handle, and experiments caused all of them."""
+    failures = {
+        name: len(flow.items[name].failed) if name in flow.items else 1
+        for name in broken(flow, graph)
+    }
+    return bool(failures) and all(flow.injected.get(name) == n for name, n in failures.items())
 
 
 def to_undo(flow: Flow, graph: Graph) -> str:

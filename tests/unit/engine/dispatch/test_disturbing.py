@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import pytest
+from msgspec import structs
 
 from engine.core.lasting import LASTS_US
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.disturbing import Disturber, Fault
-from engine.dispatch.guards.guard import fault_of
 from engine.dispatch.reactor import Reactor
-from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
+from engine.model.execution import AttemptOutcome, AttemptResult, Effect, Execution, Status, Trigger
 from tests.kit.clocks import SetClock
 from tests.kit.jobs import SECOND, known, spec
 
@@ -57,7 +57,7 @@ def test_it_disturbs_the_share_and_the_jobs_that_are_meant(
     assert not any(disturber.takes(request(run, namespace="ops")) for run in range(50))
     ended = disturber.collect()
     assert len(ended) == sum(taken)
-    assert {(one.status_code, fault_of(one, slow_us=1)) for one in ended} == {(503, "")}
+    assert {(one.status_code, one.is_injected_failure) for one in ended} == {(503, True)}
 
 
 def test_no_fault_outlives_who_looks_after_it(clock: SetClock, reactor: Reactor) -> None:
@@ -120,7 +120,62 @@ def test_what_is_late_is_reported_as_it_was_once_the_fault_ends(
     assert disturber.abort(request(3)), "it was cancelled"
     assert not disturber.abort(request(4))
     disturber.obey([])
-    assert disturber.collect() == results[:2]
+    label = fault("slow").label(Effect.DELAY)
+    assert disturber.collect() == [structs.replace(one, injected=label) for one in results[:2]]
     clock.pass_(60 * SECOND)
     reactor.wait(0)
     assert not disturber.collect(), "each is reported once"
+
+
+def response(clock: SetClock, outcome: AttemptOutcome, took_us: int = 0) -> AttemptResult:
+    return AttemptResult(
+        execution_id="exe_1",
+        attempt=1,
+        outcome=outcome,
+        started_us=clock.wall - took_us,
+        finished_us=clock.wall,
+    )
+
+
+@pytest.mark.parametrize("kind", ["hangs", "slow"])
+def test_a_fault_ends_with_its_own_experiment(clock: SetClock, reactor: Reactor, kind: str) -> None:
+    own = fault(kind, delay_us=50 * SECOND)
+    other = fault("hangs")._replace(experiment="other", jobs=("other",))
+    disturber = Disturber(reactor, clock)
+    disturber.obey([own, other])
+    result = response(clock, AttemptOutcome.SUCCESS)
+    assert disturber.takes(request(1)) or disturber.delays(request(1), result)
+    assert disturber.takes(request(2, "other"))
+    disturber.obey([other])
+    assert [one.execution_id for one in disturber.collect()] == ["exe_1"]
+
+
+def test_a_delay_does_not_shadow_another_experiment(clock: SetClock, reactor: Reactor) -> None:
+    disturber = Disturber(reactor, clock)
+    disturber.obey([fault("slow"), fault("fails")])
+    assert disturber.takes(request(1))
+
+
+@pytest.mark.parametrize(
+    ("real", "outcome", "effect"),
+    [("success", "timeout", "failure"), ("failed", "failed", "delay")],
+)
+def test_a_delay_ends_at_the_timeout_and_hides_no_real_failure(
+    clock: SetClock, reactor: Reactor, real: str, outcome: str, effect: str
+) -> None:
+    disturber = Disturber(reactor, clock)
+    disturber.obey([fault("slow", delay_us=30 * SECOND)])
+    assert disturber.delays(request(1), response(clock, AttemptOutcome(real), 59 * SECOND))
+    clock.pass_(SECOND)
+    reactor.wait(0)
+    (ended,) = disturber.collect()
+    assert (ended.outcome, ended.injected.effect) == (outcome, effect)
+
+
+def test_a_timeout_may_coincide_with_the_expiry(clock: SetClock, reactor: Reactor) -> None:
+    disturber = Disturber(reactor, clock)
+    disturber.obey([fault("hangs")])
+    assert disturber.takes(request(1))
+    clock.pass_(60 * SECOND)
+    reactor.wait(0)
+    assert len(disturber.collect()) == 1

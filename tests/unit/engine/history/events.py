@@ -263,6 +263,7 @@ def story() -> list[Committed]:
                 fires=5,
                 next_us=None,
                 reason="missed while no leader was there",
+                experiment="ops/down",
             ),
             FindingChanged(finding=make_finding(), job=changed),
         ),

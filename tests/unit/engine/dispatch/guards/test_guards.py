@@ -18,6 +18,7 @@ from engine.core.clock import SystemClock
 from engine.core.version import LEVEL
 from engine.dispatch import worker as worker_module
 from engine.dispatch.dispatcher import Request, WorkerLimits
+from engine.dispatch.disturbing import Fault
 from engine.dispatch.guards import breaker as breaker_module
 from engine.dispatch.guards import guard as guard_module
 from engine.dispatch.guards.guard import Shown
@@ -423,3 +424,27 @@ def test_a_target_that_was_open_is_called_once_it_has_no_breaker(leader: Leader)
     leader.worker.stop(SECOND)
     leader.lead()
     leader.until(lambda: not leader.view.circuits())
+
+
+def inject(leader: Leader, kind: str) -> bool:
+    leader.worker.disturb([Fault("default/e", kind, "default", ("*",), 100, 503, 1)])
+    return True
+
+
+def test_injected_failures_neither_open_nor_close_a_breaker(leader: Leader) -> None:
+    leader.jobs(12, DOWN, retry_policy={"max_attempts": 1})
+    inject(leader, "fails")
+    runs = {leader.run(number, DOWN) for number in range(12)}
+    leader.until(lambda: inject(leader, "fails") and runs <= leader.ended.keys())
+    assert not leader.view.circuits()
+
+    leader.web.down.add(DOWN)
+    inject(leader, "slow")  # a delay must not hide the outage
+    for number in range(12):
+        leader.run(number, DOWN)
+    leader.until(lambda: inject(leader, "slow") and leader.view.circuits())
+
+    inject(leader, "fails")
+    runs = {leader.run(number, DOWN) for number in range(12)}
+    leader.until(lambda: inject(leader, "fails") and runs <= leader.ended.keys())
+    assert leader.view.circuits()[0].is_open
