@@ -78,7 +78,9 @@ def test_a_reader_asks_again_when_a_merge_took_its_files_away(
         history.export_dir / "executions" / "d=2026-11-25" / "seg-000000000000-000000000000.parquet"
     )
     listed = iter([[gone], live_paths(history.export_dir, "executions")])
-    monkeypatch.setattr(reader, "live_paths", lambda *_: next(listed))
+    monkeypatch.setattr(
+        reader, "live_paths", lambda _, table: next(listed) if table == "executions" else []
+    )
     assert SegmentReader(history.export_dir).jobs_with_runs_after(0) == (["job_1"], 1)
     monkeypatch.setattr(reader, "live_paths", lambda *_: [gone])
     with pytest.raises(duckdb.IOException):

@@ -145,9 +145,11 @@ def test_an_execution_has_the_public_shape_with_attempts_and_steps(filled: Queri
         "replay_count": 0,
         "fires": 1,
         "timezone": "UTC",
+        "injected": None,
         "attempts_detail": [
             {
                 "attempt": 1,
+                "injected": None,
                 "node_id": "node-1",
                 "started_at": "2026-11-25T12:00:12.020000Z",
                 "completed_at": "2026-11-25T12:00:12.120500Z",

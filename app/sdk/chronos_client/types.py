@@ -115,6 +115,7 @@ class AttemptDetail(TypedDict):
     error: str
     response: str
     steps: list[Step]
+    injected: NotRequired[Injected | None]
 
 
 class Attestation(TypedDict):
@@ -1082,6 +1083,7 @@ class CancelledExecution(TypedDict):
     change: NotRequired[ChangeDocument | None]
     """Of a replay with a change."""
     replay_count: int
+    injected: NotRequired[Injected | None]
     attempts_detail: NotRequired[list[AttemptDetail]]
 
 
@@ -2674,6 +2676,7 @@ class Execution(TypedDict):
     change: NotRequired[ChangeDocument | None]
     """Of a replay with a change."""
     replay_count: int
+    injected: NotRequired[Injected | None]
 
 
 class ExecutionCost(TypedDict):
@@ -2724,6 +2727,7 @@ class ExecutionDetail(TypedDict):
     change: NotRequired[ChangeDocument | None]
     """Of a replay with a change."""
     replay_count: int
+    injected: NotRequired[Injected | None]
     attempts_detail: list[AttemptDetail]
     attempts_missing: NotRequired[str]
     """Why some attempts cannot be read."""
@@ -3405,7 +3409,17 @@ class Incident(TypedDict):
     """Something that is wrong, with all jobs that it concerns."""
 
     id: str
-    kind: Literal["failed", "missed", "not_done", "long", "budget", "finding", "forecast", "alarm"]
+    kind: Literal[
+        "failed",
+        "missed",
+        "not_done",
+        "long",
+        "budget",
+        "finding",
+        "forecast",
+        "alarm",
+        "experiment",
+    ]
     state: Literal["open", "acknowledged", "resolved"]
     title: str
     cause: str
@@ -3441,6 +3455,17 @@ class InclusionProof(TypedDict):
     leaf: str
     path: list[str]
     root: str
+
+
+class Injected(TypedDict):
+    """What a chaos experiment did to a run or an attempt. A target cannot set this."""
+
+    experiment: str
+    """As namespace/name."""
+    effect: Literal["failure", "delay"]
+    """`failure` if only the experiment kept it from succeeding. `delay` if its outcome is its
+    own, but its duration is not.
+    """
 
 
 class InstalledExtension(TypedDict):
@@ -6509,12 +6534,21 @@ class Rule(TypedDict):
     on: NotRequired[
         list[
             Literal[
-                "failed", "missed", "not_done", "long", "budget", "finding", "forecast", "alarm"
+                "failed",
+                "missed",
+                "not_done",
+                "long",
+                "budget",
+                "finding",
+                "forecast",
+                "alarm",
+                "experiment",
             ]
         ]
     ]
     """What is reported; `finding` and `forecast` only where they are named. `not_done` goes by
-    done_by, `long` by longer_than, `budget` by objective.
+    done_by, `long` by longer_than, `budget` by objective. `experiment` is for failures that
+    a chaos experiment injected.
     """
     jobs: NotRequired[list[str]]
     """Names such as etl/*; without a /, of any namespace."""
@@ -6568,12 +6602,21 @@ class RuleRequest(TypedDict):
     on: NotRequired[
         list[
             Literal[
-                "failed", "missed", "not_done", "long", "budget", "finding", "forecast", "alarm"
+                "failed",
+                "missed",
+                "not_done",
+                "long",
+                "budget",
+                "finding",
+                "forecast",
+                "alarm",
+                "experiment",
             ]
         ]
     ]
     """What is reported; `finding` and `forecast` only where they are named. `not_done` goes by
-    done_by, `long` by longer_than, `budget` by objective.
+    done_by, `long` by longer_than, `budget` by objective. `experiment` is for failures that
+    a chaos experiment injected.
     """
     jobs: NotRequired[list[str]]
     """Names such as etl/*; without a /, of any namespace."""
@@ -6611,7 +6654,15 @@ class RuleRequestPatch(TypedDict):
     on: NotRequired[
         list[
             Literal[
-                "failed", "missed", "not_done", "long", "budget", "finding", "forecast", "alarm"
+                "failed",
+                "missed",
+                "not_done",
+                "long",
+                "budget",
+                "finding",
+                "forecast",
+                "alarm",
+                "experiment",
             ]
         ]
         | None

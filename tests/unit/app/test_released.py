@@ -35,6 +35,10 @@ INTENDED = {
         "PUT /api/v1/jobs/{ref} > body.dispatch.type is now required",
     },
     "300809ae": {
+        # The default gained `experiment`, for failures that it used to report as `failed`.
+        "rule > $accepts.on has another default",
+        "POST /api/v1/rules > body.on has another default",
+        "PUT /api/v1/rules/{ref} > body.on has another default",
         # The default is still the node's own version.
         "GET /api/v1/fleet/order > version has another default",
         # A workflow's default timeout always was 24h, but the document gave that of a job.

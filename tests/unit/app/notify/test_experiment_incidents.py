@@ -57,13 +57,18 @@ class Drill(Story):
                 return
             self.do(command)
             for run in self.view.open_executions():
-                if run.part and not run.exposure:
-                    self.answer(run.id, answers.get(run.part.node, 200))
+                what = answers.get(run.part.node, 200) if run.part else None
+                while what and self.view.execution(run.id):
+                    self.answer(run.id, what)
+                    what = None if what == "hangs" else what
 
     @property
     def open(self):
-        incidents = (incident for incident in self.view.incidents() if incident.is_open)
-        return {incident.kind.value: sorted(incident.jobs) for incident in incidents}
+        jobs = {}
+        for incident in self.view.incidents():
+            if incident.is_open:
+                jobs[incident.kind] = sorted([*jobs.get(incident.kind, ()), *incident.jobs])
+        return jobs
 
 
 def test_the_jobs_of_an_experiment_share_an_incident_until_they_recover():
@@ -153,7 +158,7 @@ def test_skips_behind_an_injected_failure_belong_to_the_experiment():
     ("second", "expected"),
     [
         (200, {"experiment": ["job_flow", "job_flow.a"]}),
-        (500, {"experiment": ["job_flow.a"], "failed": ["job_flow"]}),
+        (500, {"experiment": ["job_flow.a"], "failed": ["job_flow", "job_flow.b"]}),
     ],
 )
 def test_a_workflow_is_blamed_on_the_experiment_only_without_a_real_failure(second, expected):
@@ -161,8 +166,7 @@ def test_a_workflow_is_blamed_on_the_experiment_only_without_a_real_failure(seco
     story.workflow()
     story.steps(a="fails", b=second)
     settle(story)
-    assert story.open.keys() == expected.keys()
-    assert story.open["experiment"] == expected["experiment"]
+    assert story.open == expected
 
 
 def test_a_workflow_that_is_replaced_while_its_step_hangs_belongs_to_the_experiment():
@@ -176,7 +180,7 @@ def test_a_workflow_that_is_replaced_while_its_step_hangs_belongs_to_the_experim
 
 def test_a_handled_injected_failure_does_not_resolve_the_real_incident_of_the_step():
     story = Drill()
-    story.workflow({"from": "a", "to": "b", "when": "failure"})
+    story.workflow("a -> b: failure")
     story.steps(a=500)
     assert settle(story) == OPENED
     story.steps(a="fails")
