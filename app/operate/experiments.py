@@ -129,7 +129,8 @@ class Experiments:
         now = self._clock.now_us()
         for one in self._store.view.resources(EXPERIMENT):
             trial = self._store.view.trial(_name(one))
-            is_on = trial.verdict == RUNS and now < trial.until_us
+            is_halted = trial.halted_us > trial.begun_us  # its verdict may take longer
+            is_on = trial.verdict == RUNS and now < trial.until_us and not is_halted
             with contained("experiment", _name(one)):
                 if is_on and not FAULTS[spec_of(one).fault].once:
                     yield one, trial
