@@ -46,7 +46,7 @@ class Reaching:
         egress = sending.egress
         self.fleet = FleetStates(clock)
         self.dialer = Dialer(egress)
-        baselines = Keeper(base.view, writing.gate.resources, self.fleet, clock)
+        baselines = Keeper(base.view, writing.gate, self.fleet, clock)
         wanted = config.dispatcher.concurrency.max_concurrent_jobs
         self.regions = Regions(
             node,

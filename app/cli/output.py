@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from enum import StrEnum
 from typing import Annotated, Any, Final
 
@@ -41,8 +41,10 @@ def show(data: Any, form: Output, table: Iterable[str]) -> None:
             write(line)
 
 
-def rows(items: Sequence[Mapping[str, Any]], columns: Sequence[str]) -> list[str]:
-    """Aligned columns under a head; a column `a.b` looks into `a`.
+def rows(
+    items: Sequence[Mapping[str, Any]], columns: Sequence[str], whole: Collection[str] = ()
+) -> list[str]:
+    """Aligned columns under a header. A column `a.b` looks into `a`; those in `whole` are not cut.
 
     >>> rows([{"name": "x", "run": {"status": None}}], ["name", "run.status"])
     ['NAME  STATUS', 'x     -']
@@ -50,7 +52,8 @@ def rows(items: Sequence[Mapping[str, Any]], columns: Sequence[str]) -> list[str
     if not items:
         return ["(none)"]
     head = [column.rpartition(".")[2].upper().replace("_", " ") for column in columns]
-    return columns_of([head, *([_cell(item, column) for column in columns] for item in items)])
+    lines = ([_cell(item, column, column in whole) for column in columns] for item in items)
+    return columns_of([head, *lines])
 
 
 def columns_of(lines: Sequence[Sequence[str]]) -> list[str]:
@@ -62,11 +65,11 @@ def columns_of(lines: Sequence[Sequence[str]]) -> list[str]:
     ]
 
 
-def _cell(item: Mapping[str, Any], column: str) -> str:
+def _cell(item: Mapping[str, Any], column: str, is_whole: bool) -> str:
     value: Any = item
     for key in column.split("."):
         value = value.get(key) if isinstance(value, Mapping) else None
-    return cell(value)
+    return _long(value) if is_whole else cell(value)
 
 
 def cell(value: Any) -> str:

@@ -18,7 +18,7 @@ class FleetCalls(Transport):
         return self._get("/api/v1/fleet/order", {"version": version})
 
     def baseline_plan(self, name: str) -> Json:
-        """What pushing a baseline would change: `{baseline, version, clusters}`."""
+        """What pushing a baseline would change: `{baseline, version, plan_id, clusters}`."""
         return self._get(f"/api/v1/baselines/{name}/-/plan")
 
     def baseline_status(self, name: str) -> Json:
@@ -26,8 +26,13 @@ class FleetCalls(Transport):
         return self._get(f"/api/v1/baselines/{name}/-/status")
 
     def push_baseline(
-        self, name: str, version: int | None = None, *, idempotency_key: str | None = None
+        self,
+        name: str,
+        version: int | None = None,
+        *,
+        plan_id: str | None = None,
+        idempotency_key: str | None = None,
     ) -> Json:
-        """Have clusters keep to a baseline, if that is still at the version."""
-        path = f"/api/v1/baselines/{name}/-/push"
-        return self._write("POST", path, {"version": version}, key=idempotency_key)
+        """Enforce a baseline on its clusters, unless either changed after the given plan."""
+        path, body = f"/api/v1/baselines/{name}/-/push", {"version": version, "plan_id": plan_id}
+        return self._write("POST", path, body, key=idempotency_key)

@@ -1,152 +1,109 @@
-"""Has clusters of the fleet keep to baselines: what each lacks, and how it gets there.
-
-A cluster keeps to what somebody has pushed: an edit of a baseline waits for that. What a baseline
-brought somewhere stands with that cluster in the log, so that only this is ever removed again.
-"""
+"""Compares a member with a push of a baseline, and changes it, through the member's REST API."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from hashlib import sha256
-from typing import Any, Final, TypedDict
+from collections.abc import Mapping
+from typing import Final, NamedTuple
 
 import msgspec
 
 from app.fleet.calls import Calls, Unread
+from app.fleet.pushes import BROUGHT, Push, delivery_of, enforced
 from engine.core.ids import new_request_id
-from engine.model.job import Document
 from engine.model.kinds import KINDS
-from engine.model.resource import BASELINE, CLUSTER, Resource
-from engine.model.things import JOB, key_in
+from engine.model.resource import Resource
+from engine.model.things import JOB
 from engine.state.view import View
 
 APPLY_S: Final = 60.0
-PUSHED: Final = "pushed"
-"""Of a baseline's own: the digest of what somebody has pushed."""
-BROUGHT: Final = "brought"
-"""Of a cluster's own: by baseline, what that brought."""
-APPLY: Final = "/api/v1/apply"
 
 
-class Held(TypedDict):
-    """What a baseline brought to a cluster, and the digest that it had then."""
+class Plan(NamedTuple):
+    """How a member differs from a push.
 
-    digest: str
-    things: list[str]
+    Attributes:
+        differing: `created` or `updated`, by the key of each document that must be applied.
+        obsolete: the keys of what earlier pushes applied and this one no longer has.
+    """
 
-
-Change = dict[str, str]
-"""A `thing`, and its `result`: created, updated or deleted."""
-
-
-def digest_of(baseline: Resource) -> str:
-    """What stands for the documents of a baseline."""
-    return sha256(msgspec.json.encode(baseline.body["documents"], order="sorted")).hexdigest()
+    differing: dict[str, str]
+    obsolete: list[str]
 
 
-def is_pushed(baseline: Resource) -> bool:
-    """Whether somebody has pushed it as it is now."""
-    pushed: str = baseline.own.get(PUSHED, "")
-    return pushed == digest_of(baseline)
+class _Result(msgspec.Struct):
+    result: str
 
 
-def is_for(baseline: Resource, cluster: Resource) -> bool:
-    """Whether a cluster has the labels that a baseline wants."""
-    wanted: dict[str, str] = baseline.body.get("clusters", {})
-    labels: dict[str, str] = cluster.body.get("labels", {})
-    return wanted.items() <= labels.items()
+class _Applied(msgspec.Struct):
+    documents: list[_Result]
 
 
-def clusters_of(view: View, baseline: Resource) -> list[Resource]:
-    """The clusters that a baseline is for."""
-    return [one for one in view.resources(CLUSTER) if is_for(baseline, one)]
-
-
-def baselines_of(view: View, cluster: Resource) -> Iterator[Resource]:
-    """The baselines that a cluster keeps to."""
-    return (one for one in view.resources(BASELINE) if is_for(one, cluster))
-
-
-def held_by(cluster: Resource, baseline: str) -> Held:
-    """What a baseline brought there."""
-    found: Held = cluster.own.get(BROUGHT, {}).get(baseline, {"digest": "", "things": []})
-    return found
-
-
-def with_held(cluster: Resource, baseline: str, held: Held) -> Mapping[str, Any]:
-    """The cluster's own with what a baseline brought."""
-    return cluster.own | {BROUGHT: cluster.own.get(BROUGHT, {}) | {baseline: held}}
-
-
-async def planned(calls: Calls, cluster: Resource, baseline: Resource) -> list[Change]:
-    """What a cluster lacks, asked of itself; nothing is written.
+async def plan(calls: Calls, view: View, cluster: Resource, push: Push) -> Plan:
+    """Ask a member what a push would change. Nothing is written.
 
     Raises:
-        Unread: it does not answer, or refuses a document.
+        Unread: the member does not respond or rejects a document, or another baseline manages
+            one of the documents there.
     """
-    documents = baseline.body["documents"]
-    things = [key_in(one) for one in documents]
-    _check_owners(cluster, baseline.name, things)
-    rows = await _apply(calls, documents, {"dry_run": "true"})
-    changes = [
-        {"thing": thing, "result": row["result"]}
-        for thing, row in zip(things, rows, strict=True)
-        if row["result"] != "unchanged"
-    ]
-    gone = set(held_by(cluster, baseline.name)["things"]) - {*things}
-    return [*changes, *({"thing": thing, "result": "deleted"} for thing in sorted(gone))]
-
-
-def _check_owners(cluster: Resource, baseline: str, things: list[str]) -> None:
-    """Refuse what another baseline brought: each would set back the other.
-
-    Raises:
-        Unread: there is such a thing.
-    """
-    for name, held in cluster.own.get(BROUGHT, {}).items():
-        both = set(held["things"]) & {*things}
-        if name != baseline and both:
-            raise Unread(f"{min(both)} is of the baseline {name}, too; keep it in one")
-
-
-async def carried_out(calls: Calls, baseline: Resource, changes: list[Change]) -> Held:
-    """Give a cluster what it lacks, and take what was planned to be deleted.
-
-    Raises:
-        Unread: it does not answer, or refuses; what was done stays, and is no change any more.
-    """
-    documents = baseline.body["documents"]
-    if any(change["result"] != "deleted" for change in changes):
-        await _apply(calls, documents, {})
-    for change in changes:
-        if change["result"] == "deleted":
-            await _delete(calls, change["thing"])
-    return {"digest": digest_of(baseline), "things": [key_in(one) for one in documents]}
-
-
-async def _apply(
-    calls: Calls, documents: list[Document], params: Mapping[str, str]
-) -> list[Document]:
-    answer = await calls.ask(
-        "POST",
-        APPLY,
-        {"documents": documents},
-        params=params,
-        key=new_request_id(),
-        silent_s=APPLY_S,
+    things, owners = push.things, _other_owners(view, cluster, push)
+    if taken := [f"{one} belongs to the baseline {owners[one]}" for one in things if one in owners]:
+        raise Unread(f"{'; '.join(taken)} (keep each document in one baseline)", 409)
+    # A node that is cut off from its leader would otherwise answer from outdated state.
+    results = await _post(calls, push, {"dry_run": "true", "consistency": "linearizable"})
+    return Plan(
+        {one: result for one, result in zip(things, results, strict=True) if result != "unchanged"},
+        sorted(set(delivery_of(cluster, push).things) - set(things) - owners.keys()),
     )
-    rows: list[Document] = answer["documents"]
-    return rows
 
 
-async def _delete(calls: Calls, thing: str) -> None:
-    """Delete a thing, unless it is gone already."""
-    kind, _, name = thing.partition("/")
-    plural = "jobs" if kind == JOB else KINDS[kind].plural
+def _other_owners(view: View, cluster: Resource, push: Push) -> dict[str, str]:
+    """The other baseline that manages each thing on a member. Two would undo each other."""
+    others = (enforced(view, cluster, name) for name in cluster.own.get(BROUGHT, {}))
+    return {
+        thing: other.baseline
+        for other in others
+        if other and other.baseline != push.baseline
+        for thing in delivery_of(cluster, other).things
+    }
+
+
+async def apply(calls: Calls, push: Push) -> None:
+    """Create or update the documents of a push on a member.
+
+    Raises:
+        Unread: the member does not respond or rejects a document.
+    """
+    await _post(calls, push, {})
+
+
+async def _post(calls: Calls, push: Push, params: Mapping[str, str]) -> list[str]:
+    """The result of each document."""
+    body, key = {"documents": push.documents}, new_request_id()
+    answer = await calls.ask(
+        "POST", "/api/v1/apply", body, params=params, key=key, silent_s=APPLY_S
+    )
     try:
-        await calls.ask(
-            "DELETE", f"/api/v1/{plural}/{name.removeprefix('/')}", key=new_request_id()
-        )
-    except Unread as error:
-        if error.status != 404:
-            raise
+        rows = msgspec.convert(answer, _Applied).documents
+    except msgspec.ValidationError as error:
+        raise Unread(f"its response is not valid: {error}") from None
+    if len(rows) != len(push.documents):
+        raise Unread(f"its response has {len(rows)} results for {len(push.documents)} documents")
+    return [row.result for row in rows]
+
+
+async def delete(calls: Calls, things: list[str]) -> dict[str, Unread]:
+    """Delete things on a member, and return the error for each that remains.
+
+    One may refer to another, so refused deletions are repeated while others succeed.
+    """
+    errors = dict[str, Unread]()
+    for thing in things:
+        kind, _, name = thing.partition("/")
+        plural = "jobs" if kind == JOB else KINDS[kind].plural
+        try:
+            path = f"/api/v1/{plural}/{name.removeprefix('/')}"
+            await calls.ask("DELETE", path, key=new_request_id())
+        except Unread as error:
+            if error.status != 404:
+                errors[thing] = error
+    return await delete(calls, list(errors)) if 0 < len(errors) < len(things) else errors

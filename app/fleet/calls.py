@@ -9,7 +9,7 @@ from typing import Any, Final, Self
 import httpx
 import msgspec
 
-from engine.core.errors import ChronosError
+from engine.core.errors import ChronosError, Problem
 from engine.dispatch.egress import Egress, Route
 from engine.dispatch.headers import auth_header
 from engine.dispatch.http_client import http_client
@@ -31,12 +31,36 @@ class Unread(ChronosError):
         super().__init__(message)
         self.status = status
 
+    @property
+    def is_refusal(self) -> bool:
+        """Whether the request was rejected, so that repeating it would not help."""
+        return 400 <= self.status < 500 and self.status not in (408, 429)
+
+
+class Detail(msgspec.Struct):
+    """One problem of a rejected request."""
+
+    field: str = ""
+    reason: str = ""
+    hint: str = ""
+
+
+class Failure(msgspec.Struct):
+    """The error of a response. Its message usually names only the first problem."""
+
+    message: str = ""
+    details: list[Detail] = []  # a struct copies its default
+
+    def __str__(self) -> str:
+        problems = (str(Problem(one.field, one.reason, one.hint)) for one in self.details)
+        return "; ".join([self.message, *(one for one in problems if one not in self.message)])
+
 
 class Answer(msgspec.Struct):
     """The envelope of every answer."""
 
     data: Any = None
-    error: dict[str, Any] | None = None
+    error: Failure | None = None
 
 
 class Calls:
@@ -105,7 +129,7 @@ class Calls:
             raise Unread(said, got.status_code) from None
         if got.is_success:
             return answer.data
-        said = (answer.error or {}).get("message") or got.reason_phrase
+        said = str(answer.error or "") or got.reason_phrase
         raise Unread(f"{node} answers HTTP {got.status_code}: {said}", got.status_code)
 
 

@@ -1,86 +1,138 @@
-"""Keeps clusters to what was pushed to them, each time that one has answered."""
+"""Enforces the last push of each baseline on its members."""
 
 from __future__ import annotations
 
 import structlog
 
-from app.fleet.baselines import (
-    baselines_of,
-    carried_out,
-    digest_of,
-    held_by,
-    is_pushed,
-    planned,
-    with_held,
+from app.fleet import baselines
+from app.fleet.calls import Calls, Unread
+from app.fleet.pushes import (
+    LAST_PUSH,
+    PUSHED,
+    Delivery,
+    Push,
+    delivery_of,
+    enforced,
+    fingerprint,
+    last_push,
+    with_delivery,
 )
-from app.fleet.calls import Calls
-from app.fleet.states import FleetStates, Kept
-from app.gate.resources import Resources
+from app.fleet.states import Check, FleetStates
+from app.gate.gate import Gate
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError
 from engine.core.ids import new_request_id
 from engine.guard.caller import Caller
-from engine.model.resource import Resource
+from engine.model.resource import BASELINE, Resource
 from engine.state.view import View
 
 log = structlog.get_logger(__name__)
 
 AGAIN_US = 60 * SECOND_US
-"""So often a cluster is asked whether it still has what it was given, or takes what it refused."""
+"""How often a member is compared with a push."""
 
 
 class Keeper:
-    """See the module.
+    """Runs on the leader.
 
     Args:
-        view: where clusters and baselines are known.
-        resources: keeps what each was given.
-        states: what comes of it.
-        clock: for how long nobody asked.
+        view: has the clusters and baselines.
+        gate: records what each member has received.
+        states: takes the result of each check.
+        clock: decides when a check is due.
     """
 
-    def __init__(self, view: View, resources: Resources, states: FleetStates, clock: Clock):
+    def __init__(self, view: View, gate: Gate, states: FleetStates, clock: Clock):
         self._view = view
-        self._resources = resources
+        self._gate = gate
         self._states = states
         self._clock = clock
 
-    async def keep(self, key: str, calls: Calls) -> None:
-        """Give a cluster what it lacks of its baselines."""
-        cluster = self._view.resource(key)
-        if cluster is None:
-            return
-        kept = self._states.known[cluster.name].baselines
-        wanted = [one for one in baselines_of(self._view, cluster) if is_pushed(one)]
-        for name in kept.keys() - {one.name for one in wanted}:
-            del kept[name]
-        for one in wanted:
-            known, now, digest = kept.get(one.name), self._clock.monotonic_us(), digest_of(one)
-            if known and known.digest == digest and now - known.asked_us < AGAIN_US:
+    async def convert_old_pushes(self) -> None:
+        """Store the pushes of release 0.1.0 in full, so that later edits do not affect them."""
+        for baseline in self._view.resources(BASELINE):
+            if LAST_PUSH in baseline.own or not baseline.own.get(PUSHED):
                 continue
-            found = kept[one.name] = Kept(digest, now)
+            push = last_push(self._view, baseline)
             try:
-                found.drifted = await self._bring(key, one, calls)
+                await self._gate.resources.keep(
+                    baseline,
+                    push.stored() if push else {PUSHED: ""},
+                    actor=Caller(f"baseline:{baseline.name}"),
+                    request_id=new_request_id(),
+                    comment="converted the push of an earlier release",
+                )
             except ChronosError as error:
-                found.fault = str(error)
-                log.info("a cluster lacks a baseline", cluster=cluster.name, error=found.fault)
+                log.info("a push is not converted yet", baseline=baseline.name, error=str(error))
 
-    async def _bring(self, key: str, baseline: Resource, calls: Calls) -> list[str]:
-        """Carry out what is lacking; the things that others changed, where that is left to them."""
-        cluster = self._view.resource(key)
-        if cluster is None:
-            return []
-        changes = await planned(calls, cluster, baseline)
-        before = held_by(cluster, baseline.name)
-        if before["digest"] == digest_of(baseline) and baseline.body.get("drift") == "report":
-            return [change["thing"] for change in changes]
-        after = await carried_out(calls, baseline, changes)
+    async def keep(self, key: str, dialed: str, calls: Calls) -> None:
+        """Check a member against each push that is due, and correct it.
+
+        Args:
+            key: of the cluster.
+            dialed: its `fingerprint` when `calls` was opened.
+            calls: its API.
+        """
+        for baseline in self._view.resources(BASELINE):
+            cluster = self._view.resource(key)
+            if cluster is None or fingerprint(self._view, cluster) != dialed:
+                return
+            checks = self._states.known[cluster.name].baselines
+            push = enforced(self._view, cluster, baseline.name)
+            if push is None:
+                checks.pop(baseline.name, None)
+            elif self._is_due(checks.get(baseline.name), push):
+                checks[baseline.name] = await self._check(cluster, push, calls)
+
+    def _is_due(self, last: Check | None, push: Push) -> bool:
+        if last is None or last.push != push.id or not last.is_conclusive:
+            return True
+        return not 0 <= self._clock.now_us() - last.at_us < AGAIN_US
+
+    async def _check(self, cluster: Resource, push: Push, calls: Calls) -> Check:
+        try:
+            drifted = await self._enforce(cluster, push, calls)
+        except ChronosError as error:
+            fault, is_refusal = str(error), isinstance(error, Unread) and error.is_refusal
+            log.info("a push failed", cluster=cluster.name, baseline=push.baseline, error=fault)
+            return Check(push.id, self._clock.now_us(), fault=fault, is_conclusive=is_refusal)
+        return Check(push.id, self._clock.now_us(), drifted)
+
+    async def _enforce(self, cluster: Resource, push: Push, calls: Calls) -> list[str]:
+        """Make the changes that a push calls for, and return what differs afterwards."""
+        plan = await baselines.plan(calls, self._view, cluster, push)
+        before = delivery_of(cluster, push)
+        must_apply = bool(plan.differing) and (push.drift == "heal" or not before.is_of(push))
+        if must_apply or plan.obsolete:
+            await self._gate.proposer.barrier()  # this node may have lost the leadership
+            self._require_enforced(cluster, push)
+        if must_apply:
+            await baselines.apply(calls, push)
+        errors = await baselines.delete(calls, plan.obsolete)
+        after = Delivery(push.digest, [*push.things, *errors], push.created_us, push.version)
         if after != before:
-            await self._resources.keep(
-                cluster,
-                with_held(cluster, baseline.name, after),
-                actor=Caller(f"baseline:{baseline.name}"),
+            await self._record(cluster, push, after)
+        if errors:
+            reasons = (f"{thing} was not deleted: {error}" for thing, error in errors.items())
+            raise Unread("; ".join(reasons), min(error.status for error in errors.values()))
+        if must_apply:
+            plan = await baselines.plan(calls, self._view, cluster, push)
+        return list(plan.differing)
+
+    def _require_enforced(self, cluster: Resource, push: Push) -> None:
+        """Raise `ChronosError` unless a push is still the one that is enforced on a member."""
+        latest = self._view.resource(cluster.key)
+        if latest is None or enforced(self._view, latest, push.baseline) != push:
+            raise ChronosError("the baseline or the cluster changed during the check")
+
+    async def _record(self, cluster: Resource, push: Push, delivery: Delivery) -> None:
+        """Record a delivery even if the push was replaced meanwhile, since it took place."""
+        latest = self._view.resource(cluster.key)
+        if latest is not None and latest.created_us == cluster.created_us:
+            await self._gate.resources.keep(
+                latest,
+                with_delivery(self._view, latest, push.baseline, delivery),
+                actor=Caller(f"baseline:{push.baseline}"),
                 request_id=new_request_id(),
-                comment=f"{len(changes)} changes there",
+                comment=f"received version {push.version} of the baseline {push.baseline}",
             )
-        return []

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
 from app.fleet.calls import Calls, Unread
 from engine.model.job import Document
+
+if TYPE_CHECKING:
+    from packaging.version import Version
 
 WINDOW: Final = "24h"
 SHOWN_MAX: Final = 5
@@ -18,6 +21,7 @@ LENGTH_MAX: Final = 300
 class _Node(msgspec.Struct):
     node_id: str = ""
     connected: bool = True
+    version: str | None = None
 
 
 class _Status(msgspec.Struct, kw_only=True):
@@ -70,7 +74,7 @@ async def look(calls: Calls) -> Look:
     except msgspec.ValidationError as error:
         raise Unread(f"it answers as no release of Chronos does: {error}") from None
     return Look(
-        version=status.version[:LENGTH_MAX],
+        version=_oldest_version(status)[:LENGTH_MAX],
         nodes=len(status.nodes),
         nodes_up=sum(node.connected for node in status.nodes),
         jobs=status.jobs_total,
@@ -81,6 +85,28 @@ async def look(calls: Calls) -> Look:
         troubles=tuple(text[:LENGTH_MAX] for text in _troubles(status)[:SHOWN_MAX]),
         uptime_s=status.uptime_s,
     )
+
+
+def parse_version(text: str | None) -> Version | None:
+    """A version that can be compared, or None if the text is not one.
+
+    >>> parse_version("v0.10") > parse_version("0.9.1"), parse_version("latest")
+    (True, None)
+    """
+    from packaging.version import Version  # not needed at start-up
+
+    try:
+        return Version(text or "")
+    except ValueError:
+        return None
+
+
+def _oldest_version(status: _Status) -> str:
+    """A cluster has a version only when all of its nodes do. Release 0.1.0 lists none."""
+    texts = [status.version, *(node.version for node in status.nodes if node.version)]
+    parsed = {text: version for text in texts if (version := parse_version(text))}
+    unparsed = [text for text in texts if text not in parsed]
+    return unparsed[0] if unparsed else min(parsed, key=parsed.__getitem__)
 
 
 def _troubles(status: _Status) -> list[str]:

@@ -15,7 +15,8 @@ import structlog
 from app.fleet.calls import Dialer
 from app.fleet.keeper import Keeper
 from app.fleet.looks import look
-from app.fleet.states import UNREACHABLE, ClusterState, FleetStates
+from app.fleet.pushes import fingerprint
+from app.fleet.states import AILING, UNREACHABLE, ClusterState, FleetStates
 from app.operate.tended import Tended
 from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
@@ -40,6 +41,8 @@ AGAIN_S_MAX: Final = 60.0
 AT_ONCE: Final = 100
 SEEN_US: Final = 300 * SECOND_US
 """So often the log is told when clusters answered last."""
+UNHEALTHY_US: Final = 60 * SECOND_US
+"""How often the log is told that a cluster is still not healthy."""
 
 
 class Observer:
@@ -73,6 +76,7 @@ class Observer:
         """Look until cancelled."""
         try:
             while True:
+                await self._keeper.convert_old_pushes()
                 clusters = self._store.view.resources(CLUSTER)
                 if await self._watched.follow((one, one.body["connection"]) for one in clusters):
                     self._states.keep({one.name for one in clusters})
@@ -83,11 +87,11 @@ class Observer:
             self._states.forget()
 
     async def _note(self, clusters: Iterable[Resource]) -> None:
-        """Keep in the log when clusters answered last and since when they do well.
+        """Record for the next leader when each cluster last responded, and when its proof began.
 
-        So the next leader knows it, too.
+        While a cluster is not healthy, the earliest start of its proof moves on with the time.
         """
-        view, used = self._store.view, dict[str, Instant]()
+        view, used, now = self._store.view, dict[str, Instant](), self._states.clock.now_us()
         for one in clusters:
             state = self._states.known.get(one.name)
             if state is None:
@@ -96,8 +100,11 @@ class Observer:
             seen_us = state.seen_us - (view.last_use(server) or 0)
             if seen_us > (0 if state.state == UNREACHABLE else SEEN_US):
                 used[server] = state.seen_us
-            if state.well_us > (view.last_use(one.key) or 0):
+            noted_us = view.last_use(one.key) or 0
+            if state.well_us > noted_us:
                 used[one.key] = state.well_us
+            elif state.state in (AILING, UNREACHABLE) and now - noted_us > UNHEALTHY_US:
+                used[one.key] = now
         if used:
             try:
                 await self._store.propose(NoteUses(used=used), actor=self._node)
@@ -112,6 +119,7 @@ class Observer:
         self._states.known.setdefault(one.name, known)
         while True:
             try:
+                dialed = fingerprint(view, one)
                 async with await self._dialer.calls(one) as calls:
                     while True:
                         async with self._at_once, asyncio.timeout(LOOK_S):
@@ -119,7 +127,7 @@ class Observer:
                         self._states.answered(one.name, found)
                         failures = 0
                         async with asyncio.timeout(KEEP_S):
-                            await self._keeper.keep(one.key, calls)
+                            await self._keeper.keep(one.key, dialed, calls)
                         await asyncio.sleep(_about(PACE_S))
             except TimeoutError:
                 fault = f"no answer within {LOOK_S:g} s"

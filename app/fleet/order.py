@@ -8,6 +8,9 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Final
 
+from packaging.version import Version
+
+from app.fleet.looks import parse_version
 from app.fleet.states import HEALTHY
 from engine.core.clock import SECOND_US, from_datetime
 from engine.core.durations import format_duration, parse_duration
@@ -21,12 +24,12 @@ WAITS: Final = "waits"
 NAMED_MAX: Final = 5
 
 
-def order_of(clusters: Iterable[Document], version: str, now: Instant) -> list[Document]:
+def order_of(clusters: Iterable[Document], version: Version, now: Instant) -> list[Document]:
     """Each cluster by its wave, with its part in the upgrade to a version, and why.
 
     Args:
         clusters: as `fleet_of` shows them.
-        version: that all should have.
+        version: the target. A cluster with a later version counts as upgraded.
         now: the time.
     """
     found, before = list[Document](), list[str]()
@@ -37,13 +40,17 @@ def order_of(clusters: Iterable[Document], version: str, now: Instant) -> list[D
     return found
 
 
-def _part(one: Document, version: str, now: Instant, before: Sequence[str]) -> Document:
-    """One cluster's; `before` are those of an earlier wave that are not done."""
-    is_well, has_it = one["state"] == HEALTHY, one["version"] == version
+def _part(one: Document, version: Version, now: Instant, before: Sequence[str]) -> Document:
+    """The state of one cluster. `before` has the unfinished clusters of an earlier wave."""
+    current = parse_version(one["version"])
+    is_well, has_it = one["state"] == HEALTHY, current is not None and current >= version
     left_us = parse_duration(one["proof"] or "0s")
     if one["well_since"]:
         left_us -= now - from_datetime(datetime.fromisoformat(one["well_since"]))
-    if has_it and is_well and left_us <= 0:
+    if current is None:
+        reported = f": it reports {one['version']!r}" if one["version"] else ""
+        state, why = WAITS, f"its version is unknown{reported}"
+    elif has_it and is_well and left_us <= 0:
         state, why = DONE, ""
     elif has_it:
         left = format_duration(max(left_us, SECOND_US) // SECOND_US * SECOND_US)

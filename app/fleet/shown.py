@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
+from app.fleet.pushes import PUSHED, Push, delivery_of, last_push, next_push
 from app.fleet.states import AILING, HEALTHY, NEW, UNREACHABLE
+from engine.core.clock import rfc3339
 from engine.model.job import Document
 from engine.model.kinds.cluster import ClusterSpec
-from engine.model.resource import CLUSTER
+from engine.model.resource import CLUSTER, Resource
 from engine.state.view import View
 
 ORDER: Final = (UNREACHABLE, AILING, NEW, HEALTHY)
@@ -48,3 +50,55 @@ def _clusters(view: View, states: Mapping[str, Mapping[str, Any]]) -> Iterator[D
             "console": spec.console,
             **{name: look[name] for name in _SILENT if name != "troubles"},
         }
+
+
+def baseline_status_of(
+    view: View,
+    baseline: Resource,
+    clusters: Iterable[Resource],
+    states: Mapping[str, Mapping[str, Any]],
+) -> Document:
+    """The status of a baseline on those of `clusters` that its last or next push includes."""
+    last, upcoming = last_push(view, baseline), next_push(view, baseline)
+    rows = []
+    for cluster in clusters:
+        if cluster.name not in upcoming.members and not (last and cluster.name in last.members):
+            continue
+        if last is None:
+            lost = "an earlier release did not store the pushed documents; push again"
+            row = _row("unpushed", lost if PUSHED in baseline.own else "")
+        elif reason := last.exclusion(view, cluster):
+            row = _row("unpushed", f"not enforced: {reason}")
+        else:
+            row = _observed(cluster, last, states.get(cluster.name, _UNKNOWN))
+            if row["state"] == "synced" and last.settings != upcoming.settings:
+                why = f"it matches the pushed version {last.version}; later edits are not pushed"
+                row |= {"state": "unpushed", "why": why}
+        rows.append({"cluster": cluster.name} | row)
+    return {
+        "baseline": baseline.name,
+        "is_pushed": last is not None and last.plan_id == upcoming.plan_id,
+        "pushed_version": last.version if last else None,
+        "clusters": rows,
+    }
+
+
+def _observed(cluster: Resource, push: Push, state: Mapping[str, Any]) -> Document:
+    """What the current leader has observed of a member since a push."""
+    if state["state"] == UNREACHABLE:
+        return _row("unknown", f"it is unreachable: {state['fault']}")
+    check = state.get("baselines", {}).get(push.baseline, {})
+    if check.get("push") != push.id:
+        if delivery_of(cluster, push).is_of(push):
+            return _row("unknown", "the current leader has not checked it yet")
+        return _row("waiting", "it has not received the last push yet")
+    if check["fault"]:
+        name = "failing" if check["is_conclusive"] else "unknown"
+    else:
+        name = "drifted" if check["drifted"] else "synced"
+    observed = {"drifted": check["drifted"], "checked_at": rfc3339(check["at_us"])}
+    return _row(name, check["fault"]) | observed
+
+
+def _row(state: str, why: str) -> Document:
+    return {"state": state, "why": why, "drifted": [], "checked_at": None}

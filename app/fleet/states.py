@@ -23,16 +23,22 @@ NEW: Final = "new"
 
 
 @dataclass
-class Kept:
-    """How a cluster keeps to a baseline, of that digest, when it was asked last.
+class Check:
+    """The result of comparing a member with a push.
 
-    `drifted` are things that others changed there, `fault` is why it does not have all.
+    Attributes:
+        push: the ID of the push.
+        at_us: when the check ended.
+        drifted: the things that differ on the member.
+        fault: why the check failed.
+        is_conclusive: false if it failed for another reason than a refusal by the member.
     """
 
-    digest: str
-    asked_us: int
+    push: str
+    at_us: Instant
     drifted: list[str] = field(default_factory=list)
     fault: str = ""
+    is_conclusive: bool = True
 
 
 @dataclass
@@ -46,7 +52,7 @@ class ClusterState:
         since_us: when that began.
         fault: why it is unreachable.
         look: what it said last.
-        baselines: how it keeps to each that was pushed.
+        baselines: the last check of each baseline since the cluster was last unreachable.
     """
 
     seen_us: Instant
@@ -55,7 +61,7 @@ class ClusterState:
     since_us: Instant = 0
     fault: str = ""
     look: Look | None = None
-    baselines: dict[str, Kept] = field(default_factory=dict)
+    baselines: dict[str, Check] = field(default_factory=dict)
 
 
 @dataclass(eq=False)
@@ -86,6 +92,7 @@ class FleetStates(Collector):
         """Note that a cluster does not answer, or refuses, and why."""
         one = self.known[name]
         one.well_us, one.fault = 0, fault
+        one.baselines.clear()
         self._turn(one, UNREACHABLE, one.seen_us or self.clock.now_us())
 
     def _turn(self, one: ClusterState, state: str, at: Instant) -> None:

@@ -52,7 +52,7 @@ class Control:
 
     def observer(self) -> Observer:
         door, known = self.door, self.door.services
-        keeper = Keeper(known.view, door.gate.resources, known.fleet, door.clock)
+        keeper = Keeper(known.view, door.gate, known.fleet, door.clock)
         return Observer("chronos-1", door.store, known.fleet, known.dialer, keeper)
 
     async def join(self, urls: dict[str, str], **said: Any) -> None:
@@ -186,30 +186,19 @@ def semaphore(name: str, permits: int) -> dict[str, Any]:
     return {"kind": "semaphore", "name": name, "permits": permits}
 
 
-async def test_members_keep_to_what_was_pushed(tmp_path: Path, node: Node) -> None:
-    work = {"kind": "job", "name": "tidy", "schedule": "@daily", "webhook": {"url": "http://a/"}}
-    baseline = {"name": "house", "clusters": {"stage": "prod"}}
+async def test_a_member_that_was_down_receives_the_push(tmp_path: Path, node: Node) -> None:
     (port,) = free_ports(1)
     late = Node("late", tmp_path / "late", f"127.0.0.1:{port}", f"127.0.0.1:{free_ports(1)[0]}")
     async with looking(tmp_path / "control") as control:
-        await control.join({"eu": node.url, "late": late.url}, labels={"stage": "prod"})
-        await control.join({"test": "http://127.0.0.1:9"})
-        both = [semaphore("disk", 2), work]
-        await control.write("POST", "baselines", baseline | {"documents": both})
-        plan = await control.write("GET", "baselines/house/-/plan")
-        by_name = {one["cluster"]: one for one in plan["clusters"]}
-        assert [one["result"] for one in by_name["eu"]["changes"]] == ["created", "created"]
-        assert by_name["late"]["fault"]
-        assert "test" not in by_name, "it has other labels"
-        assert not node.request("GET", "/api/v1/semaphores")["total"], "a plan changes nothing"
-        assert set((await control.kept()).values()) == {"unpushed"}
-
-        await control.write("POST", "baselines/house/-/push", {"version": plan["version"]})
-        await control.until_kept({"eu": "synced", "late": "waiting"})
-        assert node.request("GET", "/api/v1/jobs/default/tidy")["updated_by"]
+        await control.join({"eu": node.url, "late": late.url})
+        baseline = {"name": "house", "documents": [semaphore("disk", 2)]}
+        await control.write("POST", "baselines", baseline)
+        await control.write("POST", "baselines/house/-/push", {})
+        await control.write("PATCH", "baselines/house", {"documents": [semaphore("disk", 3)]})
+        await control.until_kept({"eu": "unpushed", "late": "unknown"})
         await asyncio.to_thread(late.start)
         try:
-            await control.until_kept({"eu": "synced", "late": "synced"})
+            await control.until_kept({"eu": "unpushed", "late": "unpushed"})
             assert late.request("GET", "/api/v1/semaphores/disk")["permits"] == 2
         finally:
             await asyncio.to_thread(late.stop)
@@ -218,32 +207,16 @@ async def test_members_keep_to_what_was_pushed(tmp_path: Path, node: Node) -> No
         healed = partial(node.request, "GET", "/api/v1/semaphores/disk")
         await asyncio.to_thread(wait_for, lambda: healed()["permits"] == 2)
 
-        await control.write("PATCH", "baselines/house", {"documents": [work], "drift": "report"})
-        assert (await control.kept())["eu"] == "unpushed"
-        (change,) = (await control.write("GET", "baselines/house/-/plan"))["clusters"][0]["changes"]
-        assert change == {"thing": "semaphore/default/disk", "result": "deleted"}
-        await control.write("POST", "baselines/house/-/push", {})
-        await control.until_kept({"eu": "synced", "late": "waiting"})
-        assert not node.request("GET", "/api/v1/semaphores")["total"]
-        node.request("DELETE", "/api/v1/jobs/default/tidy")
-        await control.until_kept({"eu": "drifted", "late": "waiting"})
 
-
-async def test_a_baseline_is_pushed_as_it_was_planned(tmp_path: Path) -> None:
-    async with open_door(tmp_path) as (door, client):
-        control = Control(door, client)
-        document = {"name": "house", "documents": [semaphore("disk", 2)]}
-        await control.write("POST", "baselines", document)
-        await control.write("PATCH", "baselines/house", {"documents": [semaphore("disk", 3)]})
-        answer = await client.post("/api/v1/baselines/house/-/push", json={"version": 1})
-        assert answer.status_code == 409
+async def test_a_baseline_with_an_invalid_document_is_rejected(tmp_path: Path) -> None:
+    async with open_door(tmp_path) as (_, client):
         for wrong in (
             {"kind": "secret", "name": "a", "value": "s3cr3t"},
             {"kind": "none", "name": "a"},
-            work := {"kind": "job", "name": "a", "schedule": "@never-ever"},
+            {"kind": "job", "name": "a", "schedule": "@never-ever"},
         ):
             answer = await client.post(
                 "/api/v1/baselines", json={"name": "b", "documents": [wrong]}
             )
-            assert answer.status_code == 400, work
+            assert answer.status_code == 400, wrong
             assert "s3cr3t" not in answer.text

@@ -1,10 +1,9 @@
-"""Baselines of the fleet: what they would change, pushing them, and who keeps to them."""
+"""Baselines of the fleet: their plans, pushes and status."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final
 
 from fastapi import Depends
 from starlette.requests import Request
@@ -12,19 +11,19 @@ from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
-from app.api.problems import answer, fetched, invalid
+from app.api.problems import Refusal, answer, fetched, invalid
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.envelope import Envelope, documents, takes
 from app.api.schemas.fleet import BaselinePlan, BaselineStatus, Push
-from app.fleet.baselines import PUSHED, clusters_of, digest_of, held_by, is_pushed, planned
-from app.fleet.states import UNREACHABLE
-from app.gate.refused import Refused
-from app.services import Services
+from app.fleet.baselines import plan
+from app.fleet.calls import Unread
+from app.fleet.pushes import last_push, next_push
+from app.fleet.shown import baseline_status_of
 from engine.core.errors import ChronosError
 from engine.model.job import Document
 from engine.model.kinds import KINDS
-from engine.model.resource import BASELINE, Resource
+from engine.model.resource import BASELINE, CLUSTER, Resource
 
 router = ApiRouter(
     prefix="/api/v1/baselines/{ref}/-",
@@ -38,29 +37,33 @@ AT_ONCE: Final = 50
 
 @router.get("/plan", responses=documents(200, Envelope[BaselinePlan], 404))
 async def plan_baseline(request: Request, ref: str) -> Response:
-    """Ask each cluster what it would change if the baseline were pushed as it is."""
-    services = services_of(request)
-    baseline = find_resource(services, KINDS[BASELINE], ref)
+    """Ask each selected cluster what a push of the baseline would change."""
+    services, view = services_of(request), node_services(request).view
+    push = next_push(view, find_resource(services, KINDS[BASELINE], ref))
+    clusters = [one for one in services.view.resources(CLUSTER) if one.name in push.members]
+    if len(clusters) < len(push.members):
+        raise Refusal("FORBIDDEN", "a plan lists clusters, which needs the permission cluster:read")
     at_once = asyncio.Semaphore(AT_ONCE)
 
     async def ask(cluster: Resource) -> Document:
-        changes, fault = [], ""
+        results, fault, is_refused = dict[str, str](), "", False
         try:
             async with (
                 at_once,
                 asyncio.timeout(PLAN_S),
                 await services.dialer.calls(cluster) as calls,
             ):
-                changes = await planned(calls, cluster, baseline)
+                found = await plan(calls, view, cluster, push)
+            results = found.differing | dict.fromkeys(found.obsolete, "deleted")
         except TimeoutError:
             fault = f"no answer within {PLAN_S:g} s"
         except (ChronosError, ValueError) as error:
-            fault = str(error)
-        return {"cluster": cluster.name, "changes": changes, "fault": fault}
+            fault, is_refused = str(error), isinstance(error, Unread) and error.is_refusal
+        changes = [{"thing": thing, "result": result} for thing, result in results.items()]
+        return {"cluster": cluster.name, "changes": changes, "fault": fault, "refused": is_refused}
 
-    found = await asyncio.gather(*map(ask, clusters_of(services.view, baseline)))
-    known = {"baseline": baseline.name, "version": baseline.version, "clusters": found}
-    return fetched(request, known)
+    known = {"baseline": push.baseline, "version": push.version, "plan_id": push.plan_id}
+    return fetched(request, known | {"clusters": await asyncio.gather(*map(ask, clusters))})
 
 
 @router.post(
@@ -71,59 +74,43 @@ async def plan_baseline(request: Request, ref: str) -> Response:
 )
 @needs("baseline:update")
 async def push_baseline(request: Request, ref: str, key: Key) -> Response:
-    """Have clusters keep to a baseline as it is; those that are away get it once they are back."""
-    services = services_of(request)
-    baseline = find_resource(services, KINDS[BASELINE], ref)
-    version = (await read_object(request)).get("version")
+    """Enforce the current version of a baseline on the clusters that it selects now.
+
+    A cluster that is unreachable receives it when it responds again.
+    """
+    body = await read_object(request)
+    version, plan_id = body.get("version"), body.get("plan_id")
     if version is not None and not isinstance(version, int):
-        raise invalid("version", "is not a number", "that of the plan")
-    if not is_pushed(baseline):
-        if version not in (None, baseline.version):
-            message = f"the baseline is at version {baseline.version}, not {version}"
-            raise Refused("CONFLICT", message)
+        raise invalid("version", "is not a number", "send the version of the plan")
+    if plan_id is not None and not isinstance(plan_id, str):
+        raise invalid("plan_id", "is not a string", "send the plan_id of the plan")
+    services, view = services_of(request), node_services(request).view
+    await services.gate.proposer.barrier()  # the plan may have come from another node
+    baseline = find_resource(services, KINDS[BASELINE], ref)
+    push, last = next_push(view, baseline), last_push(view, baseline)
+    # A push makes a new version, so a repeated request names the one before.
+    is_repeated = last is not None and last.plan_id == push.plan_id and version == last.version
+    if version not in (None, push.version) and not is_repeated:
+        message = f"the baseline is at version {push.version}, not {version}; plan again"
+        raise Refusal("CONFLICT", message)
+    if plan_id not in (None, push.plan_id):
+        raise Refusal("CONFLICT", "the baseline or its clusters changed after the plan; plan again")
+    if version in (None, push.version):
         baseline = await services.gate.resources.keep(
-            baseline,
-            {PUSHED: digest_of(baseline)},
-            actor=actor_of(request),
-            request_id=key,
-            comment="pushed",
+            baseline, push.stored(), actor=actor_of(request), request_id=key, comment="pushed"
         )
-    return answer(await _status(request, services, baseline), 202)
+    return answer(await _status(request, baseline), 202)
 
 
 @router.get("/status", responses=documents(200, Envelope[BaselineStatus], 404, 503))
 async def baseline_status(request: Request, ref: str) -> Response:
-    """Say how each cluster keeps to a baseline."""
-    services = services_of(request)
-    baseline = find_resource(services, KINDS[BASELINE], ref)
-    return fetched(request, await _status(request, services, baseline))
+    """Show whether each cluster matches the last push of a baseline."""
+    baseline = find_resource(services_of(request), KINDS[BASELINE], ref)
+    return fetched(request, await _status(request, baseline))
 
 
-async def _status(request: Request, services: Services, baseline: Resource) -> Document:
-    states = await node_services(request).node.fleet_states()
-    return {
-        "baseline": baseline.name,
-        "is_pushed": is_pushed(baseline),
-        "clusters": [
-            _keeps(one, baseline, states.get(one.name, {}))
-            for one in clusters_of(services.view, baseline)
-        ],
-    }
-
-
-def _keeps(cluster: Resource, baseline: Resource, state: Mapping[str, Any]) -> Document:
-    """How a cluster keeps to a baseline, as the log and the leader know it."""
-    kept = state.get("baselines", {}).get(baseline.name, {})
-    fault, drifted = kept.get("fault", ""), kept.get("drifted", [])
-    if not is_pushed(baseline):
-        how, fault = "unpushed", ""
-    elif state.get("state") == UNREACHABLE:
-        how, fault = "waiting", state["fault"]
-    elif fault:
-        how = "failing"
-    elif drifted:
-        how = "drifted"
-    else:
-        has_it = held_by(cluster, baseline.name)["digest"] == digest_of(baseline)
-        how = "synced" if has_it else "waiting"
-    return {"cluster": cluster.name, "state": how, "why": fault, "drifted": drifted}
+async def _status(request: Request, baseline: Resource) -> Document:
+    node = node_services(request)
+    states = await node.node.fleet_states()
+    visible = services_of(request).view.resources(CLUSTER)
+    return baseline_status_of(node.view, baseline, visible, states)

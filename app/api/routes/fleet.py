@@ -9,11 +9,11 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.deps import confirm_read, node_services, services_of
-from app.api.problems import fetched
+from app.api.problems import fetched, invalid
 from app.api.routing import ApiRouter
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.fleet import Fleet, UpgradeOrder
-from app.fleet.order import DONE, NEXT, order_of
+from app.fleet.looks import parse_version
 from app.fleet.shown import fleet_of
 from engine.core.version import VERSION
 from engine.model.job import Document
@@ -33,7 +33,7 @@ async def show_fleet(request: Request) -> Response:
     return fetched(request, {"clusters": found, "total": len(found)})
 
 
-@router.get("/order", responses=documents(200, Envelope[UpgradeOrder], 503))
+@router.get("/order", responses=documents(200, Envelope[UpgradeOrder], 400, 503))
 async def upgrade_order(
     request: Request,
     version: Annotated[
@@ -41,8 +41,12 @@ async def upgrade_order(
     ] = None,
 ) -> Response:
     """Say which clusters may be upgraded now, and what the others wait for."""
+    from app.fleet.order import DONE, NEXT, order_of  # not needed at start-up
+
     version = version or VERSION
-    found = order_of(await _clusters(request), version, services_of(request).clock.now_us())
+    if (target := parse_version(version)) is None:
+        raise invalid("version", "is not a version number", f"such as {VERSION}")
+    found = order_of(await _clusters(request), target, services_of(request).clock.now_us())
     return fetched(
         request,
         {

@@ -22,7 +22,9 @@ class FleetCluster(Shape):
     wave: int
     proof: str = Field(description="How long it must do so before the next wave is upgraded.")
     console: str = Field(description="The URL of its console; empty where nobody wrote it.")
-    version: str | None = Field(description="Null like all below, while it never answered.")
+    version: str | None = Field(
+        description="That of its oldest node. Null, like all below, until it first responds."
+    )
     nodes: int | None
     nodes_up: int | None
     jobs: int | None
@@ -73,7 +75,8 @@ class ClusterPlan(Shape):
 
     cluster: str
     changes: list[Change]
-    fault: str = Field(description="Why that is not known, or would be refused.")
+    fault: str = Field(description="Why the changes are unknown or would be refused.")
+    refused: bool = Field(description="Whether the push would fail on this cluster.")
 
 
 class BaselinePlan(Shape):
@@ -81,29 +84,38 @@ class BaselinePlan(Shape):
 
     baseline: str
     version: int = Field(description="Of the baseline; send it with the push.")
+    plan_id: str = Field(description="Identifies the baseline's content and its clusters.")
     clusters: list[ClusterPlan]
 
 
 class Push(Shape):
     """What is pushed."""
 
-    version: int | None = Field(None, description="Refused where the baseline has another by now.")
+    version: int | None = Field(None, description="The push fails if the baseline has another.")
+    plan_id: str | None = Field(
+        None, description="The push fails if the baseline or its clusters changed after this plan."
+    )
 
 
 class ClusterKeeps(Shape):
-    """How a cluster keeps to a baseline."""
+    """Whether a cluster matches the last push of a baseline."""
 
     cluster: str
-    state: Literal["synced", "drifted", "failing", "waiting", "unpushed"] = Field(
-        description="waiting: it gets it as soon as it answers. unpushed: nobody pushed the latest."
+    state: Literal["synced", "drifted", "failing", "waiting", "unpushed", "unknown"] = Field(
+        description="waiting: it has not received the push yet. unpushed: a push is needed. "
+        "unknown: it could not be checked."
     )
     why: str
-    drifted: list[str] = Field(description="What others changed there.")
+    drifted: list[str] = Field(description="The documents that differ on the cluster.")
+    checked_at: str | None = Field(description="When the leader last checked it.")
 
 
 class BaselineStatus(Shape):
-    """How the clusters that a baseline is for keep to it."""
+    """The status of a baseline on the clusters of its last push, and on those it selects now."""
 
     baseline: str
-    is_pushed: bool = Field(description="Whether somebody pushed it as it is.")
+    is_pushed: bool = Field(
+        description="Whether the last push has its current content and clusters."
+    )
+    pushed_version: int | None = Field(description="The version that is enforced.")
     clusters: list[ClusterKeeps]

@@ -32,10 +32,12 @@ def status(context: typer.Context, output: Form = Output.TABLE) -> None:
     with connected(context) as client:
         found = client.fleet()
     lines = [
-        one | {"nodes": f"{one['nodes_up']}/{one['nodes']}", "why": "; ".join(one["why"])}
+        one
+        | {"nodes": one["nodes"] and f"{one['nodes_up']}/{one['nodes']}"}
+        | {"why": "; ".join(one["why"])}
         for one in found
     ]
-    show(found, output, rows(lines, COLUMNS))
+    show(found, output, rows(lines, COLUMNS, whole=["why"]))
 
 
 @app.command()
@@ -43,7 +45,7 @@ def order(context: typer.Context, version: Version = None, output: Form = Output
     """Say in which order clusters are upgraded, who may be now, and what the others wait for."""
     with connected(context) as client:
         found = client.upgrade_order(version)
-    show(found, output, rows(found["clusters"], PARTS))
+    show(found, output, rows(found["clusters"], PARTS, whole=["why"]))
 
 
 @app.command("next")
@@ -54,7 +56,8 @@ def next_clusters(context: typer.Context, version: Version = None) -> None:
     for name in found["next"]:
         write(name)
     if not found["next"] and not found["done"]:
-        for line in rows([one for one in found["clusters"] if one["state"] != "done"], PARTS):
+        unfinished = [one for one in found["clusters"] if one["state"] != "done"]
+        for line in rows(unfinished, PARTS, whole=["why"]):
             typer.echo(line, err=True)
         raise typer.Exit(REFUSED)
 

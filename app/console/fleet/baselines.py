@@ -8,12 +8,14 @@ import pandas as pd
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.format import counted, plain
+from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, confirmed, empty_state
 
+PLAN: Final = "baseline_planned"
 COLORS: Final = {
     "failing": "red",
     "drifted": "orange",
+    "unknown": "gray",
     "waiting": "yellow",
     "unpushed": "blue",
     "synced": "green",
@@ -32,16 +34,26 @@ def baselines(console: Console) -> None:
         return
     name = st.selectbox("Baseline", names, key="baseline", bind="query-params")
     status = console.client.baseline_status(name)
-    _clusters(status)
+    st.caption(_summary(status))
+    _clusters(console, status)
     with st.container(horizontal=True):
         if st.button("Plan", icon=":material/difference:"):
-            st.session_state["baseline_planned"] = name
+            with st.spinner("Asking each cluster"):
+                st.session_state[PLAN] = console.client.baseline_plan(name)
         console.link("Edit it", "resources", id=f"baseline/{name}")
-    if st.session_state.get("baseline_planned") == name:
+    if st.session_state.get(PLAN, {}).get("baseline") == name:
         _plan(console, name)
 
 
-def _clusters(status: dict[str, Any]) -> None:
+def _summary(status: dict[str, Any]) -> str:
+    version = status.get("pushed_version")  # an older node does not report it
+    if version is None:
+        return "Pushed." if status["is_pushed"] else "Nothing is enforced until it is pushed."
+    pending = "" if status["is_pushed"] else " The baseline or its clusters have changed since."
+    return f"Version {version} was pushed last.{pending}"
+
+
+def _clusters(console: Console, status: dict[str, Any]) -> None:
     found = status["clusters"]
     if not found:
         st.caption("No cluster has the labels that it wants.")
@@ -50,7 +62,7 @@ def _clusters(status: dict[str, Any]) -> None:
         {
             "state": [[one["state"]] for one in found],
             "cluster": [one["cluster"] for one in found],
-            "why": [one["why"] for one in found],
+            "checked": [clock(one.get("checked_at"), console.zone) for one in found],
             "changed there": [one["drifted"] for one in found],
         }
     )
@@ -67,28 +79,36 @@ def _clusters(status: dict[str, Any]) -> None:
             "changed there": st.column_config.ListColumn(),
         },
     )
+    for one in found:
+        if one["why"]:  # a cell would cut it off
+            st.markdown(f"**{plain(one['cluster'])}**: {plain(one['why'])}")
 
 
 def _plan(console: Console, name: str) -> None:
-    """What each cluster would change, and the way to have it do so."""
-    with st.spinner("Asking each cluster"):
-        plan = console.client.baseline_plan(name)
+    """What a push would change on each cluster, and the button that pushes."""
+    # A click reruns the page. It must push the plan that was shown, not a newer one.
+    plan = st.session_state[PLAN]
 
     def push() -> None:
+        version, plan_id = plan["version"], plan.get("plan_id")
         done = console.carry_out(
-            f"push_{name}_{plan['version']}",
-            lambda key: console.client.push_baseline(name, plan["version"], idempotency_key=key),
+            f"push_{name}_{version}_{plan_id}",
+            lambda key: console.client.push_baseline(
+                name, version, plan_id=plan_id, idempotency_key=key
+            ),
             "Pushed",
         )
         if done is not None:
-            del st.session_state["baseline_planned"]
+            del st.session_state[PLAN]
             st.rerun()
 
     with card("Plan", f"what pushing {plain(name)} changes", key="baseline_plan"):
         for one in plan["clusters"]:
             changes = [f"{change['result']} {change['thing']}" for change in one["changes"]]
             said = one["fault"] or ", ".join(changes) or "nothing"
-            st.markdown(f"- **{plain(one['cluster'])}**: {plain(said)}")
+            badge = ":red-badge[refused] " if one.get("refused") else ":gray-badge[unknown] "
+            cluster = plain(one["cluster"])
+            st.markdown(f"- **{cluster}**: {badge if one['fault'] else ''}{plain(said)}")
         if console.may("baseline:update"):
-            effect = "Clusters keep to it from then on, those that are away once they answer."
+            effect = "This version will be enforced on these clusters until the next push."
             confirmed("Push", "push", effect, push, ":material/publish:")

@@ -7,7 +7,8 @@ from typing import Final
 import pandas as pd
 import streamlit as st
 
-from app.console.session import Console
+from app.client.errors import ApiError
+from app.console.session import Console, show_error
 from app.console.widgets.format import counted, plain
 
 COLORS: Final = {"next": "blue", "proving": "yellow", "waits": "gray", "done": "green"}
@@ -18,10 +19,17 @@ def upgrades(console: Console) -> None:
     wanted = st.text_input(
         "Version", key="version", bind="query-params", placeholder="that of this cluster"
     )
-    order = console.client.upgrade_order(wanted.strip() or None)
+    try:
+        order = console.client.upgrade_order(wanted.strip() or None)
+    except ApiError as error:
+        show_error(error)
+        return
     version = plain(order["version"])
+    if not order["clusters"]:
+        st.caption("The fleet has no clusters.")
+        return
     if order["done"]:
-        st.markdown(f"All clusters do well on **{version}**.")
+        st.markdown(f"All clusters are healthy on **{version}** or later.")
     elif order["next"]:
         names = ", ".join(map(plain, order["next"]))
         st.markdown(f"To be upgraded to **{version}** next: **{names}**")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from tests.unit.pages.answers.operation import BASELINE_PLAN
 from tests.unit.pages.conftest import RecordingClient
 from tests.unit.pages.test_pages import plainly, press, texts
 
@@ -27,9 +28,10 @@ def test_a_baseline_is_pushed_as_it_was_planned(pages: Any, client: RecordingCli
     assert not client.called("baseline_plan"), "clusters are asked once somebody wants to know"
     at = press(at, "Plan")
     assert "created policy//no-nights" in plainly(at)
+    client.answers["baseline_plan"] = BASELINE_PLAN | {"version": 4, "plan_id": "edited"}
     press(at, "Push now")
-    (((name, version), _),) = client.called("push_baseline")
-    assert (name, version) == ("house", 3)
+    (((name, version), more),) = client.called("push_baseline")
+    assert (name, version, more["plan_id"]) == ("house", 3, "planned")
 
 
 def test_it_says_who_may_be_upgraded(pages: Any, client: RecordingClient) -> None:

@@ -157,14 +157,19 @@ ORDER = {
 BASELINE_STATUS = {
     "baseline": "house",
     "is_pushed": False,
-    "clusters": [{"cluster": "eu", "state": "unpushed", "why": "", "drifted": []}],
+    "pushed_version": None,
+    "clusters": [
+        {"cluster": "eu", "state": "unpushed", "why": "", "drifted": [], "checked_at": None}
+    ],
 }
 BASELINE_PLAN = {
     "baseline": "house",
     "version": 3,
+    "plan_id": "planned",
     "clusters": [
         {
             "cluster": "eu",
+            "refused": False,
             "changes": [{"thing": "policy//no-nights", "result": "created"}],
             "fault": "",
         }
