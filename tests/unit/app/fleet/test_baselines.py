@@ -246,6 +246,18 @@ async def test_reported_drift_stays_until_the_next_push(fleet: Fleet, eu: Member
     assert eu.permits(fleet.name) == 2
 
 
+async def test_disabling_a_job_is_drift_if_its_document_enables_it(
+    fleet: Fleet, eu: Member
+) -> None:
+    job = {"kind": "job", "name": fleet.name, "schedule": "@daily", "webhook": {"url": eu.url}}
+    fleet.push(job | {"enabled": True}, job | {"name": "unstated"}, drift="report")
+    await fleet.poll()
+    for name in (fleet.name, "unstated"):
+        eu.client.disable(f"default/{name}")
+    await fleet.poll()
+    assert fleet.status()["eu"]["drifted"] == [f"job/default/{fleet.name}"]
+
+
 @pytest.mark.parametrize("change", ["selector", "members", "identity"])
 def test_only_what_was_planned_is_pushed(fleet: Fleet, us: Member, change: str) -> None:
     fleet.push(fleet.semaphore(2))
