@@ -45,25 +45,25 @@ async def plan(calls: Calls, view: View, cluster: Resource, push: Push) -> Plan:
         Unread: the member does not respond or rejects a document, or another baseline manages
             one of the documents there.
     """
-    things, owners = push.things, _other_owners(view, cluster, push)
-    if taken := [f"{one} belongs to the baseline {owners[one]}" for one in things if one in owners]:
+    keys, owners = push.things, _other_owners(view, cluster, push)
+    if taken := [f"{key} belongs to the baseline {owners[key]}" for key in keys if key in owners]:
         raise Unread(f"{'; '.join(taken)} (keep each document in one baseline)", 409)
     # A node that is cut off from its leader would otherwise answer from outdated state.
     results = await _post(calls, push, {"dry_run": "true", "consistency": "linearizable"})
     return Plan(
-        {one: result for one, result in zip(things, results, strict=True) if result != "unchanged"},
-        sorted(set(delivery_of(cluster, push).things) - set(things) - owners.keys()),
+        {key: result for key, result in zip(keys, results, strict=True) if result != "unchanged"},
+        sorted(set(delivery_of(cluster, push).things) - set(keys) - owners.keys()),
     )
 
 
 def _other_owners(view: View, cluster: Resource, push: Push) -> dict[str, str]:
-    """The other baseline that manages each thing on a member. Two would undo each other."""
+    """The other baseline that manages each resource on a member. Two would undo each other."""
     others = (enforced(view, cluster, name) for name in cluster.own.get(BROUGHT, {}))
     return {
-        thing: other.baseline
+        key: other.baseline
         for other in others
         if other and other.baseline != push.baseline
-        for thing in delivery_of(cluster, other).things
+        for key in delivery_of(cluster, other).things
     }
 
 
@@ -91,19 +91,19 @@ async def _post(calls: Calls, push: Push, params: Mapping[str, str]) -> list[str
     return [row.result for row in rows]
 
 
-async def delete(calls: Calls, things: list[str]) -> dict[str, Unread]:
-    """Delete things on a member, and return the error for each that remains.
+async def delete(calls: Calls, keys: list[str]) -> dict[str, Unread]:
+    """Delete resources on a member by key, and return the error for each that remains.
 
     One may refer to another, so refused deletions are repeated while others succeed.
     """
     errors = dict[str, Unread]()
-    for thing in things:
-        kind, _, name = thing.partition("/")
+    for key in keys:
+        kind, _, name = key.partition("/")
         plural = "jobs" if kind == JOB else KINDS[kind].plural
         try:
             path = f"/api/v1/{plural}/{name.removeprefix('/')}"
             await calls.ask("DELETE", path, key=new_request_id())
         except Unread as error:
             if error.status != 404:
-                errors[thing] = error
-    return await delete(calls, list(errors)) if 0 < len(errors) < len(things) else errors
+                errors[key] = error
+    return await delete(calls, list(errors)) if 0 < len(errors) < len(keys) else errors

@@ -33,7 +33,7 @@ AGAIN_US = 60 * SECOND_US
 
 
 class Keeper:
-    """Runs on the leader.
+    """Checks members against their pushes and corrects them. It runs on the leader.
 
     Args:
         view: has the clusters and baselines.
@@ -93,9 +93,9 @@ class Keeper:
         try:
             drifted = await self._enforce(cluster, push, calls)
         except ChronosError as error:
-            fault, is_refusal = str(error), isinstance(error, Unread) and error.is_refusal
-            log.info("a push failed", cluster=cluster.name, baseline=push.baseline, error=fault)
-            return Check(push.id, self._clock.now_us(), fault=fault, is_conclusive=is_refusal)
+            reason, is_refusal = str(error), isinstance(error, Unread) and error.is_refusal
+            log.info("a push failed", cluster=cluster.name, baseline=push.baseline, error=reason)
+            return Check(push.id, self._clock.now_us(), fault=reason, is_conclusive=is_refusal)
         return Check(push.id, self._clock.now_us(), drifted)
 
     async def _enforce(self, cluster: Resource, push: Push, calls: Calls) -> list[str]:
@@ -113,7 +113,7 @@ class Keeper:
         if after != before:
             await self._record(cluster, push, after)
         if errors:
-            reasons = (f"{thing} was not deleted: {error}" for thing, error in errors.items())
+            reasons = (f"{key} was not deleted: {error}" for key, error in errors.items())
             raise Unread("; ".join(reasons), min(error.status for error in errors.values()))
         if must_apply:
             plan = await baselines.plan(calls, self._view, cluster, push)

@@ -55,7 +55,7 @@ class Push(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def things(self) -> list[str]:
         """The keys of the documents."""
-        return [key_in(one) for one in self.documents]
+        return [key_in(document) for document in self.documents]
 
     @property
     def settings(self) -> tuple[object, ...]:
@@ -111,9 +111,9 @@ def next_push(view: View, baseline: Resource) -> Push:
         selector=selector,
         drift=baseline.body.get("drift", "heal"),
         members={
-            one.name: fingerprint(view, one)
-            for one in view.resources(CLUSTER)
-            if _matches(selector, one)
+            cluster.name: fingerprint(view, cluster)
+            for cluster in view.resources(CLUSTER)
+            if _matches(selector, cluster)
         },
     )
 
@@ -132,9 +132,9 @@ def last_push(view: View, baseline: Resource) -> Push | None:
     if push.digest != baseline.own[PUSHED]:
         return None
     members = {
-        one.name: push.members[one.name]
-        for one in view.resources(CLUSTER)
-        if one.name in push.members and delivery_of(one, push).digest == push.digest
+        cluster.name: push.members[cluster.name]
+        for cluster in view.resources(CLUSTER)
+        if cluster.name in push.members and delivery_of(cluster, push).digest == push.digest
     }
     return msgspec.structs.replace(push, members=members)
 
@@ -163,8 +163,8 @@ def with_delivery(
 ) -> dict[str, Any]:
     """The cluster's `own` with a new delivery, and without those of deleted baselines."""
     others = {
-        name: one
-        for name, one in cluster.own.get(BROUGHT, {}).items()
+        name: stored
+        for name, stored in cluster.own.get(BROUGHT, {}).items()
         if view.resource(key_of(BASELINE, "", name))
     }
     return cluster.own | {BROUGHT: others | {baseline: msgspec.to_builtins(delivery)}}

@@ -29,7 +29,7 @@ class Check:
     Attributes:
         push: the ID of the push.
         at_us: when the check ended.
-        drifted: the things that differ on the member.
+        drifted: the keys of the documents that differ on the member.
         fault: why the check failed.
         is_conclusive: false if it failed for another reason than a refusal by the member.
     """

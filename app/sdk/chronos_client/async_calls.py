@@ -353,15 +353,16 @@ class AsyncBaselines(
     """Baselines: see the methods."""
 
     async def plan(self, ref: str) -> types.BaselinePlan:
-        """Ask each cluster what it would change if the baseline were pushed as it is."""
+        """Ask each selected cluster what a push of the baseline would change."""
         found: types.BaselinePlan = await self._asks("GET", f"/api/v1/baselines/{ref}/-/plan")
         return found
 
     async def push(
         self, ref: str, document: types.Push, *, idempotency_key: str | None = None
     ) -> types.BaselineStatus:
-        """Have clusters keep to a baseline as it is; those that are away get it once they are
-        back.
+        """Enforce the current version of a baseline on the clusters that it selects now.
+
+        A cluster that is unreachable receives it when it responds again.
         """
         found: types.BaselineStatus = await self._asks(
             "POST", f"/api/v1/baselines/{ref}/-/push", document=document, key=idempotency_key
@@ -369,7 +370,7 @@ class AsyncBaselines(
         return found
 
     async def status(self, ref: str) -> types.BaselineStatus:
-        """Say how each cluster keeps to a baseline."""
+        """Show whether each cluster matches the last push of a baseline."""
         found: types.BaselineStatus = await self._asks("GET", f"/api/v1/baselines/{ref}/-/status")
         return found
 

@@ -555,6 +555,8 @@ class BaselinePlan(TypedDict):
     baseline: str
     version: int
     """Of the baseline; send it with the push."""
+    plan_id: str
+    """Identifies the baseline's content and its clusters."""
     clusters: list[ClusterPlan]
 
 
@@ -582,11 +584,13 @@ class BaselineRequestPatch(TypedDict):
 
 
 class BaselineStatus(TypedDict):
-    """How the clusters that a baseline is for keep to it."""
+    """The status of a baseline on the clusters of its last push, and on those it selects now."""
 
     baseline: str
     is_pushed: bool
-    """Whether somebody pushed it as it is."""
+    """Whether the last push has its current content and clusters."""
+    pushed_version: int | None
+    """The version that is enforced."""
     clusters: list[ClusterKeeps]
 
 
@@ -1492,14 +1496,18 @@ class Cluster(TypedDict):
 
 
 class ClusterKeeps(TypedDict):
-    """How a cluster keeps to a baseline."""
+    """Whether a cluster matches the last push of a baseline."""
 
     cluster: str
-    state: Literal["synced", "drifted", "failing", "waiting", "unpushed"]
-    """waiting: it gets it as soon as it answers. unpushed: nobody pushed the latest."""
+    state: Literal["synced", "drifted", "failing", "waiting", "unpushed", "unknown"]
+    """waiting: it has not received the push yet. unpushed: a push is needed. unknown: it could
+    not be checked.
+    """
     why: str
     drifted: list[str]
-    """What others changed there."""
+    """The documents that differ on the cluster."""
+    checked_at: str | None
+    """When the leader last checked it."""
 
 
 class ClusterPart(TypedDict):
@@ -1519,7 +1527,9 @@ class ClusterPlan(TypedDict):
     cluster: str
     changes: list[Change]
     fault: str
-    """Why that is not known, or would be refused."""
+    """Why the changes are unknown or would be refused."""
+    refused: bool
+    """Whether the push would fail on this cluster."""
 
 
 class ClusterRequest(TypedDict):
@@ -3079,7 +3089,7 @@ class FleetCluster(TypedDict):
     console: str
     """The URL of its console; empty where nobody wrote it."""
     version: str | None
-    """Null like all below, while it never answered."""
+    """That of its oldest node. Null, like all below, until it first responds."""
     nodes: int | None
     nodes_up: int | None
     jobs: int | None
@@ -5313,7 +5323,9 @@ class Push(TypedDict):
     """What is pushed."""
 
     version: NotRequired[int | None]
-    """Refused where the baseline has another by now."""
+    """The push fails if the baseline has another."""
+    plan_id: NotRequired[str | None]
+    """The push fails if the baseline or its clusters changed after this plan."""
 
 
 class Queries(TypedDict):

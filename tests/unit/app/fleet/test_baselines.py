@@ -252,8 +252,9 @@ async def test_disabling_a_job_is_drift_if_its_document_enables_it(
     job = {"kind": "job", "name": fleet.name, "schedule": "@daily", "webhook": {"url": eu.url}}
     fleet.push(job | {"enabled": True}, job | {"name": "unstated"}, drift="report")
     await fleet.poll()
+    eu.client.enable_job("default/unstated")
     for name in (fleet.name, "unstated"):
-        eu.client.disable(f"default/{name}")
+        eu.client.disable_job(f"default/{name}")
     await fleet.poll()
     assert fleet.status()["eu"]["drifted"] == [f"job/default/{fleet.name}"]
 
@@ -454,6 +455,12 @@ async def test_the_guide_works_as_written(
         assert re.search(rf"eu +healthy .* {VERSION}", output["fleet status"])
         assert output["fleet next"] == "eu\n"
         assert re.search(r"eu +synced", output["baseline status"])
-        assert member.door.store.view.job("default/tidy")
+        assert member.door.store.view.job("default/tidy").enabled
+
+        viewer = fleet.run("--url", member.url, "key", "create", "reader", "--role", "viewer")
+        fleet.run("connection", "set", "eu", "--password", stdin=viewer.stdout)
+        refused = fleet.run("baseline", "push", "house-rules", "--yes")
+        assert refused.exit_code == 1
+        assert re.search(r"refused .*403.*semaphore:update", refused.stdout)
     finally:
         member.stop()
