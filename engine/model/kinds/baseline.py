@@ -7,13 +7,12 @@ from typing import Annotated, Any, Final, Literal
 from pydantic import Field, field_validator
 
 from engine.core.errors import InvalidDocument
-from engine.model import workflow_document
+from engine.model import things, workflow_document  # things imports this module in turn
 from engine.model.document import parse_job
 from engine.model.job import Document
 from engine.model.kinds import KINDS, Spec, kind
 from engine.model.kinds.cluster import Labels
 from engine.model.references import with_names_in
-from engine.model.things import JOB, key_in
 
 DOCUMENTS_MAX: Final = 200
 
@@ -61,8 +60,8 @@ def checked(document: Document) -> str:
         InvalidDocument: every fault of it.
         ValueError: a secret stands in it.
     """
-    key = key_in(document)
-    if key.startswith(f"{JOB}/"):
+    key = things.key_in(document)
+    if key.startswith(f"{things.JOB}/"):
         is_workflow = document["kind"] == workflow_document.KIND
         own = workflow_document.as_job(document) if is_workflow else {**document}
         own.pop("kind", None)
