@@ -1,1 +1,1 @@
-"""Whether the cluster is run as frameworks of rules ask, judged by the cluster as it is."""
+"""Compliance: evaluates the controls of frameworks against the current state of the cluster."""

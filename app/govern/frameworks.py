@@ -1,14 +1,16 @@
-"""Frameworks of rules as data, and what the cluster's checks say of each control."""
+"""Loads the frameworks, and evaluates their controls."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
 
-from pydantic import TypeAdapter
+from pydantic import Field, TypeAdapter
 
-from app.govern.checks import CHECKS, Verdict
+from app.govern.checks import CHECKS, Check
+from app.govern.findings import Outcome, Verdict
 from app.services import Services
 from app.workbench.source import read_yaml
 from engine.core.clock import rfc3339
@@ -16,18 +18,25 @@ from engine.model.checked import Checked
 from engine.model.job import Document
 
 FOLDER: Final = Path(__file__).parents[2] / "data" / "compliance"
+STATUSES: Final = ("passed", "failed", "unknown")
 
 
 class Control(Checked):
-    """A control in our own words; each check by its name, with its parameters where it has any."""
+    """A control. Each check is a name, or a mapping from the name to its parameters."""
 
     id: str
     name: str
-    checks: tuple[str | dict[str, dict[str, Any]], ...]
+    checks: tuple[str | dict[str, dict[str, Any]], ...] = Field(min_length=1)
+
+    def calls(self) -> Iterator[tuple[Check, dict[str, Any]]]:
+        """Each check with its parameters."""
+        for entry in self.checks:
+            ((name, parameters),) = (entry if isinstance(entry, dict) else {entry: {}}).items()
+            yield CHECKS[name], parameters
 
 
 class Framework(Checked):
-    """A framework, which edition of it is meant, and the controls that can be judged here."""
+    """An edition of a framework, with those of its controls that concern a scheduler."""
 
     title: str
     edition: str
@@ -36,7 +45,7 @@ class Framework(Checked):
 
 @lru_cache(maxsize=1)
 def frameworks() -> dict[str, Framework]:
-    """All frameworks by their names."""
+    """All frameworks by name."""
     read = TypeAdapter(Framework).validate_python
     return {
         path.stem: read(read_yaml(path.read_text(encoding="utf-8"), path.name)[0])
@@ -44,28 +53,53 @@ def frameworks() -> dict[str, Framework]:
     }
 
 
-def judged(framework: Framework, services: Services, known: dict[str, Verdict]) -> list[Document]:
-    """Each control with its status and evidence; `known` keeps what several of them ask."""
-    now = rfc3339(services.clock.now_us())
-    return [
-        _judged(control, services, known) | {"evaluated_at": now} for control in framework.controls
-    ]
+class Evaluation:
+    """Evaluates frameworks for one request. A check that several controls use runs once.
 
+    Args:
+        services: those of the node. A caller's restricted view would hide violations.
+    """
 
-def _judged(control: Control, services: Services, known: dict[str, Verdict]) -> Document:
-    found = []
-    for named in control.checks:
-        ((name, parameters),) = (named if isinstance(named, dict) else {named: {}}).items()
-        verdict = known.get(key := f"{name} {sorted(parameters.items())}")
-        if verdict is None:
-            verdict = known[key] = CHECKS[name].judge(services, **parameters)
-        found.append((CHECKS[name], verdict))
-    verdicts = [verdict.holds for _, verdict in found]
-    return {
-        "control_id": control.id,
-        "control_name": control.name,
-        "status": "failed" if False in verdicts else "unknown" if None in verdicts else "passed",
-        "evidence": "; ".join(verdict.evidence for _, verdict in found),
-        "remediation": "; ".join(check.mend for check, verdict in found if verdict.holds is False),
-        "checks": [check.name for check, _ in found],
-    }
+    def __init__(self, services: Services):
+        self._services = services
+        self._evaluated_at = rfc3339(services.clock.now_us())
+        self._verdicts: dict[str, Verdict] = {}
+
+    def result(self, name: str) -> Document:
+        """A framework's controls and their totals. Every output format is made from this."""
+        framework = frameworks()[name]
+        controls = [self._control(control) for control in framework.controls]
+        statuses = [control["status"] for control in controls]
+        return {
+            "framework": name,
+            "title": framework.title,
+            "edition": framework.edition,
+            **{status: statuses.count(status) for status in STATUSES},
+            "manual": sum(control["needs_manual_evidence"] for control in controls),
+            "controls": controls,
+        }
+
+    def _control(self, control: Control) -> Document:
+        results = [(check, self._run(check, parameters)) for check, parameters in control.calls()]
+        worst_first = sorted((verdict for _, verdict in results), key=lambda v: -v.outcome)
+        outcome = worst_first[0].outcome
+        evidence = (sentence for verdict in worst_first for sentence in verdict.evidence)
+        remediation = (
+            check.remediation for check, verdict in results if verdict.outcome is Outcome.FAILED
+        )
+        return {
+            "control_id": control.id,
+            "control_name": control.name,
+            "status": outcome.status,
+            "needs_manual_evidence": outcome is Outcome.MANUAL,
+            "evidence": " ".join(dict.fromkeys(evidence)),
+            "remediation": " ".join(remediation),
+            "checks": [check.name for check, _ in results],
+            "evaluated_at": self._evaluated_at,
+        }
+
+    def _run(self, check: Check, parameters: dict[str, Any]) -> Verdict:
+        key = f"{check.name} {sorted(parameters.items())}"
+        if key not in self._verdicts:
+            self._verdicts[key] = check.run(self._services, parameters)
+        return self._verdicts[key]

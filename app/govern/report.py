@@ -1,11 +1,10 @@
-"""A framework's controls as a report, which all forms of reports can be made of."""
+"""Turns the result of a framework into a report, which can be rendered in any format."""
 
 from __future__ import annotations
 
 from typing import Final
 
 from analytics.reports.document import Column, Figure, Report, Section, table
-from app.govern.frameworks import Framework
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.model.job import Document
@@ -13,39 +12,50 @@ from engine.model.job import Document
 FORMS: Final = ("json", "html", "pdf", "xlsx", "csv")
 COLUMNS: Final = (
     Column("control_id", "Control", "text"),
-    Column("control_name", "What it asks", "text"),
+    Column("control_name", "Requirement", "text"),
     Column("status", "Status", "text"),
     Column("evidence", "Evidence", "text"),
-    Column("remediation", "How to make it hold", "text"),
+    Column("remediation", "Remediation", "text"),
 )
-NOTE: Final = (
-    "Checks of this cluster as it is, bound to controls by its makers. They are evidence for "
-    "whoever judges, and neither a certificate nor all that the framework asks."
-)
+NEEDS_EVIDENCE: Final = "Needs manual evidence."
 
 
-def report_of(name: str, framework: Framework, controls: list[Document], now_us: Instant) -> Report:
-    """The document of one moment."""
-    found = [one["status"] for one in controls]
-    rows = [tuple(one[column.name] for column in COLUMNS) for one in controls]
+def report_of(result: Document, node: str, now_us: Instant) -> Report:
+    """The report of a result of `Evaluation` on this node."""
+    controls = [
+        control | {"remediation": NEEDS_EVIDENCE} if control["needs_manual_evidence"] else control
+        for control in result["controls"]
+    ]
+    rows = [tuple(control[column.name] for column in COLUMNS) for control in controls]
     at = str(rfc3339(now_us))
+    scope = (
+        f"Evaluated on node {node}; the settings of other nodes may differ. This report is "
+        "evidence for an auditor. It is not a certification, and it does not cover the whole "
+        "framework."
+    )
     return Report(
-        kind=name,
-        title=f"{framework.title}: controls of the scheduler",
-        summary=f"{found.count('passed')} of {len(found)} controls hold. {framework.edition}.",
+        kind=result["framework"],
+        title=f"{result['title']}: scheduler controls",
+        summary=f"{result['passed']} of {len(rows)} controls passed. {result['edition']}.",
         since=at,
         until=at,
         zone="UTC",
         upto=None,
         filters={},
-        figures=tuple(
-            Figure(title=status.title(), value=found.count(status), unit="count")
-            for status in ("passed", "failed", "unknown")
+        figures=(
+            Figure(title="Passed", value=result["passed"], unit="count"),
+            Figure(title="Failed", value=result["failed"], unit="count"),
+            Figure(
+                title="Unknown",
+                value=result["unknown"],
+                unit="count",
+                note=f"{result['manual']} needing manual evidence",
+            ),
         ),
         sections=(
             Section(
                 title="Controls",
-                prose=(NOTE,),
+                prose=(scope,),
                 tables=(table("controls", "Controls", COLUMNS, rows),),
             ),
         ),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final
 
 from msgspec import structs
@@ -18,7 +18,8 @@ from engine.model.incident import AlertKind, Incident, Message, News
 from engine.model.job import Job
 from engine.model.kinds.channel import EVERYBODYS
 from engine.model.kinds.rota import RotaSpec
-from engine.model.kinds.rule import channel_keys
+from engine.model.kinds.rule import RuleSpec, channel_keys
+from engine.model.resource import Resource
 from engine.model.workflow import workflow_id
 from engine.state.view import View
 
@@ -61,6 +62,21 @@ def with_messages(view: View, incident: Incident, rules: Sequence[Rule], now: In
             for channel in channels if spec.remind_every else ():
                 outbox.remind(channel, failing, parse_duration(spec.remind_every))
     return outbox.incident
+
+
+class Router:
+    """Predicts where `with_messages` would send an alert about a single job."""
+
+    def __init__(self, view: View, rules: Sequence[Rule], now: Instant):
+        self._channels = view.resources("channel")
+        self._rules = [(rule, _on_call(view, rule, rule.spec.channels, now)) for rule in rules]
+
+    def routes(self, job: Job, kind: AlertKind) -> Iterator[tuple[RuleSpec, str]]:
+        """Each rule and channel key for an alert, regardless of quiet hours and `after`."""
+        for rule, named in self._rules:
+            if kind in rule.spec.on and rule.applies_to(job, kind):
+                for channel in named or _channels_for(self._channels, (job.namespace,)):
+                    yield rule.spec, channel
 
 
 class _Outbox:
@@ -181,7 +197,10 @@ def _near(view: View, incident: Incident) -> list[str]:
     namespaces = {incident.namespace}
     if not is_shared(incident):
         namespaces = {job.namespace for job in map(view.job, incident.jobs) if job is not None}
-    channels = view.resources("channel")
+    return _channels_for(view.resources("channel"), namespaces)
+
+
+def _channels_for(channels: Iterable[Resource], namespaces: Collection[str]) -> list[str]:
     return [channel.key for channel in channels if channel.namespace in {EVERYBODYS, *namespaces}]
 
 

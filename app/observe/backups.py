@@ -11,7 +11,7 @@ from prometheus_client.registry import Collector
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
 from engine.model.archived import Archived
-from engine.model.resource import BACKUP
+from engine.model.resource import BACKUP, Resource
 from engine.state.view import View
 
 STALLED_US: Final = 3_600 * SECOND_US
@@ -25,6 +25,13 @@ def kept(view: View) -> Iterator[tuple[str, Archived]]:
             yield one.name, view.archived(one.name)
 
 
+def is_failing(view: View, backup: Resource, now_us: Instant, uptime_s: float) -> bool:
+    """Whether an enabled backup has an error or has stopped advancing."""
+    archived = view.archived(backup.name)
+    idle_us = min(now_us - max(archived.through_us, backup.updated_us), uptime_s * SECOND_US)
+    return bool(archived.fault) or idle_us > STALLED_US
+
+
 def backup_alarms(view: View, now_us: Instant, uptime_s: float) -> Iterator[str]:
     """The alarms for backups that fail, or that hang without an error.
 
@@ -34,9 +41,7 @@ def backup_alarms(view: View, now_us: Instant, uptime_s: float) -> Iterator[str]
     for backup in view.resources(BACKUP):
         if not backup.body.get("enabled", True):
             continue
-        archived = view.archived(backup.name)
-        idle_us = min(now_us - max(archived.through_us, backup.updated_us), uptime_s * SECOND_US)
-        if archived.fault or idle_us > STALLED_US:
+        if is_failing(view, backup, now_us, uptime_s):
             yield (
                 f"backup {backup.name} is failing: recent changes cannot be restored; see "
                 "chronosctl backup status for the error and the last successful backup"

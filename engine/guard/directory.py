@@ -142,6 +142,11 @@ class Directory:
         """Whether a name has a user document, or a role in a team."""
         return name in self.users or name in self._roles_of_member
 
+    @property
+    def groups(self) -> tuple[str, ...]:
+        """The groups of identity providers that give a role, in the settings or in a team."""
+        return tuple(self._roles_of_group)
+
     def known_groups(self, groups: Iterable[str]) -> tuple[str, ...]:
         """Those of some groups that give a role here; people may be in thousands of others."""
         return tuple(group for group in groups if group in self._roles_of_group)

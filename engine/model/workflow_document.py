@@ -158,7 +158,7 @@ def _request(name: str, node: Node, workflow: JobSpec, read: ReadJob) -> JobSpec
     problems = [replace(one, field=f"config.{one.field}") for one in misplaced(spec)]
     problems += [
         Problem(f"config.{field}", "holds a secret", "keep it apart, and write ${secret:NAME}")
-        for field in _secrets(spec)
+        for field in secret_fields(spec)
     ]
     if problems:
         raise InvalidDocument(problems)
@@ -169,8 +169,8 @@ def _without_key(options: Mapping[str, Any]) -> Document:
     return {name: value for name, value in options.items() if name != "key"}
 
 
-def _secrets(spec: JobSpec) -> Iterator[str]:
-    """Where a request holds a secret itself: its document would show it."""
+def secret_fields(spec: JobSpec) -> Iterator[str]:
+    """The fields of a request that contain a literal secret. An HTTP body is not inspected."""
     if spec.target is not None:
         # The key of a Kafka message, a Redis key and a SQL parameter `key` are not credentials.
         options = _without_key(spec.target.options)

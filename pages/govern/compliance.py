@@ -1,4 +1,4 @@
-"""Compliance: which controls of a framework hold, by which evidence, and how to mend the rest."""
+"""Compliance: the status and evidence of each control of a framework, and attestations."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from typing import Any, Final
 
 import streamlit as st
 
+from app.client.compliance import status_label, totals
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import plain
@@ -20,22 +21,25 @@ PAGE = Page(
     with_logins=True,
     keywords="soc2 hipaa gdpr pci controls evidence attest",
 )
-SHOWN: Final = {
-    "passed": ":green-badge[:material/check: holds]",
-    "failed": ":red-badge[:material/close: does not hold]",
-    "unknown": ":gray-badge[:material/question_mark: unknown]",
+BADGES: Final = {
+    "failed": ":red-badge[:material/close: {}]",
+    "unknown": ":gray-badge[:material/question_mark: {}]",
+    "passed": ":green-badge[:material/check: {}]",
 }
+"""By status, in the order in which controls are listed."""
 DEEDS: Final = {
-    "access_review": "reviewed who has access",
-    "restore": "restored a backup",
-    "incident_drill": "practised an incident",
-    "risk_assessment": "assessed the risks",
+    "access_review": "Access review",
+    "restore": "Restore test",
+    "incident_drill": "Incident drill",
+    "risk_assessment": "Risk assessment",
 }
 FILES: Final = {"PDF": "pdf", "Excel": "xlsx", "HTML": "html", "CSV": "csv"}
 
 
 def render(console: Console) -> None:
-    with header("Compliance", "what holds of what frameworks ask, judged by this cluster as it is"):
+    with header(
+        "Compliance", "framework controls, checked against the current state of this cluster"
+    ):
         pass
     found = {one["framework"]: one for one in console.client.frameworks()}
     chosen = st.segmented_control(
@@ -58,25 +62,29 @@ def render(console: Console) -> None:
 
 
 def _controls(report: dict[str, Any]) -> None:
-    total = len(report["controls"])
-    with card(f"{report['passed']} of {total} controls hold", report["edition"], key="controls"):
-        for one in sorted(report["controls"], key=lambda one: one["status"] == "passed"):
-            name = f"**{plain(one['control_id'])}** {plain(one['control_name'])}"
-            st.markdown(f"{SHOWN[one['status']]} {name}")
-            mend = f" **To mend:** {plain(one['remediation'])}." if one["remediation"] else ""
-            st.caption(f"{plain(one['evidence'])}.{mend}")
-    st.caption("Evidence for whoever judges: neither a certificate, nor all that a framework asks.")
+    controls = sorted(report["controls"], key=lambda control: [*BADGES].index(control["status"]))
+    with card(totals(report), report["edition"], key="controls"):
+        for control in controls:
+            badge = BADGES[control["status"]].format(status_label(control))
+            name = f"**{plain(control['control_id'])}** {plain(control['control_name'])}"
+            st.markdown(f"{badge} {name}")
+            fix = control["remediation"] and f" **Remediation:** {plain(control['remediation'])}"
+            st.caption(f"{plain(control['evidence'])}{fix}")
+    st.caption(
+        "This is evidence for an auditor. It is not a certification, and it does not cover the "
+        "whole framework."
+    )
 
 
 def _attest(console: Console) -> None:
-    """Say that something was done which no program can see."""
+    """Record an activity that Chronos cannot observe."""
     with (
-        card("Attest", "what no program can see", key="attest"),
+        card("Attest", "record manual evidence", key="attest"),
         st.form("attestation", border=False),
     ):
-        deed = st.selectbox("I", list(DEEDS), format_func=DEEDS.__getitem__)
-        done_on = st.date_input("on", max_value="today")
-        evidence = st.text_area("Evidence", placeholder="what came of it, or where it lies")
+        deed = st.selectbox("Activity", list(DEEDS), format_func=DEEDS.__getitem__)
+        done_on = st.date_input("Date", max_value="today")
+        evidence = st.text_area("Evidence", placeholder="The result, or a link to it")
         if st.form_submit_button("Attest", type="primary"):
             document = {
                 "name": f"{deed}-{done_on}".replace("_", "-"),
@@ -96,8 +104,8 @@ def _attest(console: Console) -> None:
 
 
 def _files(console: Console, framework: str) -> None:
-    with card("Report", "with the evidence of now", key="report"):
-        form = st.selectbox("As", list(FILES), label_visibility="collapsed")
+    with card("Report", "with the current evidence", key="report"):
+        form = st.selectbox("Format", list(FILES), label_visibility="collapsed")
         st.download_button(
             "Download",
             lambda: console.client.compliance_report(framework, FILES[form]),

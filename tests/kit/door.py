@@ -333,6 +333,7 @@ class Door:
             "term": 1,
             "nodes": [{"node_id": "chronos-1", "address": "127.0.0.1:7000", "role": "leader"}],
             "planning_faults": [],
+            "alarms": [],
             "history": {
                 "watermark": self.history.watermark,
                 "lag_entries": 0,

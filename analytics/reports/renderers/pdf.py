@@ -123,7 +123,7 @@ def _grid(table: Table) -> Flowable:
         ("BOTTOMPADDING", (0, 0), (-1, -1), 3),
     ]
     widths = [WIDE * one / sum(shares) for one in shares]
-    return Grid(lines, colWidths=widths, repeatRows=1, style=TableStyle(style))
+    return Grid(lines, colWidths=widths, repeatRows=1, splitInRow=1, style=TableStyle(style))
 
 
 def _drawing(chart: Chart) -> Drawing:

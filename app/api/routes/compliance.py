@@ -1,4 +1,4 @@
-"""Compliance: controls of frameworks, judged by the cluster as it is."""
+"""Compliance: the controls of frameworks, evaluated against the current state of the cluster."""
 
 from __future__ import annotations
 
@@ -9,16 +9,12 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.deps import confirm_read, services_of
+from app.api.deps import confirm_read, node_services
 from app.api.problems import fetched, invalid, not_found
 from app.api.routes.reports import report_file
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.compliance import FrameworkReport, Frameworks
 from app.api.schemas.envelope import Envelope, documents
-from app.govern.checks import Verdict
-from app.govern.frameworks import Framework, frameworks, judged
-from app.govern.report import FORMS, report_of
-from app.services import Services
 from engine.model.job import Document
 
 router = ApiRouter(
@@ -32,16 +28,8 @@ router = ApiRouter(
 @router.get("", responses=documents(200, Envelope[Frameworks]))
 @needs("admin:audit", everywhere=True)
 async def list_frameworks(request: Request) -> Response:
-    """List the frameworks, and how many controls of each hold now."""
-    services = services_of(request)
-
-    def look() -> list[Document]:
-        known: dict[str, Verdict] = {}
-        return [
-            _summary(name, one, judged(one, services, known)) for name, one in frameworks().items()
-        ]
-
-    return fetched(request, {"frameworks": await run_in_threadpool(look)})
+    """List the frameworks, with the number of controls in each status."""
+    return fetched(request, {"frameworks": await run_in_threadpool(_summaries, request)})
 
 
 @router.get("/{framework}", responses=documents(200, Envelope[FrameworkReport], 400, 404))
@@ -51,32 +39,31 @@ async def read_framework(
     framework: str,
     format: Annotated[str, Query(description="json, html, pdf, xlsx or csv.")] = "json",
 ) -> Response:
-    """Judge each control of a framework, with its evidence; as a report in other formats."""
-    services, found = services_of(request), frameworks().get(framework)
-    if found is None:
+    """Evaluate the controls of a framework, and return them with their evidence."""
+    return await run_in_threadpool(_report, request, framework, format)
+
+
+def _summaries(request: Request) -> list[Document]:
+    from app.govern.frameworks import Evaluation, frameworks  # not needed at startup
+
+    results = map(Evaluation(node_services(request)).result, frameworks())
+    return [
+        {key: value for key, value in result.items() if key != "controls"} for result in results
+    ]
+
+
+def _report(request: Request, framework: str, form: str) -> Response:
+    from app.govern.frameworks import Evaluation, frameworks  # not needed at startup
+    from app.govern.report import FORMS, report_of
+
+    if framework not in frameworks():
         raise not_found("framework", framework, "one of " + ", ".join(frameworks()))
-    if format not in FORMS:
-        raise invalid("format", f"{format[:60]!r} is not a format", "one of " + ", ".join(FORMS))
-    controls = await run_in_threadpool(judged, found, services, {})
-    if format == "json":
-        whole = _summary(framework, found, controls) | {"controls": controls}
-        return fetched(request, whole)
-    return await run_in_threadpool(_rendered, services, framework, found, controls, format)
-
-
-def _rendered(
-    services: Services, name: str, framework: Framework, controls: list[Document], form: str
-) -> Response:
+    if form not in FORMS:
+        raise invalid("format", f"{form[:60]!r} is not a format", "one of " + ", ".join(FORMS))
+    services = node_services(request)
+    result = Evaluation(services).result(framework)
+    if form == "json":
+        return fetched(request, result)
     now = services.clock.now_us()
-    written = services.reporter.draw(report_of(name, framework, controls, now), form)
-    return report_file(written, name, now)
-
-
-def _summary(name: str, framework: Framework, controls: list[Document]) -> Document:
-    found = [one["status"] for one in controls]
-    return {
-        "framework": name,
-        "title": framework.title,
-        "edition": framework.edition,
-        **{status: found.count(status) for status in ("passed", "failed", "unknown")},
-    }
+    report = report_of(result, services.config.cluster.node_id, now)
+    return report_file(services.reporter.draw(report, form), framework, now)

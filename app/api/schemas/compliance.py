@@ -1,4 +1,4 @@
-"""What frameworks of rules ask, and what holds."""
+"""Compliance frameworks and the status of their controls."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from app.api.schemas.envelope import Shape
 
 
 class FrameworkSummary(Shape):
-    """A framework, and how many of its controls hold."""
+    """A framework, and the number of its controls in each status."""
 
     framework: str
     title: str
@@ -18,6 +18,7 @@ class FrameworkSummary(Shape):
     passed: int
     failed: int
     unknown: int
+    manual: int = Field(0, description="How many of the unknown controls need manual evidence.")
 
 
 class Frameworks(Shape):
@@ -27,13 +28,16 @@ class Frameworks(Shape):
 
 
 class ControlResult(Shape):
-    """A control as the cluster is now."""
+    """The current status of a control."""
 
     control_id: str
     control_name: str
     status: Literal["passed", "failed", "unknown"]
+    needs_manual_evidence: bool = Field(
+        False, description="The status is unknown only because Chronos cannot observe something."
+    )
     evidence: str
-    remediation: str = Field(description="How to make it hold.")
+    remediation: str = Field(description="How to fix a failed control.")
     checks: list[str]
     evaluated_at: str
 

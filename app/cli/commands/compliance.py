@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Annotated, Final
+from typing import Annotated, Any, Final
 
 import typer
 
 from app.cli.output import Form, Output, rows, show, write
-from app.cli.session import connected
+from app.cli.session import REFUSED, connected
+from app.client.compliance import status_label, totals
 
-COLUMNS: Final = ("control_id", "status", "control_name", "evidence")
+INCONCLUSIVE: Final = 4
 
 
 def compliance(
@@ -21,21 +23,35 @@ def compliance(
     ] = None,
     output: Form = Output.TABLE,
 ) -> None:
-    """Show which controls of a framework hold, and what to do about the others."""
+    """Evaluate the controls of a framework; exit with 1 if any fails."""
+    if file is not None and not framework:
+        raise typer.BadParameter("name a framework, such as soc2", param_hint="--file")
     with connected(context) as client:
-        if not framework:
-            found = client.frameworks()
-            show(found, output, rows(found, ("framework", "title", "passed", "failed", "unknown")))
-            return
+        results = [client.framework(framework)] if framework else client.frameworks()
         if file is not None:
             file.write_bytes(client.compliance_report(framework, file.suffix.lstrip(".").lower()))
-            write(f"{file} is written")
-            return
-        report = client.framework(framework)
-    lines = rows(report["controls"], COLUMNS)
-    mend = [
-        f"  {one['control_id']}: {one['remediation']}"
-        for one in report["controls"]
-        if one["remediation"]
-    ]
-    show(report, output, [*lines, *(["", "to mend:", *mend] if mend else [])])
+            write(f"Wrote {file}: {totals(results[0])}")
+        elif framework:
+            show(results[0], output, _lines(results[0]))
+        else:
+            columns = ("framework", "title", "passed", "failed", "unknown")
+            show(results, output, rows(results, columns))
+    if any(result["failed"] for result in results):
+        raise typer.Exit(REFUSED)
+    if any(result["unknown"] > result.get("manual", 0) for result in results):
+        raise typer.Exit(INCONCLUSIVE)
+
+
+def _lines(result: dict[str, Any]) -> Iterator[str]:
+    """A table of statuses, then the full evidence of each control that did not pass."""
+    controls = result["controls"]
+    yield from rows(controls, ("control_id", "status", "control_name", "evidence"))
+    for control in controls:
+        if control["status"] != "passed":
+            yield ""
+            yield f"{control['control_id']}: {status_label(control)}"
+            yield f"  {' '.join(control['evidence'].split())}"
+            if control["remediation"]:
+                yield f"  Remediation: {control['remediation']}"
+    yield ""
+    yield totals(result)

@@ -205,6 +205,11 @@ class Policies:
         """Whether there are any about a kind of thing."""
         return kind in self._of
 
+    def covering(self, subject: Subject) -> list[Policy]:
+        """The policies that apply to a subject by its type, namespace and tags."""
+        policies = self._of.get(subject.type, ())
+        return [policy for policy in policies if policy.covers(subject.namespace, subject.tags)]
+
     def judge(self, subject: Subject, at: Instant) -> tuple[list[Violation], list[Violation]]:
         """What denies a document, and what warns of it, at an instant."""
         denials: list[Violation] = []
@@ -264,8 +269,7 @@ class Policies:
                 self._tests.clear()
             known = self._tests[key] = [
                 (rule.holds, policy, rule)
-                for policy in self._of.get(subject.type, ())
-                if policy.covers(subject.namespace, subject.tags)
+                for policy in self.covering(subject)
                 for rule in policy.rules
             ]
         return known

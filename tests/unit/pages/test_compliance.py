@@ -1,4 +1,4 @@
-"""The page says what holds, and takes what people attest."""
+"""The page shows the status of controls, and records attestations."""
 
 from __future__ import annotations
 
@@ -7,12 +7,13 @@ from typing import Any
 from tests.unit.pages.test_pages import press, texts
 
 
-def test_a_control_that_fails_says_how_to_mend_it_and_can_be_attested(
+def test_a_failed_control_shows_its_remediation_and_can_be_attested(
     pages: Any, client: Any
 ) -> None:
     at = pages.open("govern.compliance")
-    assert "does not hold" in texts(at)
-    assert "**To mend:** attest it" in texts(at)
+    assert "close: failed" in texts(at)
+    assert "unknown, needs manual evidence" in texts(at)
+    assert "**Remediation:** Restore a backup" in texts(at)
     at.text_area[0].set_value("10,000 rows were there")
     press(at, "Attest")
     ((args, _),) = client.called("save_resource")

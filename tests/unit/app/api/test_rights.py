@@ -114,9 +114,9 @@ async def test_who_may_switch_on_what_they_wrote_anywhere_is_no_four_eyes(
         report = (await client.get("/api/v1/compliance/soc2", headers=ROOT)).json()["data"]
         return next(one["evidence"] for one in report["controls"] if one["control_id"] == "CC8.1")
 
-    assert "enable what they wrote: none" in await evidence()
+    assert "bob" not in await evidence()
     await person(client, "ann", blue="four-eyes", red="two-eyes")
-    assert "enable what they wrote: ann;" in await evidence()
+    assert "own changes: ann, root (settings file)." in await evidence()
 
 
 async def test_a_role_for_some_tags_ends_with_them(

@@ -97,14 +97,17 @@ SOC2 = {
     "edition": "2017",
     "passed": 0,
     "failed": 1,
-    "unknown": 0,
+    "unknown": 1,
+    "manual": 1,
 }
 CONTROL = {
     "control_id": "A1.3",
     "control_name": "Backups were restored",
     "status": "failed",
-    "evidence": "no restore was ever attested",
-    "remediation": "attest it on the page Compliance once it is done",
+    "needs_manual_evidence": False,
+    "evidence": "No restore test has been attested.",
+    "remediation": "Restore a backup and attest it.",
     "checks": ["attested"],
     "evaluated_at": AT,
 }
+MANUAL_CONTROL = CONTROL | {"status": "unknown", "needs_manual_evidence": True, "remediation": ""}

@@ -1,0 +1,74 @@
+"""Everything that checks have to count: all who can call the cluster, and all that it can run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Literal, NamedTuple
+
+from app.auth.keys import is_past
+from app.services import Services
+from engine.guard.access import FULL, Access
+from engine.guard.caller import OF_KEYS
+from engine.model.job import Job
+from engine.model.kinds.key import KeySpec
+from engine.model.workflow import step_job
+from engine.state.view import View
+
+
+class Principal(NamedTuple):
+    """A source of permissions. An API key with an owner counts as that user."""
+
+    kind: Literal["user", "key", "group"]
+    name: str
+    access: Access
+
+
+def principals(services: Services) -> Iterator[Principal]:
+    """Users, API keys, keys from the settings file, and single sign-on users and groups."""
+    auth, directory = services.config.auth, services.callers.directory
+    for key in auth.keys:
+        yield Principal("key", f"{key.name} (settings file)", FULL)
+    members = (member for team in directory.teams.values() for member in team.members)
+    for name in {*directory.users, *members, *services.view.identities()}:
+        yield Principal("user", name, directory.current_access(name))
+    for name, spec in valid_keys(services).items():
+        access = directory.access_of_key(spec)
+        yield Principal("user" if spec.owner else "key", spec.owner or OF_KEYS + name, access)
+    if auth.oidc.issuer or auth.oidc.issuers:
+        for group in directory.groups:
+            yield Principal("group", group, directory.access("", (group,), is_local=False))
+
+
+def valid_keys(services: Services) -> dict[str, KeySpec]:
+    """The API keys that are enabled and have not expired, by name."""
+    now = services.clock.now_us()
+    keys = {key.name: KeySpec.model_validate(key.body) for key in services.view.resources("key")}
+    return {
+        name: spec
+        for name, spec in keys.items()
+        if spec.enabled and not is_past(spec.expires_at, now)
+    }
+
+
+def job_versions(view: View) -> Iterator[Job]:
+    """All jobs and workflows; during a canary, both versions.
+
+    Disabled jobs are included, because a user or a workflow can still run them.
+    """
+    canaries = view.canaries()
+    for job in view.jobs():
+        yield job
+        if job.id in canaries:
+            yield view.asked(job)
+
+
+def jobs_and_steps(view: View) -> Iterator[Job]:
+    """The same as `job_versions`, with each workflow followed by its own steps."""
+    for job in job_versions(view):
+        yield job
+        yield from filter(None, (step_job(job, node) for node in job.spec.steps))
+
+
+def full_name(job: Job) -> str:
+    """The name of a job or step in the evidence."""
+    return f"{job.namespace}/{job.name}"
