@@ -30,7 +30,7 @@ def audit_proven(services: Services, findings: Findings) -> None:
     """The audit log matches its signatures."""
     status = audit_status(services)
     record = {True: findings.passed, False: findings.failed, None: findings.unknown}
-    record[status.verified](status.reason[:1].upper() + status.reason[1:].rstrip("."))
+    record[status.verified]("Audit log", status.reason.rstrip("."))
 
 
 @check("Increase history.retention.keep and its rules, or remove them to keep all runs.")

@@ -774,12 +774,12 @@ class Compliance(Asking):
     """Compliance: see the methods."""
 
     def list_frameworks(self) -> types.Frameworks:
-        """List the frameworks, and how many controls of each hold now."""
+        """List the frameworks, with the number of controls in each status."""
         found: types.Frameworks = self._asks("GET", "/api/v1/compliance")
         return found
 
     def read_framework(self, framework: str, *, format: str | None = None) -> types.FrameworkReport:
-        """Judge each control of a framework, with its evidence; as a report in other formats.
+        """Evaluate the controls of a framework, and return them with their evidence.
 
         Args:
             format: json, html, pdf, xlsx or csv.

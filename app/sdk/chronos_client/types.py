@@ -1922,14 +1922,16 @@ class ContainerPatch(TypedDict):
 
 
 class ControlResult(TypedDict):
-    """A control as the cluster is now."""
+    """The current status of a control."""
 
     control_id: str
     control_name: str
     status: Literal["passed", "failed", "unknown"]
+    needs_manual_evidence: NotRequired[bool]
+    """The status is unknown only because Chronos cannot observe something."""
     evidence: str
     remediation: str
-    """How to make it hold."""
+    """How to fix a failed control."""
     checks: list[str]
     evaluated_at: str
 
@@ -3130,11 +3132,13 @@ class FrameworkReport(TypedDict):
     passed: int
     failed: int
     unknown: int
+    manual: NotRequired[int]
+    """How many of the unknown controls need manual evidence."""
     controls: list[ControlResult]
 
 
 class FrameworkSummary(TypedDict):
-    """A framework, and how many of its controls hold."""
+    """A framework, and the number of its controls in each status."""
 
     framework: str
     title: str
@@ -3142,6 +3146,8 @@ class FrameworkSummary(TypedDict):
     passed: int
     failed: int
     unknown: int
+    manual: NotRequired[int]
+    """How many of the unknown controls need manual evidence."""
 
 
 class Frameworks(TypedDict):

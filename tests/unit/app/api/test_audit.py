@@ -174,7 +174,7 @@ async def test_a_record_that_was_changed_long_after_is_evidence_against_the_audi
     await watch.look()
     found = await recorded()
     assert found["status"] == "failed"
-    assert [found["evidence"]] == [*watch.alarms()]
+    assert next(watch.alarms()) in found["evidence"]
 
 
 async def test_a_person_is_erased_and_the_audit_still_holds(

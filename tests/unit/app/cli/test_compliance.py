@@ -45,7 +45,7 @@ def test_every_format_shows_the_same_statuses(run: Run, door: Door, tmp_path: Pa
     cells = re.findall(r"^(\d+\.\d+\.\d+)\n.*?^(passed|failed|unknown)$", text, re.M | re.S)
     assert cells == statuses
     assert text.count("Needs manual evidence") == result["manual"]
-    sheet = openpyxl.load_workbook(files["xlsx"])["Controls"]
+    sheet = openpyxl.load_workbook(files["xlsx"]).worksheets[-1]
     assert [(row[0], row[2]) for row in sheet.values][-len(statuses) :] == statuses
     rows = csv.DictReader(files["csv"].read_text(encoding="utf-8-sig").splitlines())
     assert [(row["control_id"], row["status"]) for row in rows] == statuses
