@@ -97,8 +97,7 @@ class Proposer:
         person = behind(view, caller)
         for need in command.needs(view):
             if need.is_new:
-                own = need._replace(author=person)
-                if access.permits(need, person) and not access.permits(own, person):
+                if access.requires_review(need, person):
                     self._on_forbidden(caller, command, need)
                     raise forbidden(caller, need, "switch on what they write")
                 continue

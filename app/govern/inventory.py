@@ -16,7 +16,7 @@ from engine.state.view import View
 
 
 class Principal(NamedTuple):
-    """A source of permissions. An API key with an owner counts as that user."""
+    """A source of permissions. An API key with only its owner's permissions counts as that user."""
 
     kind: Literal["user", "key", "group"]
     name: str
@@ -33,7 +33,10 @@ def principals(services: Services) -> Iterator[Principal]:
         yield Principal("user", name, directory.current_access(name))
     for name, spec in valid_keys(services).items():
         access = directory.access_of_key(spec)
-        yield Principal("user" if spec.owner else "key", spec.owner or OF_KEYS + name, access)
+        if spec.owner and not spec.roles:
+            yield Principal("user", spec.owner, access)
+        else:
+            yield Principal("key", OF_KEYS + name, access)
     if auth.oidc.issuer or auth.oidc.issuers:
         for group in directory.groups:
             yield Principal("group", group, directory.access("", (group,), is_local=False))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 from typing import Final, NamedTuple
 
@@ -64,6 +64,20 @@ class Access:
             and _has_one(need.tags, way.tags)
             for way in self._of(need.permission)
         )
+
+    def requires_review(self, need: Need, name: str) -> bool:
+        """Whether `name` has a permission for other people's changes, but not for their own."""
+        return self.permits(need, name) and not self.permits(need._replace(author=name), name)
+
+    def scopes(self) -> Iterator[tuple[str, Mapping[str, str]]]:
+        """Sample namespaces and job tags that the grants distinguish; `*` is any other namespace."""
+        grants = (*self._grants, *(self._within._grants if self._within else ()))
+        pairs = {split_tag(tag) for grant in grants for tag in grant.tags}
+        single = [{key: value or ""} for key, value in pairs]
+        combined = {key: value or "" for key, value in pairs}
+        for namespace in {"*"}.union(*(grant.places.names for grant in grants)):
+            for tags in ({}, *single, combined):
+                yield namespace, tags
 
     def where(self, permission: str, *, own: bool = False) -> Places:
         """Where somebody may do something, some of the jobs there at least.

@@ -152,7 +152,8 @@ async def empty_cluster(door: Door, **settings: Any) -> AsyncIterator[Cluster]:
 
 
 async def make_compliant(cluster: Cluster) -> None:
-    cluster.save("user", "dev", roles=["developer"])
+    cluster.save("role", "reviewed", permissions=["job:enable"], not_own=["job:enable"])
+    cluster.save("user", "dev", roles=["developer", "reviewed"])
     cluster.save("policy", "names", namespaces=["default"], rules=[HAS_NAME])
     await cluster.job("good")
     await cluster.create("channels", name="ops", address="https://127.0.0.1:9/")
@@ -258,6 +259,8 @@ violates("few_administrators few_run_commands", "single sign-on users", "ann0", 
          auth=AUTH | {"oidc": SSO | {"roles": {"admin": ["admins"]}}})
 violates("four_eyes", "single sign-on group", "group ops",
          auth=AUTH | {"oidc": SSO | {"roles": {"operator": ["ops"]}}})
+violates("four_eyes", "API key of a developer", "key:ci",
+         lambda c: c.create("keys", name="ci", roles=["developer"], owner="root"))
 violates("four_eyes", "team member who writes workflows", "ann", workflow_author)
 violates("keys_expire", "expiry in another time zone", "key:late",
          lambda c: c.create("keys", name="late", expires_at=c.in_days(365.25, -12)))
@@ -287,6 +290,7 @@ violates("secrets_apart", "credential in a SQL parameter", "default/bad", lambda
                                      "parameters": {"pw": "hunter2"}}}))
 
 violates("policies_hold", "namespace without a policy", "etl/bad", lambda c: c.job(namespace="etl"))
+violates("policies_hold", "policy for no job", "default/good", policy(namespaces=["empty"]))
 violates("policies_hold", "policy that only warns", "default/good", policy(action="warn"))
 violates("policies_hold", "policy for one hour", "default/good", policy(hours="03:00-04:00"))
 violates("policies_hold", "step older than a policy", "default/flow.bad", step_before_policy)

@@ -13,6 +13,7 @@ from app.services import Services
 from engine.guard.access import Access
 from engine.guard.caller import OF_KEYS
 from engine.guard.giving import GIVING
+from engine.guard.need import Need
 from engine.guard.places import Places, union
 from engine.timing.local_days import DAY_US
 
@@ -70,8 +71,8 @@ def keys_expire(services: Services, findings: Findings, days: int = 365) -> None
 
 
 @check(
-    "Add not_own: [job:enable] to the roles that can write jobs or workflows, and remove "
-    "auth.keys from the settings file."
+    "Give everyone who can write jobs or workflows a role with job:enable under both permissions "
+    "and not_own, and remove auth.keys from the settings file."
 )
 def four_eyes(services: Services, findings: Findings) -> None:
     """Nobody can enable their own change, except users who are administrators."""
@@ -82,18 +83,20 @@ def four_eyes(services: Services, findings: Findings) -> None:
         user.name for user in everyone if user.kind == "user" and _is_administrator(user.access)
     }
     others = [
-        (kind, name, _writes(access), access.where("job:enable", own=True))
+        (kind, name, access)
         for kind, name, access in everyone
         if not (kind == "user" and name in exempt)
         and not (kind == "group" and _is_administrator(access))
     ]
-    enabled_by_any = union(enables for *_, enables in others)
-    written_by_any = union(writes for _, _, writes, _ in others)
-    for kind, name, writes, enables in others:
-        if writes.within(enables):
+    written_by_any = union(_writes(access) for *_, access in others)
+    enabled_by_any = union(_enables_own(access) for *_, access in others)
+    for kind, name, access in others:
+        if _can_skip_review(access):
             label = f"group {name}" if kind == "group" else name
             findings.failed("Users, keys and groups that can enable their own changes", label)
-        elif kind == "group" and (writes.within(enabled_by_any) or enables.within(written_by_any)):
+        elif kind == "group" and (
+            _writes(access).within(enabled_by_any) or _enables_own(access).within(written_by_any)
+        ):
             text = "Members of these groups can enable their own changes if they have another role"
             findings.manual(text, name)
     for repository in filter(services.view.is_active, services.view.resources("repository")):
@@ -137,3 +140,16 @@ def _is_administrator(access: Access) -> bool:
 
 def _writes(access: Access) -> Places:
     return union(map(access.where, _WRITE))
+
+
+def _enables_own(access: Access) -> Places:
+    return access.where("job:enable", own=True)
+
+
+def _can_skip_review(access: Access) -> bool:
+    """Whether a caller can save an enabled job or workflow. That does not need `job:enable`."""
+    return any(
+        not access.requires_review(Need("job:enable", namespace, tags), "author")
+        for namespace, tags in access.scopes()
+        if any(access.permits(Need(permission, namespace, tags)) for permission in _WRITE)
+    )

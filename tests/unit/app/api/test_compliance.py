@@ -167,6 +167,18 @@ async def test_an_auditor_who_cannot_read_jobs_gets_the_same_result(cluster: Clu
     assert (await control(cluster.client, "pci_dss", "4.2.1"))["status"] == "failed"
 
 
+@pytest.mark.parametrize(
+    "roles", [["developer"], ["operator"], ["developer", "reviewed"], ["developer", "tagged"]]
+)
+async def test_the_review_control_agrees_with_the_api(cluster: Cluster, roles: list[str]) -> None:
+    cluster.save("role", "tagged", permissions=["job:enable"], not_own=["job:enable"], tags=["a"])
+    key = await give_key(cluster.client, "ci", roles)
+    job = {"name": "alone", "schedule": "@daily", "webhook": SECURE, "enabled": True}
+    created = await cluster.client.post("/api/v1/jobs", json=job, headers=key)
+    status = (await control(cluster.client, "soc2", "CC8.1"))["status"]
+    assert (created.status_code, status) in {(201, "failed"), (403, "passed")}
+
+
 async def test_a_history_quota_can_remove_runs_early(cluster: Cluster) -> None:
     await cluster.create("namespaces", name="etl", quotas={"max_history_bytes": 1_000_000})
     result = await control(cluster.client, "pci_dss", "10.5.1")
