@@ -70,7 +70,7 @@ class Access:
         return self.permits(need, name) and not self.permits(need._replace(author=name), name)
 
     def scopes(self) -> Iterator[tuple[str, Mapping[str, str]]]:
-        """Sample namespaces and job tags that the grants distinguish; `*` is any other namespace."""
+        """Sample namespaces and job tags that the grants distinguish; `*` stands for others."""
         grants = (*self._grants, *(self._within._grants if self._within else ()))
         pairs = {split_tag(tag) for grant in grants for tag in grant.tags}
         single = [{key: value or ""} for key, value in pairs]
