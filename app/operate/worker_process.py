@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
+import subprocess
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Final, Generic, TypeVar
@@ -39,48 +40,68 @@ class WorkerProcess(Generic[Answer]):
         nice: how far it stands back behind the node.
     """
 
-    _process: asyncio.subprocess.Process
+    _process: subprocess.Popen[bytes]
+    _stdin: asyncio.WriteTransport
+    _stdout: asyncio.StreamReader
 
     def __init__(self, task: str, answer: type[Answer], folder: Path, *, nice: int = 19):
         self._answer = answer
         self._command = program("app.operate.worker_main", task, str(folder), str(nice))
+        self._cleanup = contextlib.AsyncExitStack()
 
     async def __aenter__(self) -> WorkerProcess[Answer]:
-        self._process = await asyncio.create_subprocess_exec(
-            *self._command,
-            stdin=asyncio.subprocess.PIPE,
-            stdout=asyncio.subprocess.PIPE,
-            limit=LINE_BYTES_MAX,
+        # An asyncio subprocess is cleaned up only while its event loop keeps running. If it is
+        # cancelled while it starts or exits, and the loop then ends, it leaks or hangs the loop.
+        loop = asyncio.get_running_loop()
+        self._process = process = subprocess.Popen(  # noqa: ASYNC220  # asyncio blocks here too
+            self._command,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            bufsize=0,
             env={**os.environ, **ONE_CORE},
         )
+        self._stdout = asyncio.StreamReader(LINE_BYTES_MAX)
+        protocol = asyncio.StreamReaderProtocol(self._stdout)
+        async with contextlib.AsyncExitStack() as cleanup:
+            cleanup.push_async_callback(self._kill_and_reap)
+            reading, _ = await loop.connect_read_pipe(lambda: protocol, process.stdout)
+            cleanup.callback(reading.close)
+            self._stdin, _ = await loop.connect_write_pipe(asyncio.Protocol, process.stdin)
+            cleanup.callback(self._close_stdin)
+            self._cleanup = cleanup.pop_all()
         return self
 
     async def __aexit__(self, *_: object) -> None:
+        await self._cleanup.aclose()
+
+    def _close_stdin(self) -> None:
+        if not self._stdin.is_closing():
+            self._stdin.abort()  # `close` would wait to send what is buffered
+
+    async def _kill_and_reap(self) -> None:
+        """Kill the process, and wait for it in a thread that a cancellation does not stop."""
         self.kill()
-        await self._process.wait()
+        loop = asyncio.get_running_loop()
+        # `Popen.__exit__` closes the pipes and waits.
+        await asyncio.shield(loop.run_in_executor(None, self._process.__exit__, None, None, None))
 
     def kill(self) -> None:
-        """End it, whatever it does; from any thread."""
-        with contextlib.suppress(ProcessLookupError):
-            self._process.kill()
+        """Kill the process. Safe to call from any thread, and after the process has exited."""
+        self._process.kill()
 
     async def ask(self, asked: object) -> AsyncIterator[list[Answer]]:
-        """The answers, as many at once as an entry of the log should hold.
+        """Send a request, and yield the answers in batches that each fit into one log entry.
 
         Raises:
-            InvalidDocument: what is asked is refused.
-            WorkerFailed: the process broke.
+            InvalidDocument: the task rejected the request.
+            WorkerFailed: the process exited before it had answered.
         """
-        stdin, stdout = self._process.stdin, self._process.stdout
-        assert stdin is not None
-        assert stdout is not None
-        # Not on the loop, which may be the scheduler's: with many jobs their fires would be late.
-        stdin.write(await asyncio.to_thread(msgspec.json.encode, asked) + b"\n")
-        with contextlib.suppress(ConnectionError):  # it has ended, and below says why
-            await stdin.drain()
+        # Encoding many jobs on the event loop, which may be the scheduler's, would delay fires.
+        request = await asyncio.to_thread(msgspec.json.encode, asked)
+        self._stdin.write(request + b"\n")  # if the process has exited, its output says why
         answers: list[Answer] = []
         size = 0
-        while (line := await stdout.readline()).startswith(b"{"):
+        while (line := await self._stdout.readline()).startswith(b"{"):
             if answers and size + len(line) > BATCH_BYTES_MAX:
                 yield answers
                 answers, size = [], 0

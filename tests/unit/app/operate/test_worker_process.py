@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import msgspec
+import psutil
 import pytest
 
 from app.operate.worker_process import BATCH_BYTES_MAX, WorkerFailed, WorkerProcess
@@ -67,6 +68,25 @@ async def test_a_process_that_breaks_leaves_its_last_words(tmp_path: Path) -> No
             await answers(worker, "one", "break")
         with pytest.raises(WorkerFailed):
             await answers(worker, "one")
+
+
+@pytest.mark.parametrize("iterations", range(1, 9))
+def test_a_loop_that_ends_at_any_point_leaves_no_process(tmp_path: Path, iterations: int) -> None:
+    """`asyncio.run` cancels the task while the process starts or exits, then closes the loop."""
+
+    async def start_and_stop() -> None:
+        async with WorkerProcess(f"{THIS}:echo", Said, tmp_path):
+            pass
+
+    async def main() -> asyncio.Task[None]:
+        task = asyncio.create_task(start_and_stop())
+        for _ in range(iterations):
+            await asyncio.sleep(0)
+        return task
+
+    before = set(psutil.Process().children())
+    asyncio.run(main())
+    assert set(psutil.Process().children()) <= before
 
 
 def test_a_busy_process_ends_with_a_node_that_is_killed(tmp_path: Path) -> None:
