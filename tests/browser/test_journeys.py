@@ -189,7 +189,6 @@ def test_a_load_starts_as_a_file_appears_and_waits_for_a_person(
     idle(page)
     page.get_by_role("link", name="Start it by files or events").click()
     page.wait_for_url("**/resources?**")
-    page.reload()  # on a busy machine, leaving the workflow editor can leave the page empty
     idle(page)
     expect(page.get_by_label("YAML")).to_contain_text("job: file-load")
     fill(page, "Name ∗", "new-files")

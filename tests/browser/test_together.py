@@ -9,6 +9,7 @@ from playwright.sync_api import Browser, Page, expect
 
 from tests.browser.conftest import opened
 from tests.kit.cluster import Node, wait_for
+from tests.kit.console import idle
 
 pytestmark = pytest.mark.browser
 FLOW = {
@@ -79,3 +80,17 @@ def test_the_canvas_of_one_and_the_text_of_another(
         expect(page.locator(".cm-content")).to_contain_text("http: ")
         expect(page.locator(".cm-content")).to_contain_text("# of the night")
         expect(page.locator(".react-flow__node")).to_have_count(2)
+
+
+def test_a_message_from_the_editor_that_was_left_does_not_blank_the_next_page(
+    node: Node, console: str, page: Page
+) -> None:
+    flow = node.request("POST", "/api/v1/workflows", json=FLOW | {"name": "left"})
+    page.goto(f"{console}/workflow?id={flow['id']}")
+    add_step = page.get_by_role("button", name="Add step").element_handle()
+    idle(page)
+    link = page.get_by_role("link", name="Start it by files or events")
+    link.evaluate("(link, addStep) => { link.click(); addStep.click() }", add_step)
+    page.wait_for_url("**/resources?**draft=*")
+    idle(page)
+    expect(page.get_by_label("YAML")).to_contain_text("job: left")
