@@ -289,7 +289,9 @@ class Door:
         self.services.capture_sender.stop()
         self.studio.store.stop()
         self.desk.stop()
+        self.plugins.stop()
         self.vaults.close()
+        self.reporter.close()
         self.sandbox.stop()
         self.history.stop()
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import json
 import threading
-from collections.abc import AsyncIterator
 from typing import Any
 
 import httpx
@@ -33,7 +32,7 @@ JOB = {
 
 
 @pytest.fixture
-async def made(pair: tuple[Door, httpx.AsyncClient]) -> AsyncIterator[Any]:
+def made(pair: tuple[Door, httpx.AsyncClient]) -> Any:
     """Gives a plugin that always answers the same, and its name."""
     door, client = pair
 
@@ -52,8 +51,7 @@ async def made(pair: tuple[Door, httpx.AsyncClient]) -> AsyncIterator[Any]:
         assert kept.status_code == 201, kept.text
         return name
 
-    yield make
-    door.plugins.stop()
+    return make
 
 
 async def begun(door: Door, client: httpx.AsyncClient) -> Request:

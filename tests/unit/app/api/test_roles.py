@@ -170,5 +170,4 @@ async def test_a_role_gets_the_administrators_status_or_a_refusal(
             # Reads come first, while there is little data.
             routes = sorted(ROUTES, key=lambda route: "GET" not in route.methods)
             mismatches = [line for route in routes for line in await api.mismatches(route)]
-        door.plugins.stop()
     assert not mismatches, "\n".join(mismatches)
