@@ -9,6 +9,12 @@ from tests.kit import programs
 EXTERNAL = frozenset({"browser", "external"})
 EXTENDED = EXTERNAL | {"slow"}
 """A test with one of these markers is in the extended suite. All others are in the quick suite."""
+WAITING = ("tests/cluster/", "tests/contract/", "tests/integration/")
+"""These tests spend much of their time waiting for fire times, elections and servers."""
+WAITING_DONE_AT = 0.7
+"""After this share of the others, only unit tests remain, so that the workers finish together."""
+CHANGES_NETWORK = "test_torture.py"
+"""Adds network interfaces, which makes Chromium abort its requests. It runs after the browsers."""
 
 
 def pytest_addoption(parser):
@@ -33,6 +39,23 @@ def pytest_collection_modifyitems(config, items):
         suites["extended" if _has_marker(item, EXTENDED) else "quick"].append(item)
     items[:] = suites.pop(suite)
     config.hook.pytest_deselected(items=suites.popitem()[1])
+    if suite == "extended":
+        _interleave(items)
+
+
+def _interleave(items):
+    """Alternate modules that wait with modules that compute, keeping the order within each kind.
+
+    In alphabetical order, all workers first compete for the CPU with their browsers, and later
+    leave it idle while they all wait for their clusters.
+    """
+    modules = {item.path: item.nodeid.startswith(WAITING) for item in items}
+    positions = {}
+    for waits, end in ((False, 1.0), (True, WAITING_DONE_AT)):
+        paths = [path for path in modules if modules[path] == waits]
+        paths.sort(key=lambda path: path.name == CHANGES_NETWORK)
+        positions |= {path: (end * index / len(paths), waits) for index, path in enumerate(paths)}
+    items.sort(key=lambda item: positions[item.path])
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -1,4 +1,4 @@
-"""Real crontabs move over: each line is reported, and each fire is seen behind every door."""
+"""Importing past runs and crontabs, through the console and through `chronosctl`."""
 
 from __future__ import annotations
 
@@ -12,13 +12,91 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import idle
+from tests.browser.test_console import barriers, fill, idle
 from tests.kit.cluster import ROOT, Node, Target, target, wait_for
 
 pytestmark = pytest.mark.browser
 
+CSV = """dag_id,logical_date,start_date,end_date,state,operator
+etl,2026-01-31T09:00:00Z,2026-01-31T09:00:02Z,2026-01-31T09:00:30Z,success,bash
+etl,2026-01-31T10:00:00Z,2026-01-31T10:00:02Z,tomorrow,success,bash
+etl,2026-01-31T11:00:00Z,2026-01-31T11:00:02Z,2026-01-31T11:00:40Z,failed,bash
+"""
+CRONTAB = "0 2 * * * /srv/backup.sh\n*/5 * * * * /srv/poll.sh\n"
+CHANGED = "0 3 * * * /srv/backup.sh\n*/7 * * * * /srv/poll.sh\n"
 DATA = ROOT / "tests" / "data"
 DUE_SOON = "* * * * * root /usr/local/bin/due-soon --all\n*/1 * * * * www-data /bin/also-due\n"
+
+
+def test_a_file_is_tried_and_then_taken_in_once(
+    node: Node, console: str, page: Page, tmp_path: Path
+) -> None:
+    file = tmp_path / "old-runs.csv"
+    file.write_text(CSV)
+    page.goto(f"{console}/import_history")
+    idle(page)
+    page.locator("input[type=file]").set_input_files(str(file))
+    dry = page.get_by_role("button", name="Dry run")
+    expect(dry).to_be_visible()
+    idle(page)
+    expect(page.get_by_label("Label", exact=True)).to_have_value("old-runs")
+    dry.click()
+    expect(page.get_by_text("Dry run: nothing was written")).to_be_visible()
+    page.get_by_role("button", name="Import", exact=True).click()
+    expect(page.get_by_role("link", name="Executions").last).to_be_visible()
+    idle(page)
+    assert not barriers(page)
+
+    def arrived() -> bool:
+        rows = node.request("GET", "/api/v1/executions?limit=1000")["executions"]
+        return [row["status"] for row in rows if row["node_id"] == "import:old-runs"] == [
+            "failed",
+            "success",
+        ]
+
+    wait_for(arrived, what="both good rows are there")
+    page.get_by_role("button", name="Import", exact=True).click()
+    already = page.get_by_test_id("stMetric").filter(has_text="There already")
+    expect(already).to_contain_text("2")
+    wait_for(arrived, what="and still only once")
+
+
+def test_a_crontab_is_imported_and_again_when_both_sides_changed_it(
+    node: Node, console: str, page: Page
+) -> None:
+    def job(name: str) -> str:
+        found = node.request("GET", f"/api/v1/jobs/moved/{name}")
+        return str(found["schedule"])
+
+    def paste(text: str) -> None:
+        page.goto(f"{console}/import_jobs?import_system=cron")
+        idle(page)
+        page.get_by_text("the node", exact=True).click()
+        idle(page)
+        fill(page, "Namespace", "moved")
+        page.get_by_label("Or paste it").fill(text)
+        page.keyboard.press("Control+Enter")
+
+    paste(CRONTAB)
+    create = page.get_by_role("button", name="Create 2 jobs")
+    expect(create).to_be_visible()
+    assert node.request("GET", "/api/v1/jobs?namespace=moved")["total"] == 0
+    create.click()  # the jobs are shown once they are written
+    page.wait_for_url("**/jobs?*")
+    assert job("backup.sh-1") == "0 2 * * *"
+
+    edited = node.request("GET", "/api/v1/jobs/moved/poll.sh-2") | {"schedule": "*/10 * * * *"}
+    node.request("PUT", "/api/v1/jobs/moved/poll.sh-2", json=edited)
+    paste(CHANGED)
+    expect(page.get_by_text("1 conflict: what was changed here stays")).to_be_visible()
+    cells = page.locator("[data-testid=stDataFrame] td")
+    for value in ("*/10 * * * *", "*/7 * * * *"):
+        expect(cells.filter(has_text=value).first).to_have_count(1)
+    idle(page)
+    assert not barriers(page)
+    page.get_by_role("button", name="Update 2 jobs").click()
+    page.wait_for_url("**/jobs?*")
+    assert [job("backup.sh-1"), job("poll.sh-2")] == ["0 3 * * *", "*/10 * * * *"]
 
 
 def chronosctl(node: Node, *arguments: str) -> tuple[int, list[dict[str, Any]], str]:
