@@ -31,6 +31,8 @@ KEYS: Final = "secrets.key"
 """Opens the secrets of the log, and so is in no backup of it."""
 ADMIN_PASSWORD: Final = "admin-password"  # noqa: S105  # the name of a file
 """Has what the first administrator logs in with, and so is in no backup either."""
+AUDIT_ALARM: Final = "audit-alarm"
+"""Holds an alarm about the audit log until the cluster has recorded it."""
 STAGING: Final = ".restoring"
 """The folder in which a restore builds the new files."""
 REPLACED: Final = ".replaced"
@@ -49,6 +51,7 @@ OWN: Final = (
     "file-triggers",
     "retention.json",
     "captures",
+    AUDIT_ALARM,
     "*.log",
     KEYS,
     ADMIN_PASSWORD,

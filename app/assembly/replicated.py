@@ -16,6 +16,8 @@ from app.operate.hand_over import HandOver
 from app.operate.leader_calls import LeaderCalls
 from app.peers import Peers
 from app.room_settings import peer_tokens, raft_config, retention
+from app.together.erasure import DraftEraser
+from app.together.rooms import FOLDER
 from engine.core.wrong_clock import WrongClock
 from engine.history.audit_tree import AuditTree
 from engine.history.queries import Queries
@@ -117,7 +119,9 @@ class Replicated:
             keyring=self.keyring,
             epoch=epoch,
             level=self.level,
+            node_count=len(self.members),
         )
+        self.audit_keeper.on_look = DraftEraser(cluster.data_dir / FOLDER, view).look
 
     def level(self) -> int:
         """The level of the log that every member reads."""

@@ -114,18 +114,23 @@ class Attempts:
             await self.flush()
 
     async def flush(self, *, whole: bool = False) -> None:
-        """Note what is due; all that was counted where it is the last time."""
+        """Record what is due, or with `whole` all that was counted. Calls may overlap."""
         if self._level() < NoteAttempts.LEVEL:
             return
-        self._waiting += self._due(whole=whole)
-        with contextlib.suppress(ChronosError):  # there is no leader: later
-            while self._waiting:
-                batch = tuple(self._waiting[:BATCH_MAX])
-                command = NoteAttempts(attempts=batch)
-                _, rejected = await propose_batch(self._store, command, actor=self._node)
-                for _, error in rejected:
-                    report_item_failure("audit record", "denied request", error)
-                del self._waiting[:BATCH_MAX]
+        due = self._due(whole=whole)
+        with self._lock:
+            waiting, self._waiting = self._waiting + due, []
+        try:
+            with contextlib.suppress(ChronosError):  # there is no leader: later
+                while waiting:
+                    command = NoteAttempts(attempts=tuple(waiting[:BATCH_MAX]))
+                    _, rejected = await propose_batch(self._store, command, actor=self._node)
+                    for _, error in rejected:
+                        report_item_failure("audit record", "denied request", error)
+                    del waiting[:BATCH_MAX]
+        finally:
+            with self._lock:
+                self._waiting[:0] = waiting
 
     def _due(self, *, whole: bool) -> list[Attempt]:
         now, found = self._clock.now_us(), []

@@ -20,7 +20,6 @@ import orjson
 from engine.core.errors import ChronosError, NotReady, Problem
 from engine.core.ids import JobId
 from engine.guard.caller import OF_KEYS
-from engine.history.erasure import keys_of, tells_of
 from engine.history.readable import Readable
 from engine.history.retention import Held
 from engine.history.sqlfiles import sql
@@ -257,9 +256,11 @@ class _Resolver:
 
     def relies_on(self, hold: Resource, names: Collection[str]) -> bool:
         """Whether a hold needs audit records that erasing these names would change."""
+        from engine.history.erasure import is_about  # rarely used
+
         actors = [actor for person in hold.body["people"] for actor in self._actors(person)]
         return any(name in actors for name in names) or any(
-            tells_of(name, target, orjson.loads(detail), orjson.loads(changes))
+            is_about(name, target, orjson.loads(detail), orjson.loads(changes))
             for name in names
             for target, detail, changes in self._rows(
                 "hold_records", actors=actors, name=orjson.dumps(name).decode()[1:-1]
@@ -275,6 +276,8 @@ class _Resolver:
 
     def _actors(self, person: str) -> list[str]:
         """A person and every key that they own or once owned."""
+        from engine.history.erasure import keys_of  # rarely used
+
         owned = (key.name for key in self._view.resources("key") if key.body.get("owner") == person)
         return [person, *(OF_KEYS + key for key in {*owned, *keys_of(self._history, person)})]
 

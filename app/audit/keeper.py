@@ -1,46 +1,58 @@
-"""Keeps the proof of the audit: every node compares itself with what was signed; the leader signs.
+"""Checks this node's audit log, reports the result to the cluster, and signs as the leader.
 
-A head is in the log, and so on every node: whoever changes records on one of them is contradicted
-by all others.
+Signed heads and alarms are in the replicated state, so they outlive restarts, leader changes and
+any edit of a node's history file.
 """
 
 from __future__ import annotations
 
 import asyncio
+import os
+import threading
 from collections.abc import Callable, Iterator
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import duckdb
 import structlog
 from msgspec import structs
 
-from app.audit.status import AuditStatus
+from app.audit.status import AuditStatus, cluster_status
+from app.datadir import AUDIT_ALARM
 from app.keyring import Keyring
 from engine.core.clock import Clock, rfc3339
 from engine.core.errors import ChronosError
-from engine.core.ids import Instant
 from engine.history.audit_tree import AuditTree, Grown
 from engine.history.store import History
 from engine.proof.head import AuditHead
 from engine.raft.store import Store
-from engine.state.messages.audit import SignAudit
+from engine.state.messages import Accepted
+from engine.state.messages.audit import CONTRADICTION, AuditCheck, ReportAuditCheck, SignAudit
+from engine.state.messages.cluster import Barrier
+
+if TYPE_CHECKING:
+    from engine.history.audit_scan import Scan
 
 log = structlog.get_logger(__name__)
 
 PACE_S: Final = 10.0
 SIGNED_US: Final = 300_000_000
-"""A head follows the one before after so long at the soonest."""
+"""The shortest time between two signatures."""
+CATCH_UP_S: Final = 5.0
 
 
 class AuditKeeper:
     """See the module.
 
+    Attributes:
+        on_look: called in a thread before each periodic check.
+
     Args:
         node: this node's id.
-        tree: over the records of `history`.
-        keyring: has the key of the cluster.
-        epoch: under which this node leads; 0 where it does not.
-        level: what all members understand.
+        tree: the hash tree over the records of `history`.
+        keyring: has the cluster's signing key.
+        epoch: returns the epoch of this node's leadership, or 0 on a follower.
+        level: returns the log level that all members understand.
+        node_count: the number of members.
     """
 
     def __init__(
@@ -54,7 +66,9 @@ class AuditKeeper:
         keyring: Keyring,
         epoch: Callable[[], int],
         level: Callable[[], int],
+        node_count: int = 1,
     ):
+        self.on_look: Callable[[], None] = lambda: None
         self._node = node
         self._store = store
         self._clock = clock
@@ -63,73 +77,240 @@ class AuditKeeper:
         self._keyring = keyring
         self._epoch = epoch
         self._level = level
-        self._differs = ""
+        self._node_count = node_count
+        self._lock = threading.Lock()
+        self._scan: Scan | None = None
+        self._scanned: Scan | None = None
+        self._imports = 0
+        # An alarm waits in this file until the cluster has it: without a majority, or with nodes
+        # of the previous release, that may be long.
+        self._file = history.data_dir / AUDIT_ALARM
+        self._unreported = self._file.read_text(errors="replace") if self._file.exists() else ""
 
     def alarms(self) -> Iterator[str]:
-        """What is wrong with the audit of this node."""
-        yield from filter(None, (self._differs, self._tree.altered))
+        """The unresolved audit alarms of all nodes."""
+        alarms = {self._node: self._unreported}
+        alarms |= {
+            node: one.alarm for node, one in self._store.view.audit_checks().items() if one.alarm
+        }
+        for node, alarm in sorted(alarms.items()):
+            if alarm:
+                yield (
+                    f"the audit log of {node} was altered: {alarm}; run chronosctl audit verify "
+                    "on that node, and then chronosctl audit resolve"
+                )
 
-    def status(self) -> AuditStatus:
-        """Whether the audit log verifies. Blocks."""
+    def status(self, *, is_thorough: bool = False) -> AuditStatus:
+        """Whether the audit log of the whole cluster verifies. Blocks.
+
+        A long log is judged by the latest complete pass, unless `is_thorough` asks for a new one.
+        """
+        try:
+            inspected = self._inspect(is_thorough=is_thorough)
+        except duckdb.Error as error:
+            log.warning("the audit log could not be checked", error=str(error))
+            inspected = None
         view = self._store.view
-        head = view.audit_head
-        if head is None:
-            return AuditStatus(None, "nothing is signed yet")
-        if not self._history.wait_for(view.audit_signed, 2.0):
-            return AuditStatus(None, f"{self._node} is still catching up with the log")
-        if problem := difference(self._tree.now(), head) or self._tree.altered:
-            return AuditStatus(False, problem)
-        when = rfc3339(head.at_ms * 1000)
-        return AuditStatus(True, f"{head.size:,} records match the signature of {when}")
+        checks = {node: view.audit_checks().get(node) for node in self._others()}
+        checks[self._node] = inspected[0] if inspected else None
+        unproven = self._scanned.unproven if self._scanned else 0
+        now_ms = self._clock.now_us() // 1000
+        return cluster_status(
+            [*self.alarms()], checks, self._node_count, view.audit_head, now_ms, unproven
+        )
+
+    def can_continue_signing(self) -> bool:
+        """Whether some member may still have a log that extends the latest signature."""
+        checks = self._store.view.audit_checks()
+        return any(
+            node not in checks or CONTRADICTION not in checks[node].findings
+            for node in (self._node, *self._others())
+        )
 
     async def run(self) -> None:
-        """Look again and again, until cancelled."""
+        """Check and sign periodically, until cancelled."""
         while True:
             await asyncio.sleep(PACE_S)
             try:
+                await asyncio.to_thread(self.on_look)
                 await self.look()
             except (ChronosError, duckdb.Error) as error:
-                log.warning("the audit was not looked at", error=str(error))
+                log.warning("the audit log could not be checked", error=str(error))
 
     async def look(self) -> None:
-        """Compare this node's records with the latest head, and sign those that are new."""
-        view = self._store.view
-        head, signed = view.audit_head, view.audit_signed
-        grown = await asyncio.to_thread(self._tree.now)
-        if head is not None and self._history.watermark >= signed:
-            self._differs = difference(grown, head)
-        await asyncio.to_thread(self._tree.check_some)
-        if self._epoch() and self._level() >= SignAudit.LEVEL and self._is_due(grown, head):
+        """Check the log and report the result. The leader then signs new records."""
+        if (imports := self._history.imports) != self._imports:
+            # A peer's rows may show an erasure that this node's log has not reached yet.
+            await self._store.propose(Barrier(), actor=self._node)
+            self._imports, self._scan = imports, None
+        inspected = await asyncio.to_thread(self._inspect)
+        if inspected is None:
+            return
+        check, grown = inspected
+        if self._level() >= ReportAuditCheck.LEVEL:
+            await self._report(check, grown)
+        may_sign = CONTRADICTION not in check.findings and not self._has_new_findings(check)
+        if may_sign and self._epoch() and self._level() >= SignAudit.LEVEL and self._is_due(grown):
             await self._sign(grown)
 
-    def _is_due(self, grown: Grown, head: AuditHead | None) -> bool:
-        if head is None:
-            return grown.size > 0
-        # The record of a head itself is nothing to sign.
-        is_new = grown.size > head.size + 1
-        return is_new and not 0 <= self._now_ms() - head.at_ms < SIGNED_US // 1000
+    # ---- checking ----------------------------------------------------------------------------
+
+    def _inspect(self, *, is_thorough: bool = False) -> tuple[AuditCheck, Grown] | None:
+        """Check the next part of the log. None until this node has caught up and made one pass."""
+        view, history = self._store.view, self._history
+        with self._lock:
+            head, reports = view.audit_head, view.audit_checks()
+            applied = view.applied_index
+            if not history.wait_for(applied, CATCH_UP_S) or history.watermark > view.applied_index:
+                return None
+            grown = self._tree.now()
+            if not grown.size and head is None:
+                return AuditCheck(node=self._node, alarm=self._unreported), grown
+            scan = self._advance(grown, is_thorough=is_thorough)
+            if scan is None:
+                return None
+            problems = list(scan.named)
+            if scan.count > len(problems):
+                problems.append(f"{scan.count - len(problems):,} more faults")
+            findings = [scan.digest] if scan.count else []
+            if contradiction := _contradiction(grown, head):
+                problems.append(contradiction)
+                findings.append(CONTRADICTION)
+            elif outvoted := self._outvoted(grown, reports):
+                problems.append(outvoted)
+                findings.append("outvoted")
+            check = AuditCheck(
+                node=self._node,
+                size=grown.size,
+                root=_root(grown, grown.size),
+                problem=", ".join([*problems, *scan.restarts]),
+                findings=tuple(findings),
+            )
+            self._raise_alarm(check)
+            return structs.replace(check, alarm=self._unreported), grown
+
+    def _advance(self, grown: Grown, *, is_thorough: bool) -> Scan | None:
+        """Continue the current pass over the rows, and return the latest complete one."""
+        from engine.history.audit_scan import Scan  # an empty log needs none
+
+        scan = Scan(self._history) if is_thorough or self._scan is None else self._scan
+        self._scan = None  # a pass that raises starts over
+        is_complete = scan.step(grown)
+        while is_thorough and not is_complete:
+            is_complete = scan.step(grown)
+        if self._history.imports != self._imports:
+            return None
+        if is_complete:
+            self._scanned = scan
+        else:
+            self._scan = scan
+        return self._scanned
+
+    def _outvoted(self, grown: Grown, reports: dict[str, AuditCheck]) -> str:
+        """Why no majority can confirm this node's records; empty if one can."""
+        differing = [
+            node
+            for node in self._others()
+            if (one := reports.get(node))
+            and one.size <= grown.size
+            and _root(grown, one.size) != one.root
+        ]
+        if self._node_count - len(differing) > self._node_count // 2:
+            return ""
+        return f"its records differ from those of {', '.join(differing)}"
+
+    def _has_new_findings(self, check: AuditCheck) -> bool:
+        reported = self._store.view.audit_checks().get(self._node)
+        return not set(check.findings).issubset(reported.accepted if reported else ())
+
+    def _raise_alarm(self, check: AuditCheck) -> None:
+        reported = self._store.view.audit_checks().get(self._node)
+        is_open = reported and reported.alarm and reported.findings == check.findings
+        if self._unreported or is_open or not self._has_new_findings(check):
+            return
+        self._unreported = check.problem
+        log.error("the audit log was altered", problem=check.problem)
+        try:
+            with self._file.open("w") as file:
+                file.write(check.problem)
+                file.flush()
+                os.fsync(file.fileno())
+        except OSError as error:
+            log.warning("the audit alarm could not be saved locally", error=str(error))
+
+    async def _report(self, check: AuditCheck, grown: Grown) -> None:
+        """Tell the cluster the result, if it is news or a signature depends on it."""
+        view = self._store.view
+        known = view.audit_checks().get(self._node, AuditCheck(node=self._node))
+        signed = view.audit_head.size if view.audit_head else 0
+        is_news = (
+            check.alarm
+            or (check.problem, check.findings) != (known.problem, known.findings)
+            or await asyncio.to_thread(_root, grown, known.size) != known.root
+            or (known.size < check.size and (known.size < signed or self._is_due(grown)))
+        )
+        if not is_news:
+            return
+        result = await self._store.propose(ReportAuditCheck(check=check), actor=self._node)
+        if check.alarm and isinstance(result, Accepted):
+            self._file.unlink(missing_ok=True)
+            self._unreported = ""
+
+    # ---- signing -----------------------------------------------------------------------------
+
+    def _is_due(self, grown: Grown) -> bool:
+        head = self._store.view.audit_head
+        age_us = self._clock.now_us() - head.at_ms * 1000 if head else SIGNED_US
+        return _has_news(grown.size, head) and not 0 <= age_us < SIGNED_US
+
+    def _confirmed(self, grown: Grown) -> int:
+        """How many of this node's records a majority has. Older nodes cannot confirm any."""
+        if self._level() < ReportAuditCheck.LEVEL:
+            return grown.size
+        reports = self._store.view.audit_checks()
+        sizes = [grown.size] + [
+            one.size
+            for node in self._others()
+            if (one := reports.get(node)) and _root(grown, one.size) == one.root
+        ]
+        needed = self._node_count // 2
+        return sorted(sizes, reverse=True)[needed] if len(sizes) > needed else 0
 
     async def _sign(self, grown: Grown) -> None:
+        size = await asyncio.to_thread(self._confirmed, grown)
+        if not _has_news(size, self._store.view.audit_head):
+            return
         await self._keyring.ready()
-        root = (await asyncio.to_thread(grown.root, grown.size)).hex()
-        head = AuditHead(size=grown.size, root=root, at_ms=self._now_ms())
+        # Another leader may have signed since the check. After this point, the epoch is the guard.
+        epoch, latest = self._epoch(), self._store.view.audit_head
+        if await asyncio.to_thread(_contradiction, grown, latest):
+            return
+        root = await asyncio.to_thread(_root, grown, size)
+        head = AuditHead(size=size, root=root, at_ms=self._clock.now_us() // 1000)
         key, signature = self._keyring.sign(head.message)
         head = structs.replace(head, key=key.hex(), signature=signature.hex())
-        await self._store.propose(SignAudit(epoch=self._epoch(), head=head), actor=self._node)
+        await self._store.propose(SignAudit(epoch=epoch, head=head), actor=self._node)
 
-    def _now_ms(self) -> Instant:
-        return self._clock.now_us() // 1000
+    def _others(self) -> list[str]:
+        members = self._store.view.member_ids() if self._node_count > 1 else []
+        return [node for node in members if node != self._node]
 
 
-def difference(grown: Grown, head: AuditHead) -> str:
-    """How this node's records differ from those that were signed; empty where they do not."""
+def _has_news(size: int, head: AuditHead | None) -> bool:
+    """Whether there is more to sign than the record of the latest signature itself."""
+    return size > (head.size + 1 if head else 0)
+
+
+def _root(grown: Grown, size: int) -> str:
+    """The root over the first `size` records; empty if there are none, or not so many."""
+    return grown.root(size).hex() if 0 < size <= grown.size else ""
+
+
+def _contradiction(grown: Grown, head: AuditHead | None) -> str:
+    """How the tree contradicts a signed head; empty if it does not."""
+    if head is None or _root(grown, head.size) == head.root:
+        return ""
     when = rfc3339(head.at_ms * 1000)
     if grown.size < head.size:
-        missing = head.size - grown.size
-        return f"the audit of this node lacks {missing} of the records that were signed at {when}"
-    if grown.root(head.size).hex() != head.root:
-        return (
-            f"the audit of this node is not the one that was signed at {when}: "
-            "chronosctl audit verify shows which records differ"
-        )
-    return ""
+        return f"{head.size - grown.size} of the records that were signed at {when} are missing"
+    return f"its records are not those that were signed at {when}"

@@ -2,7 +2,15 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple, Protocol
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple, Protocol
+
+from engine.core.clock import rfc3339
+from engine.proof.head import AuditHead
+from engine.state.messages.audit import AuditCheck
+
+GRACE_MS: Final = 60_000
+"""How long a node may take to compare its log with a new signature."""
 
 
 class AuditStatus(NamedTuple):
@@ -24,3 +32,44 @@ class _Services(Protocol):
 def audit_status(services: _Services) -> AuditStatus:
     """Check this node's log and combine the result with those of the others. Blocks."""
     return services.audit_keeper.status()
+
+
+def cluster_status(
+    alarms: Sequence[str],
+    checks: Mapping[str, AuditCheck | None],
+    node_count: int,
+    head: AuditHead | None,
+    now_ms: int,
+    unproven: int,
+) -> AuditStatus:
+    """Decide the status.
+
+    Args:
+        alarms: the unresolved alarms of all nodes.
+        checks: the latest check of each known member; None if it has made none.
+        node_count: the number of members.
+        head: the latest signed head.
+        now_ms: the current time.
+        unproven: how many blanked records an erasure of an earlier release does not list.
+    """
+    if alarms:
+        return AuditStatus(False, "; ".join(alarms))
+    done = {node: check for node, check in sorted(checks.items()) if check}
+    if problems := [f"on {node}, {one.problem}" for node, one in done.items() if one.problem]:
+        return AuditStatus(False, f"the audit log does not verify: {'; '.join(problems)}")
+    if head is None:
+        return AuditStatus(None, "nothing is signed yet")
+    when = rfc3339(head.at_ms * 1000)
+    current = [node for node, check in done.items() if check.size >= head.size]
+    waited_for = done if now_ms - head.at_ms < GRACE_MS and current else current
+    if len(waited_for) < node_count:
+        late = ", ".join(sorted(checks.keys() - set(waited_for))) or "a member"
+        return AuditStatus(
+            None,
+            f"{late} has not compared its audit log with the signature of {when}: it may be down, "
+            "catching up, still checking, or waiting for all nodes to be upgraded",
+        )
+    reason = f"{head.size:,} records match the signature of {when} on {', '.join(current)}"
+    if unproven:
+        reason += f"; an earlier release erased {unproven:,} of them without listing them"
+    return AuditStatus(True, reason)

@@ -26,6 +26,17 @@ class AuditCalls(Transport):
         """How many records the node has, and what was signed last."""
         return self._get("/api/v1/audit/head")
 
+    def audit_status(self, *, thorough: bool = False) -> Json:
+        """Whether the audit log verifies on all nodes: `{verified, reason, alarms}`."""
+        return self._get("/api/v1/audit/status", {"thorough": "true" if thorough else None})
+
+    def resolve_audit_alarm(
+        self, reason: str, *, restart_signing: bool = False, idempotency_key: str | None = None
+    ) -> Json:
+        """Close the audit alarms, and return the status as `audit_status` does."""
+        body = {"reason": reason, "restart_signing": restart_signing}
+        return self._write("POST", "/api/v1/audit/resolve", body, key=idempotency_key)
+
     def audit_lines(self, form: str, **filters: Any) -> Iterator[bytes]:
         """An export line by line, the oldest record first; `form` is jsonl, csv, ocsf or proof."""
         given = {name: value for name, value in filters.items() if value not in (None, "")}

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 import shutil
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
@@ -119,6 +119,19 @@ class Depot:
                     if history.held().entries != held.entries:
                         return  # a hold changed meanwhile; the next look starts again
                     self._put(folder, thinned)
+
+    def erase(self, names: Mapping[str, str]) -> None:
+        """Rewrite the days that mention erased people, whose names are given by pseudonym."""
+        if not names or not self._leads():
+            return
+        from engine.history.cold_erasure import erase_day, erasers_of  # rare
+
+        erasers = erasers_of(self._history, names)
+        for day in [*self._history.elsewhere.days().values()]:
+            pending = [(index, eraser) for index, eraser in erasers if index > day.erased]
+            if day.depot == self._name and pending and self._leads() and not self._ended.is_set():
+                with self._going() as folder:
+                    self._put(folder, erase_day(self._history, day, pending, folder))
 
     def tidy(self) -> None:
         """Delete what no list names, an hour after it was first seen: somebody may read it yet."""

@@ -124,6 +124,7 @@ class Depots:
         if spec.enabled:
             now = self._clock.now_us()
             await asyncio.to_thread(depot.move, now - now % DAY_US - parse_duration(spec.after))
+            await asyncio.to_thread(depot.erase, self._view.erased())
             await asyncio.to_thread(depot.thin)
             await asyncio.to_thread(depot.tidy)
 

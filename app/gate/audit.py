@@ -1,22 +1,44 @@
-"""The audit: whom it forgets."""
+"""Erases people from the audit log, and resolves its alarms."""
 
 from __future__ import annotations
 
 from app.gate.proposer import Proposer
-from engine.state.messages.audit import ErasePerson
+from engine.state.messages.audit import ErasePerson, ResolveAuditAlarm
 
 
 class Audit:
-    """What people write of the audit."""
+    """The commands that concern the audit log."""
 
     def __init__(self, proposer: Proposer):
         self._proposer = proposer
 
-    async def erase(self, name: str, *, actor: str, request_id: str) -> str:
-        """Forget a person's name and addresses; what stands in their place from now on.
+    async def erase(
+        self,
+        name: str,
+        people: tuple[str, ...] = (),
+        records: tuple[str, ...] = (),
+        *,
+        actor: str,
+        request_id: str,
+    ) -> str:
+        """Erase a person's name and addresses, and return the pseudonym; see `ErasePerson`.
 
         Raises:
-            Refused: something still names them, or a legal hold keeps what they did.
+            Refused: something still grants them access, or a legal hold names them.
         """
-        person: str = await self._proposer.propose(ErasePerson(name=name), actor, request_id)
+        command = ErasePerson(name=name, people=people, records=records)
+        if not self._proposer.is_supported(command):
+            command = ErasePerson(name=name)
+        person: str = await self._proposer.propose(command, actor, request_id)
         return person
+
+    async def resolve(
+        self, reason: str, *, restart_signing: bool, actor: str, request_id: str
+    ) -> None:
+        """Close all audit alarms.
+
+        Raises:
+            Refused: there are none, or some nodes are not upgraded yet.
+        """
+        command = ResolveAuditAlarm(reason=reason, restart_signing=restart_signing)
+        await self._proposer.propose(command, actor, request_id)

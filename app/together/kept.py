@@ -37,7 +37,7 @@ class KeptEdits:
             data = self._path.read_bytes()
         except FileNotFoundError:
             return []
-        found, whole = _records(data)
+        found, whole = read_records(data)
         if whole < len(data):
             os.truncate(self._path, whole)
         edits = found[1:]
@@ -86,7 +86,7 @@ def _record(data: bytes) -> bytes:
     return _HEAD.pack(len(data), zlib.crc32(data)) + data
 
 
-def _records(data: bytes) -> tuple[list[bytes], int]:
+def read_records(data: bytes) -> tuple[list[bytes], int]:
     """The records, and where the last whole one ends."""
     found, at = [], 0
     while at + _HEAD.size <= len(data):

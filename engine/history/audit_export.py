@@ -1,46 +1,63 @@
-"""The audit as lines that prove themselves: see `engine/proof/check.py`, which reads them."""
+"""Writes the audit log as a proof, which `engine/proof/check.py` reads."""
 
 from __future__ import annotations
 
+import contextlib
 from base64 import b64encode
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 import duckdb
-import orjson
+import msgspec
 
-from engine.history.audit_leaves import RECORD
+from engine.history.audit_leaves import HASHED, RECORD
 from engine.history.audit_tree import BLOCKS_AT_ONCE, AuditTree, Grown, Place
 from engine.history.readable import Readable
-from engine.proof.check import BLOCK, FORMAT
-from engine.proof.record import SIGNING
+from engine.proof.check import FORMAT
+from engine.proof.head import AuditHead
+from engine.proof.record import BLOCK, RESOLUTION, RESTARTED, SIGNING
 
 RECENT_DAYS: Final = 30
-"""Of heads that are older, the last of each day is enough."""
+"""Of older heads, the last of each day is enough."""
 _HEADS: Final = f"""
 SELECT detail::VARCHAR FROM audit
-WHERE action = '{SIGNING}' AND json_extract(detail, '$.size')::BIGINT >= $after
+WHERE action = '{SIGNING}' AND detail IS NOT NULL AND raft_index > (
+    SELECT coalesce(max(raft_index), 0) FROM audit
+    WHERE action = '{RESOLUTION}' AND contains(detail::VARCHAR, '{RESTARTED}')
+)
 QUALIFY recorded_at > (SELECT max(recorded_at) FROM audit) - to_days({RECENT_DAYS})
     OR row_number() OVER (PARTITION BY recorded_at::DATE ORDER BY raft_index DESC) = 1
 ORDER BY raft_index
 """  # noqa: S608  # our own text
+_STRAYS: Final = "SELECT count(*) FROM audit WHERE (raft_index > 0 AND raft_pos >= 0) IS NOT true"
 
 
 def proof_lines(
-    history: Readable, tree: AuditTree, after: int, is_shown: Callable[[str], bool]
+    history: Readable,
+    tree: AuditTree,
+    after: int,
+    is_shown: Callable[[str], bool],
+    latest: AuditHead | None = None,
 ) -> Iterator[bytes]:
-    """The lines of an export of all records behind the first `after`, a full number of blocks.
+    """The lines of an export.
 
     Args:
         history: has all records.
-        tree: over them.
-        after: what whoever asks has checked before.
-        is_shown: whether they may see the records of a namespace; of others they get the hashes.
+        tree: the hash tree over them.
+        after: how many records to leave out; a multiple of `BLOCK`.
+        is_shown: whether the caller may see a namespace's records; otherwise they get the hashes.
+        latest: the head in the replicated state, which counts even if its record was removed.
     """
+    heads = [latest] if latest else []
     with history.cursor() as db:
-        heads = [orjson.loads(text) for (text,) in db.execute(_HEADS, {"after": after}).fetchall()]
+        for (text,) in db.execute(_HEADS).fetchall():
+            with contextlib.suppress(msgspec.DecodeError):  # its record is reported as changed
+                heads.append(msgspec.json.decode(text, type=AuditHead))
+        strays = count_strays(db)
+    heads = [head for head in dict.fromkeys(heads) if head.size >= after]
     grown = tree.now()
-    yield orjson.dumps({"format": FORMAT, "after": after, "heads": heads}) + b"\n"
+    preface = {"format": FORMAT, "after": after, "heads": heads, "strays": strays}
+    yield msgspec.json.encode(preface) + b"\n"
     for first in range(after // BLOCK, grown.blocks, BLOCKS_AT_ONCE):
         last = min(first + BLOCKS_AT_ONCE, grown.blocks)
         with history.cursor() as db:
@@ -51,10 +68,16 @@ def proof_lines(
             while at < len(rows) and rows[at][:2] <= end:
                 at += 1
             yield _line(block * BLOCK, grown.hashes_of(block), rows[begun:at], is_shown)
-    if grown.tail:
-        with history.cursor() as db:
-            rows = _rows(db, grown.end_of(grown.blocks - 1), None)[: len(grown.tail)]
-        yield _line(grown.blocks * BLOCK, b"".join(grown.tail), rows, is_shown)
+    # Read to the very end, so that an erasure during the export is in it.
+    with history.cursor() as db:
+        rows = select_rows(db, f"namespace, {RECORD}, leaf", grown.end_of(grown.blocks - 1), None)
+    if hashes := [*grown.tail, *(row[4] for row in rows if row[:2] > grown.last)]:
+        yield _line(grown.blocks * BLOCK, b"".join(hashes), rows, is_shown)
+
+
+def count_strays(db: duckdb.DuckDBPyConnection) -> int:
+    """The number of rows without a valid position in the log."""
+    return int(db.execute(_STRAYS).fetchall()[0][0])
 
 
 def number_of(history: Readable, grown: Grown, place: Place) -> int | None:
@@ -70,18 +93,24 @@ def number_of(history: Readable, grown: Grown, place: Place) -> int | None:
     return number if number < grown.size else None
 
 
-def _rows(db: duckdb.DuckDBPyConnection, before: Place, end: Place | None) -> list[Any]:
-    upto = "true"
+def select_rows(
+    db: duckdb.DuckDBPyConnection, columns: str, before: Place, end: Place | None
+) -> list[Any]:
+    """The position and `columns` of the records after `before` and up to `end`, in log order."""
+    upto = "raft_pos IS NOT NULL"
     if end is not None:
-        index, position = int(end.entry), int(end.position)
-        upto = f"raft_index <= {index} AND (raft_index < {index} OR raft_pos <= {position})"
+        upto += f" AND raft_index <= {int(end.entry)} AND NOT ({end.behind})"
     return db.execute(
-        f"SELECT raft_index, raft_pos, namespace, {RECORD} FROM audit "  # noqa: S608  # our own text
+        f"SELECT raft_index, raft_pos, {columns} FROM ({HASHED}) "  # noqa: S608  # our own text
         f"WHERE {before.behind} AND {upto} ORDER BY raft_index, raft_pos"
     ).fetchall()
 
 
+def _rows(db: duckdb.DuckDBPyConnection, before: Place, end: Place) -> list[Any]:
+    return select_rows(db, f"namespace, {RECORD}", before, end)
+
+
 def _line(first: int, hashes: bytes, rows: list[Any], is_shown: Callable[[str], bool]) -> bytes:
-    records = ",".join(text if is_shown(place) else "null" for _, _, place, text in rows)
+    records = ",".join(row[3] if is_shown(row[2] or "") else "null" for row in rows)
     written = b64encode(hashes).decode()
     return f'{{"first":{first},"hashes":"{written}","records":[{records}]}}\n'.encode()

@@ -41,9 +41,13 @@ LEAF: Final = "unhex(sha256(concat(chr(0), {})))".format(
 """The hash of a record, where `who` and `what` are columns."""
 HASHED: Final = f"SELECT *, {LEAF} AS leaf FROM (SELECT *, {WHO} AS who, {WHAT} AS what FROM audit)"  # noqa: S608  # our own text
 """The table with the hash of each record."""
-RECORD: Final = (
-    f"json_array(raft_index, raft_pos, {LOGGED}, epoch_us(recorded_at), action, outcome, "
-    "namespace, times, person, who_salt, actor, ip_address, what_salt, target, detail::VARCHAR, "
-    "changes::VARCHAR)::VARCHAR"
+_NUMBERS: Final = ("raft_index", "raft_pos", LOGGED, "epoch_us(recorded_at)", "times")
+_FIELDS: Final = (
+    *_NUMBERS[:4],
+    *("action", "outcome", "namespace", "times", "person", "who_salt", "actor", "ip_address"),
+    *("what_salt", "target", *_TEXTS.values()),
 )
-"""A record as an export has it: an `AuditRecord` in JSON."""
+RECORD: Final = "json_array({})::VARCHAR".format(
+    ", ".join(f"coalesce({one}, {-1 if one in _NUMBERS else repr('NULL')})" for one in _FIELDS)
+)
+"""A row as an `AuditRecord` in JSON. A NULL, which Chronos never writes, reads as a change."""

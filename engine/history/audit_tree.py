@@ -1,8 +1,7 @@
-"""The hash tree over the audit of one node: made behind the writer, and kept beside the rows.
+"""The hash tree over one node's audit log, stored beside the rows.
 
-Hashes of a full block are stored when it is full and never again, so that a row which somebody
-changes later no longer agrees with them. What stands behind the last full block is hashed anew each
-time: that is less than a block.
+Each record is hashed once, when it is first seen, so a row that is changed later no longer matches
+its stored hash. Hashes are stored in blocks, of which only the last may be incomplete.
 """
 
 from __future__ import annotations
@@ -16,9 +15,10 @@ from typing import Any, Final, NamedTuple
 import duckdb
 
 from engine.history.audit_leaves import HASHED
+from engine.history.derived import one_moment
 from engine.history.readable import Readable
-from engine.proof.check import BLOCK, HASH_BYTES
 from engine.proof.merkle import consistency, inclusion, node_hash, root_of, split
+from engine.proof.record import BLOCK, HASH_BYTES, split_hashes
 
 BLOCKS_AT_ONCE: Final = 64
 KEPT_FROM: Final = 256 * BLOCK
@@ -43,86 +43,78 @@ class Place(NamedTuple):
 class AuditTree:
     """The tree of a node's records.
 
-    Attributes:
-        altered: which records `check_some` found changed since they were written; often nothing.
-
     Args:
-        history: has them; all of them, and not what somebody may see.
+        history: the whole history, not the part that one caller may see.
     """
 
     def __init__(self, history: Readable):
-        self.altered = ""
         self._history = history
         self._lock = threading.Lock()
         self._ends: list[Place] = []
         self._roots: list[bytes] = []
+        self._tail: list[bytes] = []
+        self._last = Place()
         self._known: dict[tuple[int, int], bytes] = {}
         self._is_loaded = False
-        self._checked = 0
 
     def now(self) -> Grown:
         """The tree over all records that are durable here."""
         with self._lock, self._history.cursor() as db:
             if not self._is_loaded:
                 self._load(db)
-            tail = self._grow(db)
-            return Grown(self._ends, self._roots, tail, self._hashes_of, self._known)
-
-    def check_some(self) -> str:
-        """Compare the next blocks with their rows; what is wrong, in words, or nothing."""
-        with self._lock, self._history.cursor() as db:
-            first = self._checked if self._checked < len(self._ends) else 0
-            last = min(first + BLOCKS_AT_ONCE, len(self._ends))
-            self._checked = last
-            if first == last:
-                return ""
-            before = self._ends[first - 1] if first else Place()
-            end = self._ends[last - 1]
-            rows = db.execute(
-                f"SELECT leaf FROM ({HASHED}) WHERE {before.behind} AND NOT {_behind(end)} {_ORDER}"  # noqa: S608  # our own text
-            ).fetchall()
-            written = db.execute(
-                "SELECT hashes FROM audit_blocks WHERE number >= ? AND number < ? ORDER BY number",
-                [first, last],
-            ).fetchall()
-        if b"".join(row[0] for row in rows) == b"".join(row[0] for row in written):
-            return ""
-        self.altered = (
-            f"records between {before.entry} and {end.entry} of the audit are not as they were "
-            "written on this node: chronosctl audit verify names them"
-        )
-        return self.altered
+            self._grow(db)
+            return Grown(
+                self._ends, self._roots, self._tail, self._last, self._hashes_of, self._known
+            )
 
     def _load(self, db: duckdb.DuckDBPyConnection) -> None:
+        """Read the blocks up to the first one that is incomplete or invalid."""
+        self._ends, self._roots, self._tail, self._last = [], [], [], Place()
         rows = db.execute(
-            "SELECT raft_index, raft_pos, root FROM audit_blocks ORDER BY number"
+            "SELECT number, raft_index, raft_pos, root, octet_length(hashes) FROM audit_blocks "
+            "ORDER BY number"
         ).fetchall()
-        self._ends = [Place(index, position) for index, position, _ in rows]
-        self._roots = [root for _, _, root in rows]
+        for row in rows:
+            number, index, position, root, size = row
+            if None in row or number != len(self._ends) or size % HASH_BYTES:
+                break
+            self._last = Place(index, position)
+            if size != BLOCK * HASH_BYTES:
+                self._tail = split_hashes(self._hashes_of(number))[: BLOCK - 1]
+                break
+            self._ends.append(self._last)
+            self._roots.append(root)
         self._is_loaded = True
 
-    def _grow(self, db: duckdb.DuckDBPyConnection) -> list[bytes]:
-        """Store the blocks that are full by now; the hashes behind the last one."""
-        most = BLOCKS_AT_ONCE * BLOCK
+    def _grow(self, db: duckdb.DuckDBPyConnection) -> None:
+        """Hash the new records and store their hashes."""
         while True:
-            end = self._ends[-1] if self._ends else Place()
-            bound = bound_of(db, end.behind, {}, most)
+            bound = bound_of(db, self._last.behind, {}, BLOCKS_AT_ONCE * BLOCK)
             upto = "true" if bound is None else f"raft_index <= {bound}"
             rows = db.execute(
                 f"SELECT raft_index, raft_pos, leaf FROM ({HASHED}) "  # noqa: S608  # our own text
-                f"WHERE {end.behind} AND {upto} {_ORDER}"
+                f"WHERE {self._last.behind} AND {upto} AND raft_pos IS NOT NULL {_ORDER}"
             ).fetchall()
-            full = len(rows) // BLOCK
-            blocks = [
-                _block(len(self._ends) + place, rows[place * BLOCK : (place + 1) * BLOCK])
-                for place in range(full)
-            ]
-            if blocks:
-                db.executemany("INSERT INTO audit_blocks VALUES (?, ?, ?, ?, ?)", blocks)
-                self._ends += [Place(index, position) for _, index, position, _, _ in blocks]
-                self._roots += [root for _, _, _, root, _ in blocks]
-            if bound is None:
-                return [leaf for _, _, leaf in rows[full * BLOCK :]]
+            if rows:
+                self._append(db, rows)
+            if bound is None or not rows:
+                return
+
+    def _append(self, db: duckdb.DuckDBPyConnection, rows: list[tuple[int, int, bytes]]) -> None:
+        leaves = [*self._tail, *(leaf for _, _, leaf in rows)]
+        blocks = []
+        for number, start in enumerate(range(0, len(leaves), BLOCK), len(self._ends)):
+            part = leaves[start : start + BLOCK]
+            index, position, _ = rows[start + len(part) - len(self._tail) - 1]
+            root = root_of(part) if len(part) == BLOCK else b""
+            blocks.append((number, index, position, root, b"".join(part)))
+        with one_moment(db):
+            db.execute("DELETE FROM audit_blocks WHERE number >= ?", [len(self._ends)])
+            db.executemany("INSERT INTO audit_blocks VALUES (?, ?, ?, ?, ?)", blocks)
+        full = len(leaves) // BLOCK
+        self._ends += [Place(index, position) for _, index, position, _, _ in blocks[:full]]
+        self._roots += [root for _, _, _, root, _ in blocks[:full]]
+        self._tail, self._last = leaves[full * BLOCK :], Place(*rows[-1][:2])
 
     def _hashes_of(self, number: int) -> bytes:
         with self._history.cursor() as db:
@@ -140,12 +132,14 @@ class Grown:
         ends: Sequence[Place],
         roots: Sequence[bytes],
         tail: Sequence[bytes],
+        last: Place,
         hashes_of: Callable[[int], bytes],
         known: dict[tuple[int, int], bytes],
     ):
         self.blocks = len(roots)
         self.size = self.blocks * BLOCK + len(tail)
         self.tail = tail
+        self.last = last
         self._ends = ends
         self._roots = roots
         self._known = known
@@ -209,14 +203,3 @@ def bound_of(
         values,
     ).fetchone()
     return int(row[0]) if row else None
-
-
-def _behind(place: Place) -> str:
-    return BEHIND.format(int(place.entry), int(place.position))
-
-
-def _block(
-    number: int, rows: Sequence[tuple[int, int, bytes]]
-) -> tuple[int, int, int, bytes, bytes]:
-    leaves = [leaf for _, _, leaf in rows]
-    return number, rows[-1][0], rows[-1][1], root_of(leaves), b"".join(leaves)

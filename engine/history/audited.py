@@ -16,7 +16,13 @@ from engine.model.job import Document, Job, unsaved
 from engine.model.redaction import HIDDEN, redacted_body
 from engine.model.resource import Resource
 from engine.state.messages import Committed, Event
-from engine.state.messages.audit import Attempt, AttemptsNoted, AuditSigned
+from engine.state.messages.audit import (
+    Attempt,
+    AttemptsNoted,
+    AuditAlarmResolved,
+    AuditSigned,
+    PersonErased,
+)
 from engine.state.messages.jobs import JobCreated, JobDeleted, JobSwitched, JobUpdated
 from engine.state.messages.owners import OwnershipTransferred
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
@@ -87,6 +93,11 @@ def _changes(event: Event) -> Iterator[Change]:
         yield from _of_resource(event.resource, None)
     elif isinstance(event, OwnershipTransferred):
         yield {"of": event.name, "field": "owner", "before": event.previous, "after": event.owner}
+    elif isinstance(event, AuditAlarmResolved):
+        yield {"of": "", "field": "reason", "before": None, "after": event.reason}
+        for check in event.checks:
+            remains = check.problem or None
+            yield {"of": check.node, "field": "alarm", "before": check.alarm, "after": remains}
     elif _SAID.intersection(event.KINDS):
         said = event.shown(Reading(0, "", lambda _: None)).get("text", "")
         if said:
@@ -171,6 +182,14 @@ def noted(event: AttemptsNoted) -> Iterator[tuple[Attempt, str, Document]]:
         since = rfc3339(one.first_us) if one.times > 1 else ""
         detail = {"code": one.code, "permission": one.permission, "since": since}
         yield one, person, {key: value for key, value in detail.items() if value}
+
+
+def erased_records(committed: Committed) -> Document:
+    """What an erasure commits to in its own record; empty for any other command."""
+    event = committed.events[0] if committed.events else None
+    if isinstance(event, PersonErased) and event.people is not None:
+        return {"people": event.people, "records": event.records}
+    return {}
 
 
 def signed(event: AuditSigned) -> Document:

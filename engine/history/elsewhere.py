@@ -55,7 +55,8 @@ class Day(Record, frozen=True):
 
     `attempts` is how many there were, and `digest` stands for which; `upto` is the last entry of
     the log that is among them. Where some have outlived their time since, there is another
-    `edition`, and `judged` stands for the rules by which they went.
+    `edition`, and `judged` stands for the rules by which they went. `erased` is the log entry of
+    the latest erasure that was applied to the files.
     """
 
     day: str
@@ -66,6 +67,7 @@ class Day(Record, frozen=True):
     pieces: tuple[Piece, ...]
     edition: int = 1
     judged: str = ""
+    erased: int = 0
 
     def of(self, table: str) -> list[Piece]:
         """The files of a table."""

@@ -1,30 +1,49 @@
-"""Takes a person's name, and the addresses that they called from, out of what is over.
+"""Erases a person from the history. `engine/model/erasure.py` decides what is replaced.
 
-The proof of each record stays: in the place of a salt stands the hash that was made with it. What a
-record is about goes whole where it tells of the person, as when their account was made.
+An audit record keeps its hash: the hash that was made with a salt takes the place of that salt.
 """
 
 from __future__ import annotations
 
 import re
-from typing import Any, Final
+from collections.abc import Iterator, Mapping
+from typing import Any, Final, NamedTuple
 
 import duckdb
+import msgspec
 import orjson
+import pyarrow as pa
 
 from engine.history.audit_leaves import WHAT, WHO
 from engine.history.readable import Readable
 from engine.history.renewal import renew_later
-from engine.proof.record import ERASED
+from engine.history.schema import AUDIT, RESOURCE_VERSIONS, STORED, Column, Table
+from engine.model.erasure import IDENTIFIERS, Eraser, names_people
+from engine.proof.amendments import Erasure
+from engine.proof.record import ERASED, ERASURE, RESOLUTION, SIGNING, TIME_SET
 
-_OF_PEOPLE: Final = frozenset({"members", "people", "owner", "approved_by", "email", "title"})
-"""Fields of what people define that name people."""
-_CHANGED: Final = ("job_versions", "findings", "resource_versions", "incidents")
-"""Tables that say who changed something."""
+RECORDS_MAX: Final = 10_000
+"""The most records that one erasure lists; more need another erasure."""
+PAGE: Final = 2_000
+_ID: Final = "raft_index || '-' || raft_pos"
+_HAS_CONTENTS: Final = f"NOT starts_with(what_salt, '{ERASED}')"
+_HAS_ACTOR: Final = f"who_salt <> '' AND NOT starts_with(who_salt, '{ERASED}')"
+_IS_EVIDENCE: Final = (
+    f"outcome = 'accepted' AND action IN ('{ERASURE}', '{RESOLUTION}', '{SIGNING}', '{TIME_SET}')"
+)
+"""Verification reads these records, so they keep their contents."""
+_CONTACT: Final = frozenset({"email", "title"})
+
+
+class Plan(NamedTuple):
+    """The audit records that an erasure will change; as in `ErasePerson`."""
+
+    people: tuple[str, ...] = ()
+    records: tuple[str, ...] = ()
 
 
 def keys_of(history: Readable, person: str) -> list[str]:
-    """The names of the keys that were somebody's own, also of those that are gone."""
+    """The names of a person's API keys, including deleted ones."""
     with history.cursor() as db:
         rows = db.execute(
             "SELECT DISTINCT name FROM resource_versions "
@@ -34,67 +53,188 @@ def keys_of(history: Readable, person: str) -> list[str]:
     return [name for (name,) in rows]
 
 
-def erase(db: duckdb.DuckDBPyConnection, name: str, person: str) -> None:
-    """Put what stands for somebody wherever their name is; within a transaction."""
-    given = {"name": name, "person": person}
-    _erase_what(db, name, person)
+def plan(history: Readable, name: str) -> Plan:
+    """Find the audit records that still name a person."""
+    with history.cursor() as db:
+        people = db.execute(
+            "SELECT DISTINCT person FROM audit "  # noqa: S608  # our own text
+            f"WHERE actor = ? AND person <> '' AND {_HAS_ACTOR} ORDER BY person",
+            [name],
+        ).fetchall()
+        records = _records_about(db, name)[:RECORDS_MAX]
+    return Plan(tuple(person for (person,) in people), tuple(records))
+
+
+def erasures(db: duckdb.DuckDBPyConnection, after: int = 0) -> Iterator[tuple[int, Erasure]]:
+    """The erasures in the audit log after an entry, each with the index of its entry."""
+    for index, detail in db.execute(
+        "SELECT raft_index, detail::VARCHAR FROM audit "
+        "WHERE raft_index > ? AND action = ? AND outcome = 'accepted' ORDER BY raft_index",
+        [after, ERASURE],
+    ).fetchall():
+        try:
+            yield index, msgspec.json.decode(detail or "", type=Erasure)
+        except msgspec.DecodeError:  # the check of the audit log reports the record
+            continue
+
+
+def erase(db: duckdb.DuckDBPyConnection, names: Mapping[str, str], after: int = 0) -> None:
+    """Carry out the erasures that are recorded after an entry, within the caller's transaction.
+
+    Each changes only the rows up to its own entry, since a new user may have the name later.
+
+    Args:
+        db: has the records of the erasures.
+        names: the erased names by pseudonym. Without its name, an erasure changes only the audit
+            records that it lists.
+        after: the index of a log entry.
+    """
+    for index, erasure in erasures(db, after):
+        name = names.get(erasure.value)
+        if name is None and erasure.people is None:
+            continue
+        _erase_audit(db, index, erasure, name)
+        if name is not None:
+            _erase_tables(db, Eraser(name, erasure.value), index)
+
+
+def _erase_audit(
+    db: duckdb.DuckDBPyConnection, index: int, erasure: Erasure, name: str | None
+) -> None:
+    given = {"person": erasure.value, "index": index}
+    records, people = list(erasure.records), [erasure.value, *(erasure.people or ())]
+    if erasure.people is None and name is not None:
+        records = _records_about(db, name)
+    _update(
+        db,
+        AUDIT,
+        f"what_salt = '{ERASED}' || {WHAT}, target = $person, detail = '{{}}', changes = '[]'",
+        f"{_ID} IN (SELECT unnest($records::VARCHAR[])) AND {_HAS_CONTENTS}",
+        given | {"records": records},
+    )
+    whose = "actor = $name" if erasure.people is None else "list_contains($people, person)"
+    _update(
+        db,
+        AUDIT,
+        f"actor = $person, ip_address = '', who_salt = if(who_salt = '', '', '{ERASED}' || {WHO})",
+        f"({whose} AND {_HAS_ACTOR} OR actor = $name AND who_salt = '')",
+        given | {"name": name} | ({} if erasure.people is None else {"people": people}),
+    )
+
+
+def _erase_tables(db: duckdb.DuckDBPyConnection, eraser: Eraser, index: int) -> None:
+    _update(  # the person's own account
+        db,
+        RESOURCE_VERSIONS,
+        "name = $person, config = '{}', comment = ''",
+        "kind IN ('user', 'key') AND $name = if(kind = 'key', 'key:' || name, name)",
+        {"name": eraser.name, "person": eraser.person, "index": index},
+    )
+    for table in STORED:
+        if table is not AUDIT:
+            for day in erase_rows(db, table, table.name, eraser, index):
+                renew_later(db, table.name, day)
+
+
+def _update(
+    db: duckdb.DuckDBPyConnection, table: Table, changes: str, rows: str, values: dict[str, Any]
+) -> None:
+    """Change rows up to the entry `$index`, and have the table exported again if there are any."""
+    statement = f"UPDATE {table.name} SET {changes} WHERE raft_index <= $index AND {rows}"  # noqa: S608  # our own text
+    if db.execute(statement, values).fetchall()[0][0]:
+        renew_later(db, table.name)
+
+
+def erase_rows(
+    db: duckdb.DuckDBPyConnection, table: Table, source: str, eraser: Eraser, index: int
+) -> set[str]:
+    """Erase a name from every text column up to an entry, and return the days that changed.
+
+    `source` is the table itself, or a copy of some of its rows.
+    """
+    days: set[str] = set()
+    for column in table.columns:
+        if column.type in ("VARCHAR", "JSON") and column.name not in IDENTIFIERS:
+            days |= _erase_column(db, source, column, eraser, index)
+    return days
+
+
+def _erase_column(
+    db: duckdb.DuckDBPyConnection, source: str, column: Column, eraser: Eraser, index: int
+) -> set[str]:
+    text = f'"{column.name}"::VARCHAR'
+    needle = eraser.escaped.decode() if column.type == "JSON" else eraser.name
+    rows = f"{source} WHERE raft_index <= $index AND contains({text}, $needle)"
+    given = {"index": index, "needle": needle}
+    if not db.execute(f"SELECT 1 FROM {rows} LIMIT 1", given).fetchall():  # noqa: S608  # our own names
+        return set()
     db.execute(
-        "UPDATE audit SET actor = $person, ip_address = '', "  # noqa: S608  # our own text
-        f"who_salt = CASE WHEN who_salt = '' THEN '' ELSE '{ERASED}' || {WHO} END "
-        "WHERE actor = $name",
+        "CREATE OR REPLACE TEMP TABLE mentions AS SELECT row_number() OVER () AS n, * FROM "  # noqa: S608  # our own names
+        f"(SELECT {text} AS old, list(DISTINCT recorded_at::DATE::VARCHAR) AS days "
+        f"FROM {rows} GROUP BY old)",
         given,
     )
-    renew_later(db, "audit")
-    for table in _CHANGED:
-        db.execute(f"UPDATE {table} SET changed_by = $person WHERE changed_by = $name", given)  # noqa: S608  # our own names
-        renew_later(db, table)
-    db.execute(  # what their account said
-        "UPDATE resource_versions SET name = $person, config = '{}', comment = '' "
-        "WHERE kind IN ('user', 'key') AND $name IN (name, 'key:' || name)",
-        given,
+    db.execute("CREATE OR REPLACE TEMP TABLE replacements (old VARCHAR, new VARCHAR)")
+    days: set[str] = set()
+    done = 0
+    while page := db.execute(
+        "SELECT old, days FROM temp.mentions WHERE n > ? AND n <= ?", [done, done + PAGE]
+    ).fetchall():
+        done += PAGE
+        changed = {}
+        for old, its_days in page:
+            if (new := _erased(old, column, eraser)) != old:
+                changed[old] = new
+                days.update(its_days)
+        if changed:
+            db.register("page", pa.table({"old": [*changed], "new": [*changed.values()]}))
+            db.execute("INSERT INTO temp.replacements FROM page")
+            db.unregister("page")
+    db.execute(
+        f'UPDATE {source} SET "{column.name}" = r.new FROM temp.replacements r '  # noqa: S608  # our own names
+        f"WHERE raft_index <= ? AND {text} = r.old",
+        [index],
     )
-    quoted = {one: orjson.dumps(text).decode() for one, text in given.items()}
-    db.execute(  # who else's documents name them: members of teams, owners of keys
-        "UPDATE resource_versions SET config = replace(config::VARCHAR, $name, $person)::JSON "
-        "WHERE kind IN ('team', 'key', 'hold') AND contains(config::VARCHAR, $name)",
-        quoted,
+    db.execute("DROP TABLE temp.mentions; DROP TABLE temp.replacements")
+    return days
+
+
+def _erased(text: str, column: Column, eraser: Eraser) -> str:
+    if column.type != "JSON":
+        return eraser.person if text == eraser.name else eraser.erase(text, column.name)
+    try:
+        value = msgspec.json.decode(text)
+        erased = eraser.erase(value, column.name)
+    except (msgspec.DecodeError, RecursionError):  # from outside, and nested too deeply
+        return text
+    return text if erased is value else msgspec.json.encode(erased).decode()
+
+
+def _records_about(db: duckdb.DuckDBPyConnection, name: str) -> list[str]:
+    """The ids of the audit records whose contents are about a person."""
+    db.execute(
+        f"SELECT {_ID}, target, detail::VARCHAR, changes::VARCHAR FROM audit "  # noqa: S608  # our own text
+        "WHERE (contains(target, $own) OR contains(detail::VARCHAR, $text) "
+        f"OR contains(changes::VARCHAR, $text)) AND {_HAS_CONTENTS} AND NOT ({_IS_EVIDENCE}) "
+        "ORDER BY raft_index, raft_pos",
+        {"own": (own := name.removeprefix("key:")), "text": orjson.dumps(own).decode()[1:-1]},
     )
-    # The documents of versions say it, too, as JSON that we wrote ourselves.
-    for table, condition, field in (
-        ("job_versions", "true", "updated_by"),
-        ("resource_versions", "kind = 'exception'", "owner"),
-        ("resource_versions", "kind = 'exception'", "approved_by"),
-    ):
-        old, new = (f'"{field}":{text}' for text in quoted.values())
-        db.execute(
-            f"UPDATE {table} SET config = replace(config::VARCHAR, $old, $new)::JSON "  # noqa: S608  # our own names
-            f"WHERE {condition} AND contains(config::VARCHAR, $old)",
-            {"old": old, "new": new},
-        )
+    found: list[str] = []
+    while rows := db.fetchmany(PAGE):
+        found += [
+            record
+            for record, target, detail, changes in rows
+            if is_about(name, target, orjson.loads(detail or "{}"), orjson.loads(changes or "[]"))
+        ]
+    return found
 
 
-def _erase_what(db: duckdb.DuckDBPyConnection, name: str, person: str) -> None:
-    rows = db.execute(
-        "SELECT raft_index, raft_pos, target, detail::VARCHAR, changes::VARCHAR FROM audit "
-        "WHERE contains(target, $name) OR contains(detail::VARCHAR, $text) "
-        "OR contains(changes::VARCHAR, $text)",
-        {"name": name, "text": orjson.dumps(name).decode()[1:-1]},
-    ).fetchall()
-    for index, position, target, detail, changes in rows:
-        if tells_of(name, target, orjson.loads(detail), orjson.loads(changes)):
-            db.execute(
-                f"UPDATE audit SET what_salt = '{ERASED}' || {WHAT}, target = $person, "  # noqa: S608  # our own text
-                "detail = '{}', changes = '[]' WHERE raft_index = $index AND raft_pos = $position",
-                {"person": person, "index": index, "position": position},
-            )
+def is_about(name: str, target: str, detail: Any, changes: Any) -> bool:
+    """Whether an audit record is about a person, and not about something of the same name.
 
-
-def tells_of(name: str, target: str, detail: Any, changes: Any) -> bool:
-    """Whether a record is about a person, and not only about something that is called alike.
-
-    >>> tells_of("ann", "user//ann", {}, []), tells_of("ann", "job_1", {"value": "ann"}, [])
+    >>> is_about("ann", "user//ann", {}, []), is_about("ann", "job_1", {"value": "ann"}, [])
     (True, False)
-    >>> tells_of("ann", "/api/v1/users/ann/-/password", {}, [])
+    >>> is_about("ann", "/api/v1/users/ann/-/password", {}, [])
     True
     """
     account = "key" if name.startswith("key:") else "user"
@@ -102,16 +242,20 @@ def tells_of(name: str, target: str, detail: Any, changes: Any) -> bool:
     if target == f"{account}//{own}" or f"{target}/".startswith(f"/api/v1/{account}s/{own}/"):
         return True
     word = re.compile(rf"(?<![\w.@-]){re.escape(name)}(?![\w@-])")
-    message = detail.get("message", "") if isinstance(detail, dict) else ""
-    if word.search(str(message)):
+    if isinstance(detail, dict) and word.search(str(detail.get("message", ""))):
         return True
-    return any(
-        # A sentence, which is of nothing, may say who did it.
-        one.get("of") == f"{account} {own}"
-        or (
-            (not one.get("of") or str(one.get("field", "")).partition(".")[0] in _OF_PEOPLE)
-            and word.search(str(one))
-        )
-        for one in changes
-        if isinstance(one, dict)
+    return isinstance(changes, list) and any(
+        change.get("of") == f"{account} {own}"
+        or change.get("field") == f"members.{name}"
+        or (_may_name_people(change) and word.search(str(change)))
+        for change in changes
+        if isinstance(change, dict)
     )
+
+
+def _may_name_people(change: dict[str, Any]) -> bool:
+    field = str(change.get("field", "")).partition(".")[0]
+    if str(change.get("of")).startswith("namespace "):  # its owner is a team
+        return False
+    is_sentence = not change.get("of")
+    return is_sentence or names_people(field) or field in _CONTACT or "approvers" in str(change)

@@ -23,22 +23,29 @@ _log = logging.getLogger(__name__)
 
 def renew_later(db: duckdb.DuckDBPyConnection, table: str, day: str = "") -> None:
     """Have the exporter write the files of a table anew, or those of a day."""
-    db.execute("INSERT INTO derived VALUES (?, 0)", [f"{MARK}{table} {day}".rstrip()])
+    # Marks are numbered, so that one made while the files are being written is not lost.
+    db.execute(
+        "INSERT INTO derived SELECT $name, coalesce(max(idx), 0) + 1 FROM derived "
+        "WHERE name = $name",
+        {"name": f"{MARK}{table} {day}".rstrip()},
+    )
 
 
 def renew(
     db: duckdb.DuckDBPyConnection, export_dir: Path, tables: Iterable[Table], copy: Copy
 ) -> None:
     """Write what is marked; a crash leaves the mark, and the next round begins with it again."""
-    rows = db.execute("SELECT name FROM derived WHERE starts_with(name, ?)", [MARK]).fetchall()
+    marks = db.execute(
+        "SELECT name, max(idx) FROM derived WHERE starts_with(name, ?) GROUP BY name", [MARK]
+    ).fetchall()
     known = {table.name: table for table in tables}
-    for name in sorted({name for (name,) in rows}):
+    for name, number in sorted(marks):
         table, _, day = name.removeprefix(MARK).partition(" ")
         if table in known:
             for folder in days(export_dir, table):
                 if not day or folder.name == f"d={day}":
                     _renew_day(db, export_dir, known[table], folder, copy)
-            db.execute("DELETE FROM derived WHERE name = ?", [name])
+            db.execute("DELETE FROM derived WHERE name = ? AND idx <= ?", [name, number])
             _log.info("the exported files of the table %s were written anew", name)
 
 

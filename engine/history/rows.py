@@ -15,7 +15,7 @@ import orjson
 from msgspec import UNSET
 
 from engine.core.ids import Instant, JobId
-from engine.history.audited import changes_of, halves, noted, signed
+from engine.history.audited import changes_of, erased_records, halves, noted, signed
 from engine.history.changes import incident_changes, resource_change
 from engine.history.events import event_rows
 from engine.history.journal import journal_rows, undelivered_rows, watched_rows
@@ -248,7 +248,8 @@ def _project_rare(
         return len(attempts)
     if isinstance(event, AuditSigned):
         told = (actor, SIGNING, "", "accepted", signed(event))
-        rows["audit"].append(_row(head, position, (*told, "", "", 1, [], "", "", "", None)))
+        salts = (event.salt, "")
+        rows["audit"].append(_row(head, position, (*told, "", "", 1, [], "", *salts, None)))
     elif isinstance(event, FindingChanged):
         rows["findings"].append(_finding(head, position, event))
     elif isinstance(event, ExecutionAdded):
@@ -563,6 +564,7 @@ def _audit(head: tuple[int, Instant], position: int, committed: Committed) -> Ro
             detail = {"value": value}
         elif isinstance(value, list | tuple) and all(isinstance(item, str) for item in value):
             detail = {"count": len(value), "values": list(value[:AUDIT_IDS_MAX])}
+        detail |= erased_records(committed)
     return (
         head[0],
         position,

@@ -29,7 +29,6 @@ from engine.history.amend import amend
 from engine.history.database import is_damage, is_over, note_damage, open_database
 from engine.history.derived import Deriving, one_moment
 from engine.history.elsewhere import Elsewhere
-from engine.history.erasure import erase
 from engine.history.export import INTERVAL_S, Exporter
 from engine.history.jobs import JobsSource
 from engine.history.load import LOAD_HOURS, LOAD_QUARTERS
@@ -39,6 +38,7 @@ from engine.history.profile import WEEK_PROFILES
 from engine.history.renewal import renew_later
 from engine.history.retention import NOTHING_HELD, Held, Retention
 from engine.history.schema import STORED
+from engine.proof.record import ERASURE
 from engine.state.messages import Committed
 from engine.state.messages.audit import PersonErased
 
@@ -75,6 +75,7 @@ class History:
         retention: how long runs are kept; `removed` counts the rows that went since the start.
         held: returns what must not be deleted; raises `NotReady` if that cannot be worked out.
         retention_fault: why retention has been deleting nothing; empty while it works.
+        imports: how many ranges of rows came from peers since the start.
         oldest_us: when the oldest run that is there was written down.
         over: why nothing can be read or written until the node starts again; empty while it can.
         on_over: told when that comes, in the thread that saw it.
@@ -113,6 +114,7 @@ class History:
         self.held: Callable[[], Held] = lambda: NOTHING_HELD
         self.retention_fault = ""
         self.removed = 0
+        self.imports = 0
         self.oldest_us: Instant | None = None
         self.set_aside: list[str] = []
         self.over = ""
@@ -391,8 +393,9 @@ class History:
                     cursor.execute(f"INSERT INTO {name} BY NAME SELECT * FROM batch")  # noqa: S608  # our own names
                     cursor.unregister("batch")
                 amend(cursor, batches)
-                for person, name in (erased or {}).items():
-                    erase(cursor, name, person)
+                audit = batches.get("audit")
+                if audit is not None and ERASURE in audit["action"].to_pylist():
+                    _erase(cursor, erased or {}, self._watermark)
                 cursor.execute("INSERT INTO applied VALUES (?, make_timestamp(?))", [upto, now])
                 if self._groups % PRUNE_EVERY == 0:
                     cursor.execute("DELETE FROM applied WHERE idx < ?", [self._watermark])
@@ -413,6 +416,7 @@ class History:
                 self.oldest_us = pc.min(runs["recorded_at"]).cast(pa.int64()).as_py()
             if (changes := batches.get("job_versions")) is not None:
                 self._job_changes += changes.num_rows
+            self._job_changes += bool(erased)
             self._changed.notify_all()
 
     @contextlib.contextmanager
@@ -426,10 +430,9 @@ class History:
             self._count(cursor)
 
     def forget(self, people: Mapping[str, str]) -> None:
-        """Take names out of rows that came from a peer; they are given by what stands for them."""
+        """Erase names, given by pseudonym, whose erasures came as rows from a peer or a backup."""
         with self.changing() as cursor:
-            for person, name in people.items():
-                erase(cursor, name, person)
+            _erase(cursor, people, 0)
 
     def remove(
         self, statements: Sequence[tuple[str, dict[str, Any]]], days: Sequence[tuple[str, str]]
@@ -521,7 +524,14 @@ class History:
             self._settle()
             upto, batches = transfer.unpack(data, self._watermark)
             if upto > self._watermark:
+                self.imports += 1
                 self._commit(batches, upto)
+
+
+def _erase(cursor: duckdb.DuckDBPyConnection, names: Mapping[str, str], after: int) -> None:
+    from engine.history.erasure import erase  # rarely used
+
+    erase(cursor, names, after)
 
 
 def _erased(entries: Sequence[Committed]) -> dict[str, str]:

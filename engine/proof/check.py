@@ -1,37 +1,37 @@
-"""Checks an export of the audit by itself, and says which record is not as it was written.
+"""Verifies an export of the audit log without the cluster.
 
-The export comes in blocks. Each has the hashes that its records had when they were written: where a
-record differs, they tell which one, and where they were changed as well, the next signed head does.
+The export comes in blocks, each with the hashes that its records had when they were written. These
+show which record differs. If they were changed as well, the next signed head no longer matches.
 """
 
 from __future__ import annotations
 
-import contextlib
 from base64 import b64decode
-from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from typing import Any, Final
+from difflib import SequenceMatcher
+from typing import Final
 
 import msgspec
 
 from engine.core.value import Value
+from engine.proof.amendments import Amendments, restart_faults
 from engine.proof.head import AuditHead, fingerprint
 from engine.proof.merkle import Frontier, root_of
-from engine.proof.record import ERASED, ERASURE, TIME_SET, AuditRecord, leaf_of
+from engine.proof.record import BLOCK, AuditRecord, leaf_of, split_hashes
 
 FORMAT: Final = "chronos audit proof 1"
-BLOCK: Final = 256
-"""Records of a full block; a power of two."""
-FAULTS_MAX: Final = 100
-HASH_BYTES: Final = 32
 
 
 class Preface(Value, frozen=True, kw_only=True):
-    """The first line of an export: all heads, by size; `after` records are left out."""
+    """The first line of an export. The first `after` records are left out.
+
+    `strays` counts the rows that have no position in the log, and so are in no block.
+    """
 
     format: str
     after: int = 0
     heads: tuple[AuditHead, ...] = ()
+    strays: int = 0
 
 
 class Block(Value, frozen=True, kw_only=True):
@@ -61,7 +61,8 @@ class Checker:
     """Takes the lines of an export, one after the other.
 
     Attributes:
-        faults: what is wrong, in words; the first `FAULTS_MAX`.
+        faults: everything that is wrong.
+        unverified: what the export can neither prove nor disprove; set by `end`.
         signed: how many records the last good head covers.
         frontier: the tree of all records so far.
 
@@ -79,6 +80,7 @@ class Checker:
         earlier: Remembered | None = None,
     ):
         self.faults: list[str] = []
+        self.unverified: list[str] = []
         self.known = known
         self.frontier = known.frontier if known else Frontier()
         self.remembered = known
@@ -92,10 +94,8 @@ class Checker:
         self._is_broken = False
         self._last = "the beginning"
         self._boundary = known
-        self._time_was_set = False
-        self._restamped = ""
-        self._gone: Counter[str] = Counter()
-        self._erasures: set[str] = set()
+        self._amendments = Amendments()
+        self._hidden = self._anonymous = 0
 
     def take(self, line: bytes) -> None:
         """The next line.
@@ -109,23 +109,48 @@ class Checker:
         self._check(_BLOCKS.decode(line))
 
     def end(self) -> None:
-        """Say what only the whole tells: records that are cut off, or erased without an erasure."""
+        """Add the findings that need the whole export.
+
+        Raises:
+            ValueError: the export is empty.
+        """
         if not self._has_preface:
             raise ValueError("it is empty")
-        while (head := self._head) is not None:
-            missing = head.size - self.frontier.size
+        if self._head is not None:
+            size = max(head.size for head in (self._head, *self._heads))
             self._fault(
-                f"{missing} records are missing at the end, behind {self._last}: "
-                f"a head over {head.size} was signed"
+                f"{size - self.frontier.size} records are missing at the end, after {self._last}: "
+                f"{size} were signed"
             )
-            self._head = None
         if self._earlier is not None and self.frontier.size < self._earlier.size:
             self._fault(f"{self._earlier.size} records were verified before: some are missing")
-        for person, times in self._gone.items():
-            if person not in self._erasures:
-                self._fault(f"{times} records of {person or 'somebody'} were erased by no erasure")
-        if self._restamped and not self._time_was_set:
-            self._fault(f"the time of record {self._restamped} was changed")
+        if self._trusted and not self.keys:
+            self._fault("nothing is signed by any of the given keys")
+        amendments = self._amendments
+        self.erased = amendments.erased
+        self.faults += [*amendments.faults(), *restart_faults(amendments.restarts)]
+        if not self._hidden:
+            self.faults += amendments.unexplained()
+        self.unverified = list(self._unverified())
+
+    def _unverified(self) -> Iterator[str]:
+        size, skipped = self.frontier.size, self.known.size if self.known else 0
+        if skipped:
+            yield f"records 1 to {skipped} were verified earlier and were not read again"
+        if (first := max(self.signed, skipped) + 1) <= size:
+            why = "match no signature" if self._is_broken else "are not signed yet"
+            yield f"records {first} to {size} {why}, so changes to them may go unnoticed"
+        if self._hidden:
+            yield f"{self._hidden} records are hidden from the exporter: only their hashes are here"
+            for text in self._amendments.unexplained():
+                yield f"{text}, unless a hidden record accounts for it"
+        if self._anonymous:
+            yield f"the proof does not cover the actor and address of {self._anonymous} records"
+        for erasure, records in self._amendments.unproven.items():
+            yield (
+                f"erasure {erasure} was made by an earlier release and does not list its records, "
+                f"so it cannot prove that it blanked these: {', '.join(dict.fromkeys(records))}"
+            )
 
     # ---- heads -------------------------------------------------------------------------------
 
@@ -135,6 +160,7 @@ class Checker:
         if preface.after != self.frontier.size:
             raise ValueError(f"it begins behind {preface.after} records, not {self.frontier.size}")
         self._has_preface = True
+        self.faults += stray_faults(preface.strays)
         self._heads = iter(sorted(preface.heads, key=lambda head: head.size))
         self._next_head()
         self._meet_heads()
@@ -178,18 +204,15 @@ class Checker:
         if block.first != self.frontier.size:
             self._fault(f"records {self.frontier.size + 1} to {block.first} are missing")
             self._is_broken = True
-        data = b64decode(block.hashes)
-        written = [data[at : at + HASH_BYTES] for at in range(0, len(data), HASH_BYTES)]
-        hidden = len(block.records) == len(written)
-        leaves = [
-            leaf_of(one) if one is not None else written[place] if hidden else b""
-            for place, one in enumerate(block.records)
-        ]
-        if leaves != written:
-            self._compare(block.records, leaves, written, block.first)
-        for one in block.records:
-            if one is not None:
-                self._note(one)
+        written = split_hashes(b64decode(block.hashes))
+        self.faults += differences(block.records, written, block.first)
+        for record in block.records:
+            if record is None:
+                self._hidden += 1
+                continue
+            self._last = f"record {record.id}"
+            self._anonymous += not record.who_salt
+            self._amendments.take(record)
         self._grow(written)
 
     def _grow(self, leaves: Sequence[bytes]) -> None:
@@ -213,51 +236,49 @@ class Checker:
                 self._fault(f"the first {earlier.size} records are not those verified before")
         self._meet_heads()
 
-    def _note(self, one: AuditRecord) -> None:
-        """What a record says of others."""
-        self._last = f"record {one.id}"
-        if one.recorded_us != one.logged_us:
-            self._restamped = self._restamped or one.id
-        if one.who_salt.startswith(ERASED) or one.what_salt.startswith(ERASED):
-            self.erased += 1
-            is_own = one.who_salt.startswith(ERASED)
-            self._gone[one.actor if is_own else one.target] += 1
-        if one.action == TIME_SET:
-            self._time_was_set = True
-        elif one.action == ERASURE and one.outcome == "accepted":
-            with contextlib.suppress(msgspec.DecodeError, AttributeError):
-                detail: Any = msgspec.json.decode(one.detail)
-                self._erasures.add(str(detail.get("value")))
-
-    def _compare(
-        self,
-        records: Sequence[AuditRecord | None],
-        leaves: Sequence[bytes],
-        written: Sequence[bytes],
-        first: int,
-    ) -> None:
-        """Say which records are not as they were written."""
-        known, there = set(written), set(leaves)
-        strange = [place for place, leaf in enumerate(leaves) if leaf not in known]
-        gone = [place for place, leaf in enumerate(written) if leaf not in there]
-        if not strange and not gone:
-            moved = next(n for n, (a, b) in enumerate(zip(leaves, written, strict=False)) if a != b)
-            self._fault(f"records stand in another order from {_name(records[moved])} on")
-            return
-        for place, _ in zip(strange, gone, strict=False):
-            self._fault(f"{_name(records[place])} was changed")
-        for place in strange[len(gone) :]:
-            self._fault(f"{_name(records[place])} was added")
-        for number in gone[len(strange) :]:
-            self._fault(f"record number {first + number + 1} is missing, {self._around(records)}")
-
-    def _around(self, records: Sequence[AuditRecord | None]) -> str:
-        found = [one.id for one in records if one is not None]
-        return f"between {found[0]} and {found[-1]}" if found else f"behind {self._last}"
-
     def _fault(self, text: str) -> None:
-        if len(self.faults) < FAULTS_MAX:
-            self.faults.append(text)
+        self.faults.append(text)
+
+
+def differences(
+    records: Sequence[AuditRecord | None], written: Sequence[bytes], first: int
+) -> Iterator[str]:
+    """Name each record of a block that was changed, moved, added or removed.
+
+    Args:
+        records: as they are now; None for one that is hidden.
+        written: their hashes when they were written.
+        first: the number of records before the block.
+    """
+    if None in records and len(records) != len(written):
+        yield (
+            f"{len(records)} records are in the place of records {first + 1} to "
+            f"{first + len(written)}; verify as an administrator of all namespaces to see which"
+        )
+        return
+    leaves = [written[at] if one is None else leaf_of(one) for at, one in enumerate(records)]
+    if leaves == written:
+        return
+    known, present = set(written), set(leaves)
+    matcher = SequenceMatcher(None, written, leaves, autojunk=False)
+    for tag, old_start, old_end, start, end in matcher.get_opcodes():
+        if tag == "equal":
+            continue
+        gone = [at for at in range(old_start, old_end) if written[at] not in present]
+        new = sum(leaf not in known for leaf in leaves[start:end])
+        what = "added" if not gone else "changed" if new <= len(gone) else "changed or added"
+        for at in range(start, end):
+            how = "is out of order or repeated" if leaves[at] in known else f"was {what}"
+            yield f"{_name(records[at])} {how}"
+        # Only the hash of a removed record is left, so it is named by its number and a neighbor.
+        near = f", after {_name(records[end - 1])}" if end else ""
+        for at in gone[new:]:
+            yield f"record number {first + at + 1} was removed{near}"
+
+
+def stray_faults(count: int) -> list[str]:
+    """The fault for rows that have no position in the log, if there are any."""
+    return [f"{count} records without a position in the log were added"] if count else []
 
 
 def check(lines: Iterable[bytes], checker: Checker) -> Checker:

@@ -20,6 +20,12 @@ ERASED: Final = "="
 ERASURE: Final = "erase_person"
 TIME_SET: Final = "set_time_back"
 SIGNING: Final = "sign_audit"
+RESOLUTION: Final = "resolve_audit_alarm"
+RESTARTED: Final = "signing restarted"
+"""The result of a resolution that gives up the earlier signatures."""
+BLOCK: Final = 256
+"""Records in a full block of the tree; a power of two."""
+HASH_BYTES: Final = 32
 
 
 class AuditRecord(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -62,6 +68,11 @@ def leaf_of(record: AuditRecord) -> bytes:
         *(record.person, who, what),
     )
     return leaf_hash(framed(*parts))
+
+
+def split_hashes(data: bytes) -> list[bytes]:
+    """The hashes of a block, which are stored back to back."""
+    return [data[at : at + HASH_BYTES] for at in range(0, len(data), HASH_BYTES)]
 
 
 def _bound(salt: str, *parts: str) -> str:

@@ -38,6 +38,7 @@ from engine.state.awaited import Awaited
 from engine.state.event_batches import EventBatches
 from engine.state.flows import Flow
 from engine.state.messages import Accepted, Rejected, Result
+from engine.state.messages.audit import AuditCheck
 from engine.state.messages.cluster import NodeRegistered, NodeStarted
 from engine.state.messages.time import TimeSetBack
 from engine.state.replicas import Replicas
@@ -126,6 +127,7 @@ class State:
     job, newest first; `trainings` since when people wait for one, by job, of all under "".
     `people` has by name what stands for somebody in the audit, `erased` by that the names that were
     erased lately. `audit_head` is what was signed last, by the entry `audit_signed`.
+    `audit_checks` has the latest check of the audit log by each node, with its open alarm.
     `flows` has how far the runs of workflows are, by their executions. `register` is what this
     cluster agreed on with other regions. `level` is that of the entry being applied, or of the
     latest one, and 0 below level 4. Rules that have no `Context` read it. `resumed` maps recently
@@ -180,6 +182,7 @@ class State:
     erased: dict[str, Erased] = field(default_factory=dict)
     audit_head: AuditHead | None = None
     audit_signed: int = 0
+    audit_checks: dict[str, AuditCheck] = field(default_factory=dict)
     workers: Workers = field(default_factory=Workers)
     flows: dict[ExecutionId, Flow] = field(default_factory=dict)
     awaited: Awaited = field(default_factory=Awaited)

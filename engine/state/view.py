@@ -51,6 +51,7 @@ from engine.state.deadlocks import Deadlock, find_deadlock
 from engine.state.flows import Progress, progress_of
 from engine.state.long_waits import long_waits
 from engine.state.messages import Result
+from engine.state.messages.audit import AuditCheck
 from engine.state.messages.cluster import NodeRegistered
 from engine.state.messages.time import TimeSetBack
 from engine.state.referrers import is_referenced
@@ -766,10 +767,24 @@ class View:
         """The entry by which it was signed; 0 where none was."""
         return self._state.audit_signed
 
+    def audit_checks(self) -> dict[str, AuditCheck]:
+        """The latest check of the audit log by each node, including former members."""
+        with self._lock:
+            return dict(self._state.audit_checks)
+
+    def member_ids(self) -> list[str]:
+        """The ids of the registered nodes that are still members."""
+        return [node.node for node in self._members(self._configured_members)]
+
     def erased(self) -> dict[str, str]:
         """The names that were erased lately, by what stands in their place."""
         with self._lock:
             return {person: one.name for person, one in self._state.erased.items()}
+
+    def erased_at(self, person: str) -> Instant:
+        """When the name behind a pseudonym was erased; 0 if that was long ago or never."""
+        erased = self._state.erased.get(person)
+        return erased.at if erased else 0
 
     def last_import(self, label: str) -> int:
         """The index of the latest entry that may have imported executions under `label`."""

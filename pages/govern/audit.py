@@ -35,6 +35,11 @@ EXPORTED: Final = 100_000
 PERIODS: Final = {"1 day": 1, "7 days": 7, "90 days": 90, "all": None}
 OUTCOMES: Final = {"done": "true", "refused": "false"}
 REFUSALS: Final = {"FORBIDDEN": "not permitted", "UNAUTHENTICATED": "not logged in"}
+VERDICTS: Final = {
+    True: ":green-badge[Verified]",
+    False: ":red-badge[Failed]",
+    None: ":gray-badge[Unknown]",
+}
 _KIND: Final = re.compile(r"^([a-z_]+)//?")
 
 
@@ -182,17 +187,16 @@ def _record(console: Console, record: dict[str, Any]) -> None:
 
 
 def _proof(console: Console) -> None:
-    state = console.client.audit_head()
+    state, status = console.client.audit_head(), console.client.audit_status()
     head = state["head"]
     with card("Proof", counted(state["size"], "record"), key="proof"):
-        if head is None:
-            st.caption("Signed within a minute of the first record.")
-            return
-        st.markdown(
-            f"{head['size']:,} signed at {clock(head['signed_at'], console.zone)} by the key "
-            f"`{head['fingerprint']}`"
-        )
-        st.caption("`chronosctl audit verify` finds records that were changed, removed or cut off.")
+        st.markdown(f"{VERDICTS[status['verified']]} {plain(status['reason'])}")
+        if head is not None:
+            st.markdown(
+                f"{head['size']:,} signed at {clock(head['signed_at'], console.zone)} by the key "
+                f"`{head['fingerprint']}`"
+            )
+        st.caption("`chronosctl audit verify` names records that were changed, added or removed.")
 
 
 def _holds(console: Console) -> None:

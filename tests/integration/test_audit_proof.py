@@ -15,12 +15,13 @@ from msgspec import structs
 from engine.core.clock import SystemClock
 from engine.history.audit_export import number_of, proof_lines
 from engine.history.audit_leaves import HASHED, RECORD
+from engine.history.audit_scan import Scan
 from engine.history.audit_tree import AuditTree, Place
 from engine.history.store import History
-from engine.proof.check import BLOCK, Checker, Remembered, check
+from engine.proof.check import Checker, Remembered, check
 from engine.proof.head import AuditHead, fingerprint
 from engine.proof.merkle import is_consistent, is_included, root_of
-from engine.proof.record import AuditRecord, leaf_of
+from engine.proof.record import BLOCK, AuditRecord, leaf_of
 from tests.kit.audit import fill
 
 KEY = Ed25519PrivateKey.from_private_bytes(bytes(32))
@@ -84,7 +85,7 @@ def test_an_untouched_audit_has_no_faults(history: History) -> None:
         ("UPDATE audit SET who_salt = '' WHERE raft_index = 300", ["record 300-0 was changed"]),
         (
             "DELETE FROM audit WHERE raft_index = 300",
-            ["record number 300 is missing, between 257-0 and 512-0"],
+            ["record number 300 was removed, after record 299-0"],
         ),
         (
             "UPDATE audit SET raft_index = 601 - raft_index WHERE raft_index IN (300, 301)",
@@ -96,7 +97,19 @@ def test_an_untouched_audit_has_no_faults(history: History) -> None:
         ),
         (
             f"DELETE FROM audit WHERE raft_index > {SIZE - 2}",
-            [f"2 records are missing at the end, behind record {SIZE - 2}-0: "],
+            [f"record number {SIZE - 1} was removed", f"record number {SIZE} was removed"],
+        ),
+        (
+            f"UPDATE audit SET target = NULL WHERE raft_index = {SIZE - 5}",
+            [f"record {SIZE - 5}-0 was changed"],
+        ),
+        (
+            "UPDATE audit SET actor = 'eve' WHERE raft_index BETWEEN 101 AND 400",
+            [f"record {number}-0 was changed" for number in range(101, 401)],
+        ),
+        (
+            "INSERT INTO audit SELECT * REPLACE (0 - 1 AS raft_index) FROM audit LIMIT 1",
+            ["1 records without a position in the log were added"],
         ),
         (
             "UPDATE audit SET recorded_at = recorded_at + INTERVAL 1 DAY, "
@@ -104,9 +117,9 @@ def test_an_untouched_audit_has_no_faults(history: History) -> None:
             ["the time of record 300-0 was changed"],
         ),
         (
-            "UPDATE audit SET actor = 'x', who_salt = '=' || (SELECT who FROM hashed) "
-            "WHERE raft_index = 300",
-            ["1 records of x were erased by no erasure"],
+            "UPDATE audit SET actor = 'x', ip_address = '', "
+            "who_salt = '=' || (SELECT who FROM hashed) WHERE raft_index = 300",
+            ["record 300-0 was blanked, but no erasure covers it"],
         ),
     ],
 )
@@ -122,8 +135,9 @@ def test_what_was_done_to_the_records_is_found(
     faults = check(exported(history, tree, head), Checker()).faults
     assert len(faults) == len(told)
     assert all(map(str.startswith, faults, told)), faults
-    is_stored = "300" in change and "logged_at" not in change and "hashed" not in change
-    assert bool(tree.check_some()) == is_stored, "the node itself finds it, too"
+    scan = Scan(history)
+    assert scan.step(tree.now())
+    assert (scan.count, scan.named) == (len(faults), faults[:3]), "the node finds the same"
 
 
 def test_hashes_that_were_changed_as_well_contradict_the_next_head(history: History) -> None:
@@ -137,6 +151,7 @@ def test_hashes_that_were_changed_as_well_contradict_the_next_head(history: Hist
         "records 201 to 400 are not those that were signed: some were changed, and their hashes "
         "with them"
     ]
+    assert checker.unverified[0].startswith(f"records 201 to {SIZE} match no signature")
 
 
 def test_lines_of_a_file_that_were_changed_are_found(history: History) -> None:
@@ -148,7 +163,7 @@ def test_lines_of_a_file_that_were_changed_are_found(history: History) -> None:
     block = json.loads(lines[1])
     block["records"][3:5] = block["records"][4:2:-1]
     told = check([lines[0], json.dumps(block).encode(), *lines[2:]], Checker()).faults
-    assert told == ["records stand in another order from record 5-0 on"]
+    assert told == ["record 5-0 is out of order or repeated"]
     forged = json.loads(lines[0])
     forged["heads"][0]["signature"] = "00" * 64
     told = check([json.dumps(forged).encode(), *lines[1:]], Checker()).faults

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from functools import partial
 from typing import TYPE_CHECKING, Annotated, Final
 
 from fastapi import Depends, Query
@@ -27,25 +28,26 @@ from app.api.routing import ApiRouter, needs
 from app.api.schemas.audit import (
     AuditRecords,
     AuditState,
+    AuditVerdict,
     ConsistencyProof,
     ErasePerson,
     InclusionProof,
     PersonErased,
+    ResolveAuditAlarm,
 )
 from app.api.schemas.envelope import Envelope, documents, takes
 from app.audit.forms import FORMS, Form, public
 from engine.core.clock import rfc3339
-from engine.core.errors import Problem
+from engine.core.errors import NotReady, Problem
 from engine.core.ids import part_of
 from engine.guard.caller import OF_KEYS, access_of
 from engine.guard.sight import sight_of
 from engine.history.audit import Wanted, latest, pages
 from engine.history.audit_tree import Place
-from engine.history.erasure import keys_of
 from engine.model.job import Document
 from engine.model.kinds import KINDS
-from engine.proof.check import BLOCK
 from engine.proof.head import AuditHead, fingerprint
+from engine.proof.record import BLOCK
 
 if TYPE_CHECKING:
     from app.services import Services
@@ -57,6 +59,10 @@ router = ApiRouter(
     dependencies=[Depends(confirm_read)],
 )
 PROOF: Final = "proof"
+REASON_MAX: Final = 2_000
+ERASURES_MAX: Final = 20
+"""The most erasures that one request makes for one name."""
+PATIENCE_S: Final = 60.0
 _PLACE: Final = re.compile(r"(\d{1,18})-(\d{1,9})")
 _LINES: Final = "application/x-ndjson"
 
@@ -155,6 +161,50 @@ async def show_audit_head(request: Request) -> Response:
     return fetched(request, {"size": grown.size, "root": root, "head": shown})
 
 
+@router.get("/status", responses=documents(200, Envelope[AuditVerdict]))
+async def show_audit_status(
+    request: Request,
+    thorough: Annotated[
+        bool, Query(description="Read all of this node's records first, however many there are.")
+    ] = False,
+) -> Response:
+    """Show whether the audit log verifies on all nodes, and why."""
+    return fetched(request, await run_in_threadpool(_verdict, node_services(request), thorough))
+
+
+@router.post(
+    "/resolve",
+    responses=documents(200, Envelope[AuditVerdict], 400, 403, 409, 503),
+    openapi_extra=takes(ResolveAuditAlarm),
+)
+async def resolve_audit_alarm(request: Request, key: Key) -> Response:
+    """Close the alarms about an altered audit log, which verifies again only if it is repaired."""
+    body = await read_object(request)
+    reason, restart = body.get("reason"), body.get("restart_signing", False)
+    if not isinstance(reason, str) or not reason.strip() or len(reason) > REASON_MAX:
+        raise invalid("reason", f"must have 1 to {REASON_MAX:,} characters", "say what happened")
+    if not isinstance(restart, bool):
+        raise invalid("restart_signing", "is not a boolean", "true or false")
+    if unknown := next((one for one in body if one not in ("reason", "restart_signing")), None):
+        raise invalid(unknown, "is not a known field", "reason, restart_signing")
+    services = node_services(request)
+    await services.audit_keeper.look()
+    is_repeated = services.view.answer_to(key) is not None
+    if restart and not is_repeated and services.audit_keeper.can_continue_signing():
+        why = "a node may still have the log that was signed"
+        problem = Problem("restart_signing", why, "repair the other nodes from that one")
+        raise Refusal("CONFLICT", f"signing was not restarted: {why}", [problem])
+    await services.gate.audit.resolve(
+        reason, restart_signing=restart, actor=actor_of(request), request_id=key
+    )
+    return answer(await run_in_threadpool(_verdict, services, False))
+
+
+def _verdict(services: Services, is_thorough: bool) -> Document:
+    verified, reason = services.audit_keeper.status(is_thorough=is_thorough)
+    return {"verified": verified, "reason": reason, "alarms": [*services.audit_keeper.alarms()]}
+
+
 @router.get("/inclusion", responses=documents(200, Envelope[InclusionProof], 400, 404))
 async def prove_inclusion(
     request: Request,
@@ -222,10 +272,10 @@ async def prove_consistency(
 )
 @needs("admin:users")
 async def erase_person(request: Request, key: Key) -> Response:
-    """Forget the name of a person who is no user any more, and where they called from.
+    """Erase the name and addresses of a person who is no longer a user, and of their API keys."""
+    from engine.history.erasure import keys_of  # rarely used
+    from engine.model.erasure import REMAINS  # rarely used
 
-    The keys that were theirs go, too.
-    """
     body = await read_object(request)
     name = body.get("person")
     if not isinstance(name, str) or not 1 <= len(name) <= 320:
@@ -233,18 +283,42 @@ async def erase_person(request: Request, key: Key) -> Response:
     if unknown := next((field for field in body if field != "person"), None):
         raise invalid(unknown, "is not a known field", "person")
     services, actor = node_services(request), actor_of(request)
-    await run_in_threadpool(_catch_up, services)
+    await services.attempts.flush(whole=True)
+    await _written_down(services)
     keys = await run_in_threadpool(keys_of, services.history, name)
     gone = [OF_KEYS + own for own in keys if services.view.resource(KINDS["key"].key(own)) is None]
     if hold := await run_in_threadpool(services.holds.hold_blocking_erasure, [name, *gone]):
         message = f"the legal hold {hold.name} keeps records that name {name}"
         raise Refusal("CONFLICT", message, [Problem("person", message, "lift the hold first")])
-    person = await services.gate.audit.erase(name, actor=actor, request_id=key)
-    for own in keys:  # what they did by these is theirs, too; another may have the name by now
-        if services.view.resource(KINDS["key"].key(own)) is None:
-            named, part = f"{OF_KEYS}{own}", part_of(key, own)
-            await services.gate.audit.erase(named, actor=actor, request_id=part)
-    return answer({"person": person})
+    person = await _erase(services, name, actor, key)
+    for own in gone:  # a key that exists has a new owner
+        await _erase(services, own, actor, part_of(key, own.removeprefix(OF_KEYS)))
+    return answer({"person": person, "remains": REMAINS})
+
+
+async def _erase(services: Services, name: str, actor: str, request_id: str) -> str:
+    """Erase until no audit record has the name, and return the first pseudonym.
+
+    An erasure changes only the records that it lists, and more may be written while it is proposed.
+    """
+    from engine.history.erasure import Plan, plan  # rarely used
+
+    erase = partial(services.gate.audit.erase, name, actor=actor)
+    first = await run_in_threadpool(plan, services.history, name)
+    person = await erase(*first, request_id=request_id)
+    for number in range(1, ERASURES_MAX):
+        await _written_down(services)
+        rest = await run_in_threadpool(plan, services.history, name)
+        if rest == Plan():
+            return person
+        await erase(*rest, request_id=part_of(request_id, f"again {number}"))
+    raise Refusal("CONFLICT", "some audit records still have the name; erase it again")
+
+
+async def _written_down(services: Services) -> None:
+    index = services.view.applied_index
+    if not await run_in_threadpool(services.history.wait_for, index, PATIENCE_S):
+        raise NotReady("this node's history is behind the log; try again, or ask another node")
 
 
 def _catch_up(services: Services) -> None:
@@ -294,7 +368,9 @@ async def _proof(request: Request, wanted: Wanted, after: int) -> Response:
     def is_shown(namespace: str) -> bool:
         return namespace in places if namespace else places.is_everywhere
 
-    lines = proof_lines(services.history, services.audit_tree, after, is_shown)
+    head = services.view.audit_head
+    await _written_down(services)
+    lines = proof_lines(services.history, services.audit_tree, after, is_shown, head)
     return _file(lines, _LINES, "proof")
 
 

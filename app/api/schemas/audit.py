@@ -92,6 +92,25 @@ class ErasePerson(Shape):
 
 
 class PersonErased(Shape):
-    """What stands in the place of the name from now on."""
+    """The result of an erasure."""
 
-    person: str
+    person: str = Field(description="The pseudonym that replaces the name.")
+    remains: list[str] = Field(description="Where the name may still be found.")
+
+
+class AuditVerdict(Shape):
+    """Whether the audit log of the whole cluster verifies."""
+
+    verified: bool | None = Field(description="Null if that is not known.")
+    reason: str
+    alarms: list[str] = Field(description="The alarms that nobody has resolved yet.")
+
+
+class ResolveAuditAlarm(Shape):
+    """Why the alarms are closed."""
+
+    reason: str = Field(description="What happened and what was done; kept in the audit log.")
+    restart_signing: bool = Field(
+        default=False,
+        description="Give up the earlier signatures. Only allowed if no node's log matches them.",
+    )

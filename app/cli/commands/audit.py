@@ -12,6 +12,7 @@ import typer
 
 from app.cli.output import Form, Output, rows, show, write
 from app.cli.session import connected, refuse
+from app.client.errors import ApiError
 from engine.proof.check import Checker, Remembered, check
 
 app = typer.Typer(help="The audit: who did what, and its proof.", no_args_is_help=True)
@@ -152,7 +153,7 @@ def verify(
         list[str] | None, typer.Option(help="Fingerprint of a key that may sign; any else.")
     ] = None,
 ) -> None:
-    """Find records that were changed, removed, reordered or cut off."""
+    """Name the records that were changed, added or removed, and what cannot be verified."""
     known = _remembered(remember)
     if file is not None:
         checker = Checker(None, key or (), earlier=known)
@@ -163,11 +164,26 @@ def verify(
         with connected(context, patience_s=600) as client:
             after = known.size if known else 0
             _verify(client.audit_lines("proof", after=after), checker, client.url)
+            _add_cluster_status(client, checker)
     _report(checker)
     if remember is not None and checker.remembered is not None and not checker.faults:
         remember.write_bytes(msgspec.json.encode(checker.remembered))
     if checker.faults:
         raise typer.Exit(1)
+
+
+def _add_cluster_status(client: Any, checker: Checker) -> None:
+    """Add what the other nodes found, and unresolved alarms."""
+    try:
+        # A thorough check makes the node raise its own alarm about what was just found.
+        status = client.audit_status(thorough=bool(checker.faults))
+    except ApiError as error:
+        checker.unverified.append(f"the other nodes were not checked: {error}")
+        return
+    if status["verified"] is False:
+        checker.faults.append(status["reason"])
+    elif status["verified"] is None:
+        checker.unverified.append(status["reason"])
 
 
 def _remembered(path: Path | None) -> Remembered | None:
@@ -189,6 +205,8 @@ def _verify(lines: Iterable[bytes], checker: Checker, source: str) -> None:
 def _report(checker: Checker) -> None:
     for fault in checker.faults:
         write(f"WRONG  {fault}")
+    for text in checker.unverified:
+        write(f"UNVERIFIED  {text}")
     size = checker.frontier.size
     new = f", {size - checker.known.size:,} of them new" if checker.known else ""
     heads = f"{checker.heads} head{'s' if checker.heads != 1 else ''}"
@@ -197,7 +215,30 @@ def _report(checker: Checker) -> None:
         write(f"{checker.erased:,} had personal data that was erased since")
     for found in checker.keys.values():
         write(f"signed by the key {found}")
-    write("something is wrong" if checker.faults else "nothing was changed")
+    if checker.faults:
+        write("something is wrong")
+    elif not checker.signed:
+        write("nothing is signed, so nothing could be verified")
+    else:
+        write("nothing was changed" + (" in what was verified" if checker.unverified else ""))
+
+
+@app.command()
+def resolve(
+    context: typer.Context,
+    reason: Annotated[str, typer.Option(help="What happened and what was done about it.")],
+    restart_signing: Annotated[
+        bool,
+        typer.Option(
+            "--restart-signing", help="Give up the earlier signatures, if no node matches them."
+        ),
+    ] = False,
+) -> None:
+    """Close the alarms about an altered audit log. This is recorded in the log."""
+    with connected(context) as client:
+        status = client.resolve_audit_alarm(reason, restart_signing=restart_signing)
+    write("resolved")
+    write(status["reason"])
 
 
 @app.command()
@@ -221,9 +262,13 @@ def erase(
     person: Annotated[str, typer.Argument(help="The name, as the audit shows it.")],
     yes: Annotated[bool, typer.Option("--yes", help="Do not ask.")] = False,
 ) -> None:
-    """Forget a person's name and addresses; what they did stays, and can still be verified."""
+    """Replace a person's name with a pseudonym, and list where it may remain."""
     if not yes:
         typer.confirm(f"Nobody can tell afterwards what {person} did. Erase?", abort=True)
-    with connected(context) as client:
+    with connected(context, patience_s=600) as client:
         done = client.erase_person(person)
-    write(f"{done['person']} stands in the place of {person} from now on")
+    write(f"{person} was replaced with {done['person']}")
+    if remains := done.get("remains"):
+        write("The name may remain in:")
+        for place in remains:
+            write(f"  - {place}")

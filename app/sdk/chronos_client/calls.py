@@ -167,6 +167,28 @@ class Audit(Asking):
         found: types.AuditState = self._asks("GET", "/api/v1/audit/head")
         return found
 
+    def show_status(self, *, thorough: bool | None = None) -> types.AuditVerdict:
+        """Show whether the audit log verifies on all nodes, and why.
+
+        Args:
+            thorough: Read all of this node's records first, however many there are.
+        """
+        found: types.AuditVerdict = self._asks(
+            "GET", "/api/v1/audit/status", {"thorough": thorough}
+        )
+        return found
+
+    def resolve_alarm(
+        self, document: types.ResolveAuditAlarm, *, idempotency_key: str | None = None
+    ) -> types.AuditVerdict:
+        """Close the alarms about an altered audit log, which verifies again only if it is
+        repaired.
+        """
+        found: types.AuditVerdict = self._asks(
+            "POST", "/api/v1/audit/resolve", document=document, key=idempotency_key
+        )
+        return found
+
     def prove_inclusion(
         self, *, record: str | None = None, size: int | None = None
     ) -> types.InclusionProof:
@@ -198,9 +220,8 @@ class Audit(Asking):
     def erase_person(
         self, document: types.ErasePerson, *, idempotency_key: str | None = None
     ) -> types.PersonErased:
-        """Forget the name of a person who is no user any more, and where they called from.
-
-        The keys that were theirs go, too.
+        """Erase the name and addresses of a person who is no longer a user, and of their API
+        keys.
         """
         found: types.PersonErased = self._asks(
             "POST", "/api/v1/audit/erase", document=document, key=idempotency_key

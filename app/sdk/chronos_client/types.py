@@ -240,6 +240,16 @@ class AuditState(TypedDict):
     head: SignedHead | None
 
 
+class AuditVerdict(TypedDict):
+    """Whether the audit log of the whole cluster verifies."""
+
+    verified: bool | None
+    """Null if that is not known."""
+    reason: str
+    alarms: list[str]
+    """The alarms that nobody has resolved yet."""
+
+
 class Aws(TypedDict):
     """What gets the message, and what its service wants to know besides."""
 
@@ -4757,9 +4767,12 @@ class Pauses(TypedDict):
 
 
 class PersonErased(TypedDict):
-    """What stands in the place of the name from now on."""
+    """The result of an erasure."""
 
     person: str
+    """The pseudonym that replaces the name."""
+    remains: list[str]
+    """Where the name may still be found."""
 
 
 class PlacedJob(TypedDict):
@@ -6310,6 +6323,15 @@ class Resend(TypedDict):
 
     since: NotRequired[str]
     """All since then, RFC 3339; without it those that were given up."""
+
+
+class ResolveAuditAlarm(TypedDict):
+    """Why the alarms are closed."""
+
+    reason: str
+    """What happened and what was done; kept in the audit log."""
+    restart_signing: NotRequired[bool]
+    """Give up the earlier signatures. Only allowed if no node's log matches them."""
 
 
 class ResourceVersion(TypedDict):

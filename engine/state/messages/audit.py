@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from engine.core.ids import Instant
 from engine.core.value import Value
 from engine.proof.head import AuditHead
 from engine.state.messages import Command, Event
+
+CONTRADICTION: Final = "contradiction"
+"""The finding that a node's hash tree does not extend the latest signed head."""
 
 
 class Attempt(Value, frozen=True, kw_only=True):
@@ -48,14 +53,62 @@ class SignAudit(Command, frozen=True, kw_only=True):
     head: AuditHead
 
 
+class AuditCheck(Value, frozen=True, kw_only=True):
+    """The result of a node's latest check of its own audit log.
+
+    `root` is that of its first `size` records. `problem` says why the log does not verify, and
+    `findings` identify what is wrong. `alarm` is the first problem since the last resolution, and
+    `accepted` are the findings that this resolution covered.
+    """
+
+    node: str
+    size: int = 0
+    root: str = ""
+    problem: str = ""
+    findings: tuple[str, ...] = ()
+    alarm: str = ""
+    accepted: tuple[str, ...] = ()
+
+
+class ReportAuditCheck(Command, frozen=True, kw_only=True):
+    """A node reports the result of checking its audit log."""
+
+    LEVEL = 4
+    FEATURE = "cluster-wide audit alarms"
+    IS_AUTOMATIC = True
+
+    check: AuditCheck
+
+
+class ResolveAuditAlarm(Command, frozen=True, kw_only=True):
+    """Close all audit alarms; `restart_signing` also gives up the signatures made so far."""
+
+    LEVEL = 4
+    FEATURE = "resolving an audit alarm"
+    NEEDS = "admin:audit"
+
+    reason: str
+    restart_signing: bool = False
+
+
 class ErasePerson(Command, frozen=True, kw_only=True):
-    """Forget the name of a person who is no user any more, and where they called from."""
+    """Erase the name and addresses of a person who is no longer a user.
+
+    From level 4 on, it changes only the audit records that it lists: it removes the actor from
+    the records of the pseudonyms in `people`, and the contents from the ids in `records`.
+    """
 
     LEVEL = 3
     FEATURE = "erasing a person's data"
     NEEDS = "admin:users"
 
     name: str
+    people: tuple[str, ...] = ()
+    records: tuple[str, ...] = ()
+
+    def needed(self) -> tuple[int, str]:
+        """As in `Command`."""
+        return 4 if self.people or self.records else self.LEVEL, self.FEATURE
 
 
 class AttemptsNoted(Event, frozen=True, kw_only=True):
@@ -66,15 +119,34 @@ class AttemptsNoted(Event, frozen=True, kw_only=True):
 
 
 class AuditSigned(Event, frozen=True, kw_only=True):
-    """The audit has a new signed head."""
+    """The audit log has a new signed head. With a `salt`, the proof covers its record's actor."""
 
     index: int
     head: AuditHead
+    salt: str = ""
+
+
+class AuditChecked(Event, frozen=True, kw_only=True):
+    """A node has checked its audit log."""
+
+    check: AuditCheck
+
+
+class AuditAlarmResolved(Event, frozen=True, kw_only=True):
+    """An administrator has resolved the alarms of these `checks`."""
+
+    checks: tuple[AuditCheck, ...]
+    reason: str
+    restart_signing: bool
 
 
 class PersonErased(Event, frozen=True, kw_only=True):
-    """A person's name is gone; `person` stands in its place."""
+    """The pseudonym `person` replaces a name. Below level 4, `people` is None."""
+
+    LISTS_JOBS = True
 
     name: str
     person: str
     at: Instant
+    people: tuple[str, ...] | None = None
+    records: tuple[str, ...] = ()

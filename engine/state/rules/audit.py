@@ -9,20 +9,27 @@ from typing import Any, Final, TypeVar
 import msgspec
 
 from engine.core.ids import Instant, person_id
-from engine.model.resource import Resource
+from engine.model.resource import Resource, key_of
+from engine.model.targets.workflow import Approval
+from engine.model.workflow import graph_of
+from engine.proof.record import RESTARTED
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.audit import (
     AttemptsNoted,
+    AuditAlarmResolved,
+    AuditChecked,
     AuditSigned,
     ErasePerson,
     NoteAttempts,
     PersonErased,
+    ReportAuditCheck,
+    ResolveAuditAlarm,
     SignAudit,
 )
 from engine.state.rules.callers import forget_identity
 from engine.state.rules.cluster import fenced
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.state import Erased, State
+from engine.state.state import Erased, State, full_name
 
 PEOPLE_MAX: Final = 10_000
 """Of more, whoever was met first is somebody new when they act again."""
@@ -30,6 +37,8 @@ AWAY_US: Final = 30 * 86_400_000_000
 """A node that was away for so long still forgets who was erased meanwhile."""
 HOLD: Final = "hold"
 """The kind of what keeps things from being removed."""
+_NOT_ERASED: Final = ("erased", "requests")
+"""Nodes that were down need the name, and a repeated request must get the same answer."""
 _NAMING: Final = ("updated_by", "published_by", "by", "owner")
 _OF_EXCEPTIONS: Final = ("owner", "approved_by")
 """Fields of exceptions that name people; the `owner` of other things is a team."""
@@ -88,7 +97,8 @@ def sign(state: State, command: SignAudit, context: Context) -> Decision:
     if known is not None and command.head.size <= known.size:
         message = f"{known.size} records are signed already"
         return Rejected(code="CONFLICT", message=message, field="size")
-    yield AuditSigned(index=context.index, head=command.head)
+    salt = command.head.signature[:16] if context.level >= 4 else ""
+    yield AuditSigned(index=context.index, head=command.head, salt=salt)
     return Accepted(value=command.head.size)
 
 
@@ -98,18 +108,63 @@ def signed(state: State, event: AuditSigned) -> None:
     state.audit_head, state.audit_signed = event.head, event.index
 
 
+@decides(ReportAuditCheck)
+def report(state: State, command: ReportAuditCheck, context: Context) -> Decision:
+    """A report can raise an alarm, but never clears one."""
+    check = command.check
+    if known := state.audit_checks.get(check.node):
+        accepted = tuple(one for one in known.accepted if one in check.findings)
+        check = msgspec.structs.replace(check, alarm=known.alarm or check.alarm, accepted=accepted)
+    yield AuditChecked(check=check)
+    return Accepted()
+
+
+@evolves(AuditChecked)
+def checked(state: State, event: AuditChecked) -> None:
+    """Keep the latest check of each node."""
+    state.audit_checks[event.check.node] = event.check
+
+
+@decides(ResolveAuditAlarm)
+def resolve(state: State, command: ResolveAuditAlarm, context: Context) -> Decision:
+    """Refused if there is nothing to resolve."""
+    checks = tuple(check for check in state.audit_checks.values() if check.alarm)
+    if not checks and not command.restart_signing:
+        return Rejected(code="CONFLICT", message="there is no audit alarm to resolve")
+    yield AuditAlarmResolved(
+        checks=checks, reason=command.reason, restart_signing=command.restart_signing
+    )
+    return Accepted(value=RESTARTED if command.restart_signing else "resolved")
+
+
+@evolves(AuditAlarmResolved)
+def resolved(state: State, event: AuditAlarmResolved) -> None:
+    """What is still wrong raises no further alarm, but anything new does."""
+    for check in event.checks:
+        closed = msgspec.structs.replace(check, alarm="", accepted=check.findings)
+        state.audit_checks[check.node] = closed
+    if event.restart_signing:
+        state.audit_head = None
+
+
 @decides(ErasePerson)
 def erase(state: State, command: ErasePerson, context: Context) -> Decision:
-    """Not while something names them on purpose, or a legal hold keeps what they did."""
+    """Refused while something grants the person access, or a legal hold names them."""
     name = command.name
-    if user := next(_users(state, name), None):
+    user = next(_users(state, name), None)
+    if user is None and context.level >= 4:
+        user = next(_approvals(state, name), None)
+    if user:
         return _conflict(f"{user} names {name}", "delete or change that first")
     for one in state.resources.values():
         if one.kind == HOLD and name in one.body.get("people", ()):
             return _conflict(f"the legal hold {one.name} keeps what {name} did", "lift it first")
     # 0 is whoever asks for it, if they are new.
     person = state.people.get(name) or person_id(context.index, 1)
-    yield PersonErased(name=name, person=person, at=context.at)
+    people = command.people if context.level >= 4 else None
+    yield PersonErased(
+        name=name, person=person, at=context.at, people=people, records=command.records
+    )
     return Accepted(value=person)
 
 
@@ -122,17 +177,40 @@ def _users(state: State, name: str) -> Iterator[str]:
             yield f"the {one.kind} {one.name}"
 
 
+def _approvals(state: State, name: str) -> Iterator[str]:
+    """The workflows that name a person as an approver."""
+    if key_of("team", "", name) in state.resources:
+        return
+    for job in state.jobs.values():
+        for node in graph_of(job).nodes.values() if job.spec.is_workflow else ():
+            if node.type == "approval" and name in Approval.model_validate(node.config).approvers:
+                yield f"the workflow {full_name(job.namespace, job.name)}"
+
+
 def _conflict(message: str, hint: str) -> Rejected:
     return Rejected(code="CONFLICT", message=message, field="person", hint=hint)
 
 
 @evolves(PersonErased)
 def erased(state: State, event: PersonErased) -> None:
-    """Wherever the name stood as that of who did something, stands what the audit calls them."""
+    """Replace the name with the pseudonym."""
     name, person = event.name, event.person
     state.people.pop(name, None)
     forget_identity(state, name)
     state.erased[person] = Erased(name, event.at)
+    if event.people is None:
+        _erase_as_level_3(state, name, person)
+        return
+    from engine.model.erasure import Eraser  # rarely used
+
+    eraser = Eraser(name, person)
+    for field in dataclasses.fields(state):
+        if field.name not in _NOT_ERASED:
+            setattr(state, field.name, eraser.erase(getattr(state, field.name)))
+
+
+def _erase_as_level_3(state: State, name: str, person: str) -> None:
+    """Change exactly what nodes of the previous release change."""
     for field in ("jobs", "resources", "calendars", "pauses", "backfills", "redrives", "findings"):
         _rename(getattr(state, field), name, person)
     _rename(state.queries, name, person)

@@ -337,6 +337,8 @@ CASES: dict[str, Case] = {
     "approve_exception": Case("exceptions/$new_resource:exception/-/approve"),
     "prove_inclusion": Case("audit/inclusion?record=$audit_record"),
     "prove_consistency": Case("audit/consistency?before=1"),
+    "show_audit_status": Case("audit/status"),
+    "resolve_audit_alarm": Case("audit/resolve", {"reason": "x"}, is_global=True, status=409),
     "erase_person": Case("audit/erase", {"person": "$new_name"}),
     "read_framework": Case("compliance/soc2"),
     # The cluster

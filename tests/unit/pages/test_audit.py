@@ -13,6 +13,8 @@ def test_it_shows_who_changed_a_job_and_what(client: RecordingClient, pages: Pag
     assert "- @daily\n+ @hourly" in [one.value for one in at.code]
     assert at.dataframe[0].value["who"].tolist() == ["ann"]
     assert any("ab12:cd34" in one.value for one in at.markdown)
+    client.answers["audit_status"] = {"verified": False, "reason": "n2 was altered", "alarms": []}
+    assert any("[Failed] n2" in one.value for one in pages.open("govern.audit").markdown)
 
 
 def test_one_click_leads_there_from_a_job(pages: Pages) -> None:

@@ -6,15 +6,16 @@ import json
 from collections.abc import AsyncIterator
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import httpx
 import pytest
 
-from app.audit.keeper import AuditKeeper
 from engine.core.ids import new_salt
-from engine.proof.check import BLOCK, Checker, check
+from engine.proof.check import Checker, check
 from engine.proof.head import AuditHead
 from engine.proof.merkle import is_consistent, is_included
+from engine.proof.record import BLOCK
 from engine.state.messages.audit import Attempt, NoteAttempts
 from engine.state.snapshot import encode_state
 from tests.kit.access import ADMIN, bearer, give_key, guarded
@@ -36,19 +37,6 @@ async def records(client: httpx.AsyncClient, **params: str) -> list[dict[str, ob
     assert answer.status_code == 200, answer.text
     found: list[dict[str, object]] = answer.json()["data"]["records"]
     return found
-
-
-def keeper(door: Door) -> AuditKeeper:
-    return AuditKeeper(
-        "chronos-1",
-        door.store,
-        door.clock,
-        history=door.history,
-        tree=door.audit_tree,
-        keyring=door.keyring,
-        epoch=lambda: door.store.view.epoch,
-        level=lambda: 3,
-    )
 
 
 async def verified(client: httpx.AsyncClient) -> Checker:
@@ -115,7 +103,9 @@ async def test_who_audits_a_namespace_sees_its_records_alone(
         assert answer.status_code == 200
         assert "red" in answer.text
         assert "blue" not in answer.text
-    assert check(answer.content.splitlines(), Checker()).faults == []
+    checker = check(answer.content.splitlines(), Checker())
+    assert checker.faults == []
+    assert any("hidden" in text for text in checker.unverified)
     assert (await client.get("/api/v1/holds", headers=red)).json()["data"]["holds"] == []
     hold = {"name": "h", "namespaces": ["red"]}
     assert (await client.post("/api/v1/holds", json=hold, headers=red)).status_code == 403
@@ -125,7 +115,7 @@ async def test_heads_are_signed_and_proofs_hold(pair: tuple[Door, httpx.AsyncCli
     door, client = pair
     await client.post("/api/v1/jobs", json=JOB, headers=ROOT)
     (record,) = await records(client)
-    watch = keeper(door)
+    watch = door.audit_keeper
     await watch.look()
     assert door.history.wait_for(door.store.index, 60)
     state = (await client.get(f"{AUDIT}/head", headers=ROOT)).json()["data"]
@@ -144,14 +134,39 @@ async def test_heads_are_signed_and_proofs_hold(pair: tuple[Door, httpx.AsyncCli
     path = [*map(bytes.fromhex, grown["path"])]
     assert is_consistent(1, grown["size"], path, root, bytes.fromhex(grown["root"]))
     assert [*watch.alarms()] == []
+
+
+async def test_an_alarm_stays_until_it_is_resolved(pair: tuple[Door, httpx.AsyncClient]) -> None:
+    door, client = pair
+
+    async def status() -> dict[str, Any]:
+        answer = await client.get(f"{AUDIT}/status", headers=ROOT)
+        return answer.json()["data"]  # type: ignore[no-any-return]  # JSON
+
+    async def resolve(**more: object) -> httpx.Response:
+        body = {"reason": "restored"} | more
+        return await client.post(f"{AUDIT}/resolve", json=body, headers=ROOT)
+
+    await client.post("/api/v1/jobs", json=JOB, headers=ROOT)
+    (record,) = await records(client)
+    assert (await status())["verified"] is None
+    await door.audit_keeper.look()
+    assert (await status())["verified"] is True
+    assert (await resolve()).status_code == 409
     with door.history.cursor() as db:
         db.execute("UPDATE audit SET actor = 'eve' WHERE actor = 'root'")
-    await watch.look()
-    assert "is not the one that was signed" in next(watch.alarms())
-    with door.history.cursor() as db:
-        db.execute("DELETE FROM audit")
-    await watch.look()
-    assert "lacks 1 of the records" in next(watch.alarms())
+        assert f"record {record['id']} was changed" in (await status())["reason"]
+        db.execute("UPDATE audit SET actor = 'root' WHERE actor = 'eve'")
+    await door.audit_keeper.look()
+    assert (await status())["verified"] is False
+    for wrong in ({"reason": " "}, {"restart_signing": "yes"}, {"more": 1}):
+        assert (await resolve(**wrong)).status_code == 400
+    assert (await resolve(restart_signing=True)).status_code == 409
+    resolved = (await resolve()).json()["data"]
+    assert (resolved["verified"], resolved["alarms"]) == (True, [])
+    (noted,) = await records(client, action="resolve_audit_alarm", success="true")
+    assert noted["user_id"] == "root"
+    assert all(text in str(noted["changes"]) for text in ("restored", str(record["id"])))
 
 
 async def test_a_record_that_was_changed_long_after_is_evidence_against_the_audit(
@@ -161,7 +176,7 @@ async def test_a_record_that_was_changed_long_after_is_evidence_against_the_audi
     one = Attempt(action="call", actor="eve", first_us=1, last_us=1, salt=new_salt())
     door.store.apply(NoteAttempts(attempts=(one,) * BLOCK))
     assert door.history.wait_for(door.store.index, 60)
-    watch = keeper(door)
+    watch = door.audit_keeper
     await watch.look()
 
     async def recorded() -> dict[str, str]:
@@ -189,7 +204,7 @@ async def test_a_person_is_erased_and_the_audit_still_holds(
     job = (await client.post("/api/v1/jobs", json=JOB, headers=ann)).json()["data"]["id"]
     await client.post("/api/v1/pauses", json={"scope": "all", "for": "1h"}, headers=ann)
     assert door.history.wait_for(door.store.index, 60)
-    await keeper(door).look()
+    await door.audit_keeper.look()
 
     async def erase(name: str) -> httpx.Response:
         return await client.post(f"{AUDIT}/erase", json={"person": name}, headers=ROOT)

@@ -313,6 +313,7 @@ ANSWERS: dict[str, Any] = {
     "framework": SOC2 | {"controls": [CONTROL, MANUAL_CONTROL]},
     "incident": INCIDENT,
     "audit": {"records": [AUDITED], "total": 1, "next_cursor": None},
+    "audit_status": {"verified": True, "reason": "8 records match", "alarms": []},
     "audit_head": {"size": 8, "root": "00", "head": HEAD},
     "move_secrets": {
         "moved": [{"job": "default/nightly-backup", "field": "token", "secret": "backup-token"}],

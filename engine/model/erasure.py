@@ -1,0 +1,137 @@
+"""Decides where a person's name is erased, for the replicated state and the history alike.
+
+The decision depends on the name of a field or column, and one that is not listed here is erased
+too. A name may be an ordinary word, so it is only replaced where it can mean the person.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+from enum import Enum
+from typing import Any, Final, TypeVar
+
+import msgspec
+
+from engine.model.resource import Resource
+
+PEOPLE: Final = frozenset({"by", "actor", "owner", "approvers", "members", "people"})
+"""Fields that hold names of people. So does every field that ends in `_by`."""
+PROSE: Final = frozenset({"comment", "note", "text", "message", "output"})
+"""Free text, in which the name is replaced wherever it is a whole word."""
+DEFINITIONS: Final = frozenset({"config", "body"})
+"""Documents that can be applied again. Only their fields of people change."""
+KEPT: Final = frozenset(
+    {
+        *("spec", "template", "sql", "sealed", "change", "inputs", "values", "outputs"),
+        *("tags", "headers", "env"),
+    }
+)
+"""What determines the requests of jobs. Changing it could break them."""
+IDENTIFIERS: Final = frozenset(
+    {
+        *("name", "namespace", "job_name", "node_id", "step", "trigger", "subscription", "key"),
+        *("kind", "type", "source", "event_id", "status", "state", "outcome", "change", "method"),
+        *("message", "detector", "signal", "unit", "fields", "tags"),
+    }
+)
+"""Columns of the history that identify things other than people."""
+REMAINS: Final = (
+    "backups, retention archives, written reports, downloaded exports and server logs",
+    "the Raft log on each node, until it is compacted",
+    "the name itself in the replicated state for 30 days, so that nodes that are down erase it",
+    "answers to recent requests and the recent events in memory, until newer ones replace them",
+    "cold storage, for about two hours after the leader has rewritten it; a disabled depot",
+    "unused disk space, including that inside the history file, until it is overwritten",
+    "definitions of jobs and resources, such as names, descriptions, tags and requests",
+    "inputs of open runs, open drafts, request bins, and other wordings in responses and events",
+    "refused calls of the last hour that other nodes had not recorded yet: erase again later",
+    "messages that were already sent, and other regions or clusters: erase the person there too",
+)
+"""What an erasure does not reach."""
+T = TypeVar("T")
+
+
+def names_people(field: str) -> bool:
+    """Whether a field or column holds names of people."""
+    return field in PEOPLE or field.endswith("_by")
+
+
+class Eraser:
+    """Replaces a name with a pseudonym.
+
+    >>> eraser = Eraser("ann", "per_1")
+    >>> eraser.erase({"by": "ann", "job": "ann", "reason": "paused by ann", "note": "ask ann."})
+    {'by': 'per_1', 'job': 'ann', 'reason': 'paused by per_1', 'note': 'ask per_1.'}
+    >>> eraser.erase("@ann, not anna, key:ann, shop/ann or ann@example.com", "note")
+    '@per_1, not anna, key:ann, shop/ann or ann@example.com'
+    """
+
+    def __init__(self, name: str, person: str):
+        self.name = name
+        self.person = person
+        self.escaped = msgspec.json.encode(name)[1:-1]
+        word = rf"{re.escape(name)}(?![\w@/-]|[.:]\w)"
+        self._word = re.compile(rf"(?<![\w./-])(?<!\w[@:]){word}")
+        # The wordings by which Chronos names people in reasons and errors.
+        self._phrase = re.compile(
+            rf"(?:(?<=\bby )|(?<=\bowner )){word}|(?<!\S){word}(?= did not approve)"
+        )
+
+    def is_mentioned(self, text: str) -> bool:
+        """Whether the name is a whole word of a text."""
+        return self._word.search(text) is not None
+
+    def erase(self, value: T, field: str = "", *, is_definition: bool = False) -> T:
+        """A copy of a value without the name, or the same object if nothing changes."""
+        result: Any = value
+        if field in KEPT or isinstance(value, Enum | int | float | None):
+            return value
+        if isinstance(value, str):
+            result = self._text(value, field, is_definition)
+        elif isinstance(value, dict) or self.escaped in msgspec.json.encode(value):
+            result = self._container(value, field, is_definition or field in DEFINITIONS)
+        return value if result == value else result
+
+    def _text(self, text: str, field: str, is_definition: bool) -> str:
+        if self.name not in text:
+            return text
+        if names_people(field):
+            return self.person if text == self.name else text
+        if is_definition:
+            return text
+        return (self._word if field in PROSE else self._phrase).sub(self.person, text)
+
+    def _container(self, value: Any, field: str, is_definition: bool) -> Any:
+        def erase(part: Any, name: str) -> Any:
+            return self.erase(part, name, is_definition=is_definition)
+
+        if isinstance(value, dict):
+            if field == "members":  # a team maps people to their roles
+                return {erase(key, field): part for key, part in value.items()}
+            kept = "owner" if value.get("kind") == "namespace" else None  # that is a team
+            return {
+                key: part if key == kept else erase(part, _field_of(field, key, part))
+                for key, part in value.items()
+            }
+        if type(value) in (list, tuple):
+            return type(value)(erase(part, field) for part in value)
+        if isinstance(value, msgspec.Struct):
+            parts = {name: erase(getattr(value, name), name) for name in value.__struct_fields__}
+            if isinstance(value, Resource) and value.kind == "namespace":
+                del parts["body"]
+            return msgspec.structs.replace(value, **parts)
+        if dataclasses.is_dataclass(value) and not isinstance(value, type):
+            names = [one.name for one in dataclasses.fields(value)]
+            return dataclasses.replace(value, **{n: erase(getattr(value, n), n) for n in names})
+        if hasattr(value, "_fields"):
+            return type(value)(*map(erase, value, value._fields))
+        return value
+
+
+def _field_of(parent: str, key: object, value: object) -> str:
+    """The field name that decides about an entry of a map."""
+    if parent == "set_by":  # maps fields to people
+        return parent
+    # The keys of a document are field names. Those of a map of records are chosen by users.
+    return str(key) if isinstance(value, str | dict | list | tuple) else ""

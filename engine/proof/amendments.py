@@ -1,0 +1,134 @@
+"""Checks the two legitimate changes to a record: an erasure, and a correction of its time.
+
+Neither changes the record's hash, so each must be accounted for by a later record.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+import msgspec
+
+from engine.core.value import Value
+from engine.proof.record import ERASED, ERASURE, RESOLUTION, RESTARTED, TIME_SET, AuditRecord
+
+
+class Erasure(Value, frozen=True, kw_only=True):
+    """The detail of an erasure's record: the pseudonym `value`, and what the erasure changes.
+
+    It removes the actor and address from all earlier records of `people`, and the contents from
+    `records`. Erasures below log level 4 list neither.
+    """
+
+    value: str
+    people: frozenset[str] | None = None
+    records: frozenset[str] = frozenset()
+
+
+class _Result(Value, frozen=True):
+    value: int | str
+
+
+class _Blank(NamedTuple):
+    record: str
+    person: str
+    is_actor: bool
+
+
+class _Shift(NamedTuple):
+    logged_us: int
+    recorded_us: int
+
+
+class Amendments:
+    """Takes records in log order. Those that were not amended and amend nothing may be left out.
+
+    Attributes:
+        erased: the number of records with an erased part.
+        unproven: by each erasure that lists nothing, the records that it may have changed.
+        restarts: the records by which an administrator gave up earlier signatures.
+    """
+
+    def __init__(self) -> None:
+        self.erased = 0
+        self.unproven: dict[str, list[str]] = {}
+        self.restarts: list[str] = []
+        self._faults: dict[str, None] = {}
+        self._blanks: defaultdict[str, list[_Blank]] = defaultdict(list)
+        self._shifts: dict[str, _Shift] = {}
+
+    def take(self, record: AuditRecord) -> None:
+        """Take the next record."""
+        has_no_actor = record.who_salt.startswith(ERASED)
+        has_no_contents = record.what_salt.startswith(ERASED)
+        self.erased += has_no_actor or has_no_contents
+        if has_no_actor:
+            self._blanks[record.actor].append(_Blank(record.id, record.person, is_actor=True))
+        if has_no_contents:
+            self._blanks[record.target].append(_Blank(record.id, record.person, is_actor=False))
+        # No hash covers the erased fields, so they must be empty.
+        if (has_no_actor and record.address) or (
+            has_no_contents and (record.detail, record.changes) != ("{}", "[]")
+        ):
+            self._faults[f"record {record.id} is marked as erased, but has new contents"] = None
+        if record.recorded_us != record.logged_us:
+            self._shifts[record.id] = _Shift(record.logged_us, record.recorded_us)
+        if record.outcome == "accepted" and not has_no_contents:
+            try:
+                self._apply(record)
+            except msgspec.DecodeError:
+                self._faults[f"the details of record {record.id} are invalid"] = None
+
+    def faults(self) -> list[str]:
+        """What is wrong whatever records follow."""
+        return list(self._faults)
+
+    def unexplained(self) -> Iterator[str]:
+        """The changes that no record so far accounts for."""
+        for record in dict.fromkeys(one.record for ones in self._blanks.values() for one in ones):
+            yield _not_erased(record)
+        for record in self._shifts:
+            yield f"the time of record {record} was changed"
+
+    def _apply(self, record: AuditRecord) -> None:
+        if record.action == ERASURE:
+            self._erase(record.id, msgspec.json.decode(record.detail, type=Erasure))
+        elif record.action == TIME_SET:
+            if isinstance(ahead_us := _result(record), int):
+                self._set_back(ahead_us, record.logged_us)
+        elif record.action == RESOLUTION and _result(record) == RESTARTED:
+            self.restarts.append(record.id)
+
+    def _erase(self, identity: str, erasure: Erasure) -> None:
+        for record, person, is_actor in self._blanks.pop(erasure.value, ()):
+            if is_actor and person == erasure.value:
+                continue
+            if erasure.people is None:
+                self.unproven.setdefault(identity, []).append(record)
+            elif person not in erasure.people if is_actor else record not in erasure.records:
+                self._faults[_not_erased(record)] = None
+
+    def _set_back(self, ahead_us: int, now_us: int) -> None:
+        for record, (logged_us, recorded_us) in list(self._shifts.items()):
+            if logged_us > now_us and logged_us - ahead_us == recorded_us:
+                del self._shifts[record]
+            elif logged_us > now_us and logged_us - ahead_us > recorded_us:
+                self._shifts[record] = _Shift(logged_us - ahead_us, recorded_us)
+
+
+def _result(record: AuditRecord) -> int | str:
+    return msgspec.json.decode(record.detail, type=_Result).value
+
+
+def _not_erased(record: str) -> str:
+    return f"record {record} was blanked, but no erasure covers it"
+
+
+def restart_faults(restarts: Sequence[str]) -> list[str]:
+    """What a restart of signing means for the records before it."""
+    return [
+        f"signing was restarted by record {record}, because earlier records were changed or lost"
+        for record in restarts
+    ]

@@ -1,0 +1,149 @@
+"""Nodes in one process that share a log: the real state machine, history and audit keeper."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import duckdb
+
+from app.audit.keeper import SIGNED_US, AuditKeeper
+from app.keyring import Keyring
+from engine.core.clock import SystemClock
+from engine.core.ids import new_salt
+from engine.history.audit_export import proof_lines
+from engine.history.audit_tree import AuditTree
+from engine.history.erasure import plan
+from engine.history.store import History
+from engine.proof.check import Checker, check
+from engine.raft.replica import Replica
+from engine.state.entry import Entry, encode
+from engine.state.messages import Command, Result
+from engine.state.messages.audit import Attempt, ErasePerson, NoteAttempts
+from engine.state.messages.cluster import ClaimLeadership, RegisterNode
+from engine.state.origin import origin_of
+from tests.kit.door import _empty_history
+
+
+class ShiftedClock(SystemClock):
+    ahead_us = 0
+
+    def now_us(self) -> int:
+        return super().now_us() + self.ahead_us
+
+
+class AuditedNode:
+    """One node. It is also the store of its keeper."""
+
+    def __init__(self, group: AuditedNodes, name: str):
+        self.group, self.name, self.folder = group, name, group.folder / name
+        if not self.folder.exists():
+            self.folder.mkdir(parents=True)
+            (self.folder / "history.duckdb").write_bytes(_empty_history())
+        self.history = History(self.folder, node=name, clock=group.clock, export_every_s=0)
+        self.history.start()
+        self.start()
+
+    def start(self) -> None:
+        group = self.group
+        self.replica = Replica(watermark=lambda: self.history.watermark, on_gap=lambda *_: None)
+        self.replica.subscribe(self.history.project)
+        self.view = self.replica.view
+        for index, raw in enumerate(group.log, 1):
+            self.replica.apply(index, raw)
+        self.tree = AuditTree(self.history)
+        self.keeper = AuditKeeper(
+            self.name,
+            self,  # type: ignore[arg-type]  # the part of a store that the keeper uses
+            group.clock,
+            history=self.history,
+            tree=self.tree,
+            keyring=Keyring(group.folder / "keys"),
+            epoch=lambda: self.view.epoch if self.view.leader_node == self.name else 0,
+            level=lambda: group.level,
+            node_count=group.count,
+        )
+
+    async def propose(self, command: Command, *, actor: str) -> Result:
+        return self.group.apply(command, actor)
+
+    @contextmanager
+    def stopped(self) -> Iterator[duckdb.DuckDBPyConnection]:
+        """A cursor, after which the node restarts. To save time, its history file stays open."""
+        self.catch_up()
+        with self.history.cursor() as db:
+            yield db
+        self.start()
+
+    def catch_up(self) -> None:
+        assert self.history.wait_for(self.view.applied_index, 60)
+
+    def verify(self) -> Checker:
+        self.catch_up()
+        lines = proof_lines(self.history, self.tree, 0, lambda _: True, self.view.audit_head)
+        return check(lines, Checker())
+
+
+class AuditedNodes:
+    """The nodes, of which the first leads. With a `log`, they reuse the files in `folder`."""
+
+    def __init__(self, folder: Path, count: int, log: tuple[bytes, ...] = (), level: int = 4):
+        self.folder, self.count, self.log, self.level = folder, count, list(log), level
+        self.clock = ShiftedClock()
+        self.nodes = [AuditedNode(self, f"n{number}") for number in range(1, count + 1)]
+        if not log:
+            for name in (node.name for node in self.nodes):
+                addresses = {"raft_address": name, "http_address": name, "version": ""}
+                self.apply(RegisterNode(node=name, level=4, **addresses))
+            self.elect(self.nodes[0])
+
+    def __enter__(self) -> AuditedNodes:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for node in self.nodes:
+            node.history.stop()
+
+    def apply(self, command: Command, actor: str = "root") -> Result:
+        entry = Entry(
+            at=self.clock.now_us(),
+            actor=actor,
+            request_id="",
+            command=command,
+            level=self.level,
+            origin=origin_of(actor, command, self.nodes[0].view),
+        )
+        self.log.append(encode(entry))
+        results = [node.replica.apply(len(self.log), self.log[-1]) for node in self.nodes]
+        return results[0]
+
+    def elect(self, node: AuditedNode) -> None:
+        self.apply(ClaimLeadership(node=node.name, nonce=str(len(self.log))))
+
+    def record(self, actor: str, count: int = 2, target: str = "job_1") -> None:
+        """Add audit records."""
+        fields = {"action": "call", "actor": actor, "address": "10.0.0.1", "target": target}
+        attempts = [
+            Attempt(first_us=1, last_us=1, times=1, salt=new_salt(), **fields) for _ in range(count)
+        ]
+        self.apply(NoteAttempts(attempts=tuple(attempts)))
+
+    def erase(self, name: str) -> str:
+        """Erase a person, and return the pseudonym."""
+        self.nodes[0].catch_up()
+        people, records = plan(self.nodes[0].history, name) if self.level >= 4 else ((), ())
+        result = self.apply(ErasePerson(name=name, people=people, records=records))
+        return str(result.value)  # type: ignore[union-attr]  # accepted
+
+    async def look(self) -> None:
+        """Let every node check its log, the leader last, at a time when a signature is due."""
+        self.clock.ahead_us += SIGNED_US
+        for node in sorted(self.nodes, key=lambda node: node.view.leader_node == node.name):
+            node.catch_up()
+            await node.keeper.look()
+
+    @property
+    def signed(self) -> int:
+        head = self.nodes[0].view.audit_head
+        return head.size if head else 0
