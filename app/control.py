@@ -29,7 +29,8 @@ from app.observe.sources import SourceStates
 from app.observe.subscriptions import failing
 from app.observe.traces.exporter import TraceExporter
 from app.operate.disturbed import DisturbedNode
-from app.operate.faults import Order
+from app.operate.experiments import experiment_alarms
+from app.operate.faults import Effects, Order
 from app.operate.hand_over import HandOver
 from app.operate.hold import Hold
 from app.operate.leader_calls import LeaderCalls
@@ -151,6 +152,7 @@ class Control:
         yield from wait_alarms(self.view, self.clock.now_us(), limit_us, namespaces)
         yield from self.sources.alarms(namespaces)
         yield from failing(self.view, self.view.now_us, namespaces)
+        yield from experiment_alarms(self.view, namespaces)
         if namespaces.is_everywhere:
             yield from self.fleet.alarms()
             yield from self.pull_plans.alarms()
@@ -210,6 +212,10 @@ class Control:
     def obey(self, order: Order) -> None:
         """Have a fault on purpose for some seconds."""
         self.disturbed.obey(order)
+
+    def fault_effects(self) -> Effects:
+        """What this node has observed of injected faults."""
+        return self.disturbed.effects()
 
     def release(self) -> None:
         """Have a held node run jobs."""

@@ -27,7 +27,7 @@ from app.live import LiveHub
 from app.notify.sending import Sender
 from app.observe.runs import RunMetrics
 from app.observe.sources import SourceStates
-from app.operate.faults import Order
+from app.operate.faults import Effects, Order
 from app.operate.task_monitor import TaskMonitor
 from app.operate.tasks import Wanted, Written
 from app.plugins.gathering import Gathering
@@ -134,6 +134,10 @@ class NodeControl(Protocol):
         Raises:
             Refused: this release does not know it.
         """
+        ...
+
+    def fault_effects(self) -> Effects:
+        """What this node has observed of injected faults."""
         ...
 
     def release(self) -> None:

@@ -120,6 +120,7 @@ class Reaching:
             epoch=base.epoch,
             clock=clock,
             disturb=worker.disturb,
+            has_affected=worker.has_affected,
             orders=orders,
         )
         self.decider = Decider(base.view, base.history)

@@ -47,14 +47,18 @@ def remember(context: typer.Context, url: str | None, api_key: str | None, confi
 
 
 @contextmanager
-def connected(context: typer.Context, *, patience_s: float = 0.0) -> Iterator[Client]:
+def connected(
+    context: typer.Context, *, patience_s: float = 0.0, confirmed: bool = False
+) -> Iterator[Client]:
     """A client; what it raises is said in words and becomes the exit code.
 
     Args:
         context: of the command.
         patience_s: seconds that an answer may take beyond the usual.
+        confirmed: behave as with `--confirmed`.
     """
-    url, api_key, confirmed = context.find_root().obj
+    url, api_key, is_asked_for = context.find_root().obj
+    confirmed = confirmed or is_asked_for
     timeout_s = TIMEOUT_S + patience_s
     try:
         with (

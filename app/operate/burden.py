@@ -2,7 +2,8 @@
 
 Run as `program("app.operate.burden", "cpu", "80")`: each line that comes says until when. It ends
 then, and with its node, however that ends. Memory is taken until a share of it is left, and given
-back as soon as others need it: nothing is swapped out for it.
+back as soon as others need it: nothing is swapped out for it. The process writes one byte for each
+turn in which it used CPU or held memory.
 """
 
 from __future__ import annotations
@@ -33,6 +34,16 @@ class Burden:
     def __init__(self) -> None:
         self._what = ("", 0)
         self._processes: list[subprocess.Popen[bytes]] = []
+        self._hits = 0
+
+    @property
+    def hits(self) -> int:
+        """The number of turns in which a process has used CPU or held memory."""
+        for one in self._processes:
+            assert one.stdout is not None
+            with contextlib.suppress(OSError, ValueError):  # nothing to read, or just closed
+                self._hits += len(os.read(one.stdout.fileno(), 4096))
+        return self._hits
 
     def give(self, kind: str, percent: int, count: int, lasts_us: int) -> None:
         """Have so many processes go on for so long; none where that is 0."""
@@ -57,14 +68,18 @@ class Burden:
     def _end(self) -> None:
         for one in self._processes:
             one.kill()
-            with contextlib.suppress(OSError):
-                one.stdin.close()  # type: ignore[union-attr]  # it has one
+            for pipe in filter(None, (one.stdin, one.stdout)):
+                with contextlib.suppress(OSError):
+                    pipe.close()
             threading.Thread(target=one.wait, daemon=True).start()
         self._processes = []
 
 
 def _begun(command: list[str]) -> subprocess.Popen[bytes]:
-    return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)  # our own
+    process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)  # our own
+    assert process.stdout is not None
+    os.set_blocking(process.stdout.fileno(), False)
+    return process
 
 
 class Memory:
@@ -75,16 +90,18 @@ class Memory:
         found = room()
         self._least = int(found.whole * LEFT_SHARE)
         self._most = (found.free - self._least) * percent // 100
+        self._piece = min(PIECE_BYTES, self._most)
         self._swap = found.swap - SWAPPED_BYTES
 
-    def turn(self) -> None:
-        """Take a piece more, or give back."""
+    def turn(self) -> bool:
+        """Allocate or release some memory, and return whether any is held."""
         found = room()
         left = found.free - self._least
         if left < 0 or found.swap < self._swap:
             del self._held[len(self._held) // 2 :]
-        elif left > PIECE_BYTES and (len(self._held) + 1) * PIECE_BYTES <= self._most:
-            self._held.append(bytearray(b"\1") * PIECE_BYTES)  # written, or it would take no room
+        elif 0 < self._piece < left and (len(self._held) + 1) * self._piece <= self._most:
+            self._held.append(bytearray(b"\1") * self._piece)  # written, or it would take no room
+        return bool(self._held)
 
 
 class Room(NamedTuple):
@@ -118,8 +135,9 @@ def work(kind: str, percent: int) -> NoReturn:
         end = time.monotonic() + busy_s
         while time.monotonic() < end:
             pass
-        if memory is not None:
-            memory.turn()
+        if memory is None or memory.turn():
+            with contextlib.suppress(BrokenPipeError):  # the node is gone, which `_obey` notices
+                os.write(1, b".")
         if select.select([0], [], [], TURN_S - busy_s)[0]:
             _obey()
 

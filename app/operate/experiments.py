@@ -1,19 +1,22 @@
-"""Carries out experiments while this node leads: faults, measures, and a verdict.
+"""Runs chaos experiments on the leader: injects their faults and decides their results.
 
-How far an experiment is stands in the log, so the next leader goes on with it. Its faults do not:
-they last as long as this looks after them.
+A trial's progress is in the log, so the next leader continues it. Its fault lasts only as long as
+a leader renews it. A verdict needs an observed effect of the fault and the outcome of every run
+that was due during it; otherwise the result is `unknown`.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterator, Sequence
-from fnmatch import fnmatchcase
-from typing import Final
+from dataclasses import dataclass
+from functools import partial
+from typing import Final, NamedTuple
 
 import structlog
 from msgspec import structs
 
+from app.gate.refused import Refused
 from app.operate.orders import Orders
 from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import contained
@@ -21,10 +24,10 @@ from engine.core.durations import format_duration, parse_duration
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 from engine.dispatch.disturbing import Fault
+from engine.guard.places import Places
 from engine.history.readable import Readable
-from engine.history.trials import measured
-from engine.model.faults import FAULTS, FaultKind
-from engine.model.job import Job
+from engine.history.trials import DueRuns, OpenRun, watched_jobs
+from engine.model.faults import FAULTS, LEADER, RESTART
 from engine.model.kinds.experiment import ExperimentSpec
 from engine.model.resource import EXPERIMENT, Resource
 from engine.model.trial import (
@@ -33,9 +36,12 @@ from engine.model.trial import (
     NOTES_MAX,
     RUNS,
     STOPPED,
+    UNKNOWN,
+    UNKNOWN_LEVEL,
     Measured,
     Note,
     Trial,
+    for_older_nodes,
     node_of,
 )
 from engine.raft.store import Store, accepted
@@ -46,23 +52,56 @@ from engine.timing.parse import parse_schedule
 log = structlog.get_logger(__name__)
 
 LOOK_S: Final = 1.0
-SETTLE_US: Final = 10 * SECOND_US
-"""Runs get so long to end behind the faults, before there is a verdict."""
+RENEW_US: Final = 2 * SECOND_US
+HISTORY_WAIT_S: Final = 0.1
+GRACE_US: Final = 10 * SECOND_US
+"""How late a scheduled trial may start, and how long a node gets to report a fault's effect."""
+WAIT_US: Final = 600 * SECOND_US
+"""How long a verdict waits after the fault, unless the experiment's duration is longer."""
 SHOWN: Final = 5
 FEW: Final = 20
-"""Of fewer runs no share is judged before the end."""
+"""A trial ends early only if at least this many runs were due."""
+TOOK_EFFECT: Final = "the fault took effect: "
+"""Starts the note by which later leaders know that the effect was observed."""
+WAITING: Final = "the fault has ended; waiting for "
+
+
+class _Cutoff(NamedTuple):
+    """The moment at which a trial stopped waiting for runs, and the log index at that time."""
+
+    at_us: Instant
+    log_index: int
+    open_runs: list[OpenRun]
+
+
+@dataclass
+class _Progress:
+    """What only the leader of `epoch` knows about a running trial."""
+
+    epoch: int
+    version: int
+    cutoff: _Cutoff | None = None
+
+
+class _Observation(NamedTuple):
+    """What a fault did, or why no effect is known. `is_silent`: its node did not respond."""
+
+    has_effect: bool
+    text: str
+    is_silent: bool = False
 
 
 class Experiments:
-    """See the module.
+    """Advances all chaos experiments once a second while this node leads.
 
     Args:
         node: this node's id, the actor of its notes.
-        history: this node's, which has how the runs went.
-        epoch: under which this node leads.
+        history: this node's history.
+        epoch: the epoch of this node's leadership.
         clock: the cluster's time.
-        disturb: has the attempts of this node meet faults for some seconds.
-        orders: have nodes meet them.
+        disturb: applies faults to this node's attempts for some seconds.
+        has_affected: whether the trial with this name and start has affected an attempt here.
+        orders: injects faults into nodes.
     """
 
     def __init__(
@@ -74,6 +113,7 @@ class Experiments:
         epoch: Callable[[], int],
         clock: Clock,
         disturb: Callable[[Sequence[Fault]], None],
+        has_affected: Callable[[str, Instant], bool],
         orders: Orders,
     ):
         self._node = node
@@ -82,46 +122,69 @@ class Experiments:
         self._epoch = epoch
         self._clock = clock
         self._disturb = disturb
+        self._has_affected = has_affected
         self._orders = orders
         self._disturbs = False
+        self._renewed_us = 0
+        self._progress: dict[str, _Progress] = {}
 
     async def run(self) -> None:
-        """Look until cancelled."""
+        """Call `look` until cancelled."""
         while True:
             try:
                 await self.look()
             except ChronosError as error:
-                log.warning("experiments are not looked after", error=str(error))
+                log.warning("experiments could not be advanced", error=str(error))
             await asyncio.sleep(LOOK_S)
 
     async def look(self) -> None:
-        """Begin what is due, end what is over, and give the faults of all others again."""
-        for one in self._store.view.resources(EXPERIMENT):
-            name = _name(one)
-            now = known = self._store.view.trial(name)
+        """Start the trials that are due, advance the running ones, and renew their faults."""
+        experiments = {_name(one): one for one in self._store.view.resources(EXPERIMENT)}
+        self._progress = {key: kept for key, kept in self._progress.items() if key in experiments}
+        for name, one in experiments.items():
+            trial = known = self._store.view.trial(name)
             with contained("experiment", name):
-                now = await self._next(one, known)
-            if now != known:
-                command = NoteTrial(epoch=self._epoch(), experiment=name, trial=now)
-                is_noted = accepted(await self._store.propose(command, actor=self._node))
-                has_begun = now.verdict == RUNS != known.verdict
-                if is_noted and has_begun and FAULTS[spec_of(one).fault].once:
-                    with contained("experiment", name):
-                        await self._orders.give(name, node_of(now), spec_of(one))
-        await self._disturb_nodes()
+                trial = await (self._advance if known.verdict == RUNS else self._start)(one, known)
+            is_saved = trial != known and await self._save(one, trial)
+            has_started = is_saved and trial.verdict == RUNS != known.verdict
+            if has_started and FAULTS[spec_of(one).fault].once:
+                await self._inject(one, trial)
+            # Measuring many experiments must neither delay a fault nor let one expire.
+            elif has_started or self._clock.monotonic_us() - self._renewed_us > RENEW_US:
+                await self._renew_faults()
+        await self._renew_faults()
+
+    async def _renew_faults(self) -> None:
         faults = [*self._faults()]
         if faults or self._disturbs:
             self._disturb(faults)
         self._disturbs = bool(faults)
+        await self._disturb_nodes()
+        self._renewed_us = self._clock.monotonic_us()
+
+    async def _save(self, one: Resource, trial: Trial) -> bool:
+        if self._store.view.level() < UNKNOWN_LEVEL:
+            trial = for_older_nodes(trial)
+        command = NoteTrial(epoch=self._epoch(), experiment=_name(one), trial=trial)
+        return bool(accepted(await self._store.propose(command, actor=self._node)))
+
+    async def _inject(self, one: Resource, trial: Trial) -> None:
+        """Inject or renew the fault of a node, and end the trial if that fails."""
+        ended = None
+        with contained("experiment", _name(one)):
+            if failure := await self._orders.give(_name(one), node_of(trial), spec_of(one)):
+                reason = f"the fault could not be injected: {failure}"
+                ended = self._ended(trial, await self._count_so_far(one, trial), UNKNOWN, reason)
+        if ended is not None:
+            await self._save(one, ended)
 
     async def _disturb_nodes(self) -> None:
-        """Have the faults of nodes last, and no others."""
+        """Renew the node fault that is on, and end all others."""
         node = ""
-        for one, trial in self._disturbing():
+        for one, trial in [*self._disturbing()]:
             if FAULTS[spec_of(one).fault].on_node:
                 node = node_of(trial)
-                with contained("experiment", _name(one)):
-                    await self._orders.give(_name(one), node, spec_of(one))
+                await self._inject(one, trial)
         await self._orders.take_back(keep=node)
 
     def _disturbing(self) -> Iterator[tuple[Resource, Trial]]:
@@ -137,82 +200,164 @@ class Experiments:
 
     def _faults(self) -> Iterator[Fault]:
         """What befalls attempts."""
-        for one, _ in self._disturbing():
+        for one, trial in self._disturbing():
             spec = spec_of(one)
             if not FAULTS[spec.fault].on_node:
                 delay_us = parse_duration(spec.delay or "0s")
                 about = (one.namespace, spec.jobs, spec.percent, spec.status, delay_us)
-                yield Fault(_name(one), spec.fault, *about)
+                yield Fault(_name(one), spec.fault, *about, range(trial.begun_us, trial.until_us))
 
-    async def _next(self, one: Resource, trial: Trial) -> Trial:
-        """How an experiment is by now."""
-        now, spec = self._clock.now_us(), spec_of(one)
-        if trial.verdict != RUNS:
-            begins = is_due(spec, trial, now) and not self._store.view.suspension(one.key)
-            return await self._begun(one, spec, now) if begins else trial
-        jobs = [job.id for job in watched_jobs(self._store.view, one)]
-        during = await asyncio.to_thread(measured, self._history, jobs, trial.begun_us, now)
-        reason = _broken(spec, during)
-        if trial.halted_us > trial.begun_us:
-            return _ended(trial, during, STOPPED, now, "somebody ended it")
-        if trial.until_us > now:
-            if reason and during.runs >= FEW:
-                return _ended(trial, during, BROKEN, now, f"ended early: {reason}")
-            if FAULTS[spec.fault].costs_node and not self._orders.spares(node_of(trial)):
-                return _ended(trial, during, STOPPED, now, "ended early: another node is missing")
-            return trial
-        if now < trial.until_us + SETTLE_US or not await self._is_written():
-            return trial
-        if not during.runs:
-            return _ended(trial, during, STOPPED, now, "no run was due, so nothing is known")
-        words = reason or "what had to hold, held"
-        return _ended(trial, during, BROKEN if reason else HELD, now, words)
-
-    async def _is_written(self) -> bool:
-        """Whether the history has what the log has: a disk may have been disturbed."""
-        index = self._store.view.applied_index
-        return await asyncio.to_thread(self._history.wait_for, index, LOOK_S)
-
-    async def _begun(self, one: Resource, spec: ExperimentSpec, now: Instant) -> Trial:
-        """Measure as long a time before, and begin."""
+    async def _start(self, one: Resource, last: Trial) -> Trial:
+        """Start a new trial if one is due, after measuring an equally long period before it."""
+        view, spec, now = self._store.view, spec_of(one), self._clock.now_us()
+        if not is_due(spec, last, now) or view.suspension(one.key):
+            return last
         length_us = parse_duration(spec.duration)
-        jobs = [job.id for job in watched_jobs(self._store.view, one)]
-        before = await asyncio.to_thread(measured, self._history, jobs, now - length_us, now)
-        known = Trial(begun_us=now, verdict=RUNS, before=before)
-        kind = FAULTS[spec.fault]
-        node = self._orders.chosen(spec) if kind.on_node else ""
-        if reason := _broken(spec, before):
-            reason = f"it was so before: {reason}"
+        before = await self._count(one, now - length_us, now)
+        jobs = watched_jobs(view, one.namespace, spec.jobs)
+        trial = Trial(begun_us=now, verdict=RUNS, before=before)
+        node = self._orders.chosen(spec) if FAULTS[spec.fault].on_node else ""
+        if reason := _breach(spec, before):
+            reason = f"the jobs were already unhealthy: {reason}"
         elif not jobs:
             reason = "there is no such job"
-        elif kind.on_node:
-            reason = self._refused(kind, node)
+        elif FAULTS[spec.fault].on_node:
+            reason = self._refusal(spec, node)
         if reason:
-            return _ended(known, Measured(), STOPPED, now, f"not begun: {reason}")
+            return self._ended(trial, Measured(), STOPPED, f"not begun: {reason}")
+        self._progress[_name(one)] = _Progress(self._epoch(), one.version)
         peers = ", ".join(peer.node for peer in self._orders.peers_of(node, spec))
-        what = kind.words.format(jobs=", ".join(spec.jobs[:SHOWN]), node=node, peers=peers)
-        words = f"{what}, for {format_duration(length_us)}; watched jobs: {len(jobs)}"
-        return structs.replace(known, until_us=now + length_us, notes=(Note(now, words),))
+        words = FAULTS[spec.fault].words
+        what = words.format(jobs=", ".join(spec.jobs[:SHOWN]), node=node, peers=peers)
+        text = f"{what}, for {format_duration(length_us)}; watched jobs: {len(jobs)}"
+        return structs.replace(trial, until_us=now + length_us, notes=(Note(now, text),))
 
-    def _refused(self, kind: FaultKind, node: str) -> str:
-        """Why a node is not disturbed now; "" where it may be."""
+    def _refusal(self, spec: ExperimentSpec, node: str) -> str:
+        """Why a fault may not be injected into a node now; empty if it may."""
         if not node:
             return "there is no such node"
-        if kind.costs_node and not self._orders.spares(node):
+        if FAULTS[spec.fault].costs_node and not self._orders.spares(node):
             return f"without {node} too few nodes would be left"
         others = (_name(one) for one, _ in self._disturbing() if FAULTS[spec_of(one).fault].on_node)
         other = next(others, "")
         return f"{other} disturbs a node already" if other else ""
 
+    async def _advance(self, one: Resource, trial: Trial) -> Trial:
+        """The next state of a running trial."""
+        spec, progress = spec_of(one), self._progress.get(_name(one))
+        if progress is None or progress.epoch != self._epoch():
+            progress = self._progress[_name(one)] = _Progress(self._epoch(), one.version)
+            if len(trial.notes) < NOTES_MAX - 3:  # leaves room for the notes that matter more
+                trial = self._noted(trial, f"{self._node} continues it as the new leader")
+        if trial.halted_us > trial.begun_us:
+            during = await self._count_so_far(one, trial)
+            return self._ended(trial, during, STOPPED, "somebody ended it")
+        if one.version != progress.version:
+            during = await self._count_so_far(one, trial)
+            return self._ended(trial, during, UNKNOWN, "the experiment was edited while it ran")
+        seen = _Observation(True, "")
+        if not _has_note(trial, TOOK_EFFECT):
+            seen = await self._observe(one, trial)
+            if seen.has_effect:
+                trial = self._noted(trial, TOOK_EFFECT + seen.text)
+        if self._clock.now_us() >= trial.until_us:
+            return await self._conclude(one, trial, progress, seen)
+        during = await self._count_so_far(one, trial)
+        if during.due >= FEW and (breach := _breach(spec, during)):
+            verdict, reason = (BROKEN, breach) if seen.has_effect else _no_effect(seen, breach)
+            return self._ended(trial, during, verdict, f"ended early: {reason}")
+        if FAULTS[spec.fault].costs_node and not self._orders.spares(node_of(trial)):
+            return self._ended(trial, during, STOPPED, "ended early: another node is missing")
+        return trial
 
-def watched_jobs(view: View, one: Resource) -> list[Job]:
-    """The jobs whose runs are measured."""
-    return [
-        job
-        for job in view.jobs()
-        if job.namespace == one.namespace
-        and any(fnmatchcase(job.name, pattern) for pattern in spec_of(one).jobs)
-    ]
+    async def _observe(self, one: Resource, trial: Trial) -> _Observation:
+        """Look for the effect of a trial's fault."""
+        fault, node, now = spec_of(one).fault, node_of(trial), self._clock.now_us()
+        if not FAULTS[fault].on_node:
+            if self._has_affected(_name(one), trial.begun_us):
+                return _Observation(True, "it affected an attempt")
+            return _Observation(False, "no attempt was affected")
+        if fault == LEADER:
+            if self._node != node and now < trial.until_us:
+                return _Observation(True, f"{self._node} took over from {node}")
+            return _Observation(False, "no other node became the leader in time")
+        try:
+            effects = await self._orders.effects(node)
+        except Refused as error:
+            return _Observation(False, str(error))
+        if effects is None:
+            return _Observation(False, f"{node} does not respond", is_silent=True)
+        if fault == RESTART:
+            if now - effects.uptime_us > trial.begun_us:
+                return _Observation(True, f"{node} restarted")
+            return _Observation(False, f"{node} did not restart")
+        if effects.ordered_us.get(_name(one), 0) >= trial.begun_us:
+            return _Observation(True, f"{node} reports that it was affected")
+        return _Observation(False, f"{node} reports that it was not affected")
+
+    async def _conclude(
+        self, one: Resource, trial: Trial, progress: _Progress, seen: _Observation
+    ) -> Trial:
+        """After the fault, wait for open runs, the history and the node; then give the result."""
+        spec, now = spec_of(one), self._clock.now_us()
+        deadline = trial.until_us + max(WAIT_US, trial.until_us - trial.begun_us)
+        # Made anew for each use, because the history names the jobs that are gone.
+        runs = partial(self._due_runs, one, trial.begun_us, trial.until_us)
+        if progress.cutoff is None:
+            open_runs = await asyncio.to_thread(lambda: runs().open())
+            if open_runs and now < deadline:
+                return self._waiting(trial, f"open runs: {_listed(open_runs)}")
+            # The cutoff gives a slow history a fixed index to reach. The next call uses it, after
+            # it has looked once more for the effect on the runs that have just ended.
+            progress.cutoff = _Cutoff(now, self._store.view.applied_index, open_runs)
+            if not seen.has_effect:
+                return trial
+        cutoff = progress.cutoff
+        is_in_time = now < max(deadline, cutoff.at_us + GRACE_US)
+        await asyncio.to_thread(self._history.wait_for, cutoff.log_index, HISTORY_WAIT_S)
+        is_complete = self._history.watermark >= cutoff.log_index
+        if is_in_time and not is_complete:
+            return trial
+        may_restart = spec.fault == RESTART and now < trial.until_us + GRACE_US
+        if is_in_time and not seen.has_effect and (seen.is_silent or may_restart):
+            return self._waiting(trial, node_of(trial))
+        during = await asyncio.to_thread(
+            lambda: runs().count(cutoff.open_runs, is_complete=is_complete)
+        )
+        if not is_complete:
+            reason = f"the history of {self._node} has not caught up, so runs may be missing"
+            return self._ended(trial, during, UNKNOWN, reason)
+        return self._ended(trial, during, *_result(spec, during, cutoff.open_runs, seen))
+
+    def _due_runs(self, one: Resource, since: Instant, until: Instant) -> DueRuns:
+        jobs = spec_of(one).jobs
+        return DueRuns(self._store.view, self._history, one.namespace, jobs, since, until)
+
+    async def _count(self, one: Resource, since: Instant, until: Instant) -> Measured:
+        def count() -> Measured:
+            runs = self._due_runs(one, since, until)
+            return runs.count(runs.open())
+
+        return await asyncio.to_thread(count)
+
+    async def _count_so_far(self, one: Resource, trial: Trial) -> Measured:
+        return await self._count(one, trial.begun_us, min(self._clock.now_us(), trial.until_us))
+
+    def _noted(self, trial: Trial, text: str) -> Trial:
+        return structs.replace(trial, notes=(*trial.notes, Note(self._clock.now_us(), text)))
+
+    def _waiting(self, trial: Trial, what: str) -> Trial:
+        return trial if _has_note(trial, WAITING) else self._noted(trial, WAITING + what)
+
+    def _ended(self, trial: Trial, during: Measured, verdict: str, reason: str) -> Trial:
+        now = self._clock.now_us()
+        return structs.replace(
+            self._noted(trial, reason),
+            during=during,
+            verdict=verdict,
+            until_us=min(trial.until_us, now),
+            ended_us=now,
+        )
 
 
 def _name(one: Resource) -> str:
@@ -244,24 +389,66 @@ def is_due(spec: ExperimentSpec, trial: Trial, now: Instant) -> bool:
         return True
     last_us = parse_schedule(spec.schedule, spec.timezone).last_before(now + 1)
     # One that was due while nobody led is left out: its hour is over.
-    return last_us is not None and last_us > trial.begun_us and now - last_us < SETTLE_US
+    return last_us is not None and last_us > trial.begun_us and now - last_us < GRACE_US
 
 
-def _broken(spec: ExperimentSpec, found: Measured) -> str:
-    """What does not hold; "" where all does."""
+def experiment_alarms(view: View, namespaces: Places) -> Iterator[str]:
+    """The alarms for experiments that start by themselves and whose latest trial did not hold.
+
+    An alarm lasts until the next trial starts, or until somebody stops or disables the experiment.
+    """
+    for one in view.resources(EXPERIMENT):
+        trial = view.trial(_name(one))
+        if trial.verdict in ("", RUNS, HELD) or trial.halted_us > trial.begun_us:
+            continue
+        spec = spec_of(one)
+        is_automatic = spec.mode == "continuous" or (spec.mode == "scheduled" and spec.schedule)
+        if spec.enabled and is_automatic and one.namespace in namespaces:
+            result = "is broken" if trial.verdict == BROKEN else "has no verdict"
+            yield f"the experiment {_name(one)} {result}: {trial.notes[-1].text}"
+
+
+def _result(
+    spec: ExperimentSpec, during: Measured, open_runs: Sequence[OpenRun], seen: _Observation
+) -> tuple[str, str]:
+    """The result of a trial whose history is complete, and the reason."""
+    breach = _breach(spec, during)
+    if not during.due:
+        return UNKNOWN, "no run was due during the fault"
+    if not seen.has_effect:
+        return _no_effect(seen, breach)
+    if breach:
+        return BROKEN, breach
+    if open_runs:
+        return UNKNOWN, f"{during.open} of {during.due} runs are still open: {_listed(open_runs)}"
+    return HELD, f"{during.runs - during.failed} of {during.due} runs succeeded, within the limits"
+
+
+def _no_effect(seen: _Observation, breach: str) -> tuple[str, str]:
+    reason = f"the fault was not observed to take effect: {seen.text}"
+    return UNKNOWN, f"{reason}; however, {breach}" if breach else reason
+
+
+def _breach(spec: ExperimentSpec, found: Measured) -> str:
+    """The limit that is exceeded even if all open runs succeed; empty if there is none."""
     if found.missed:
         return f"{found.missed} fire times were missed"
-    if found.failed * 100 > spec.failed * found.runs:
-        return f"{found.failed} of {found.runs} runs failed"
+    if found.unrecorded:
+        return f"{found.unrecorded} scheduled times have no record"
+    if (found.failed + found.skipped) * 100 > spec.failed * found.due:
+        if not found.skipped:
+            return f"{found.failed} of {found.due} runs failed"
+        skipped = f"{found.skipped} of {found.due} runs were skipped or cancelled"
+        return f"{skipped}, and {found.failed} failed"
     late_us = parse_duration(spec.lateness or "0s")
     if late_us and found.late_us > late_us:
         return f"one run in a hundred began {format_duration(found.late_us)} late"
     return ""
 
 
-def _ended(trial: Trial, during: Measured, verdict: str, now: Instant, words: str) -> Trial:
-    notes = (*trial.notes, Note(now, words))[-NOTES_MAX:]
-    until_us = min(trial.until_us, now)
-    return structs.replace(
-        trial, during=during, verdict=verdict, until_us=until_us, ended_us=now, notes=notes
-    )
+def _has_note(trial: Trial, prefix: str) -> bool:
+    return any(note.text.startswith(prefix) for note in trial.notes)
+
+
+def _listed(runs: Sequence[OpenRun]) -> str:
+    return ", ".join(map(str, runs[:SHOWN])) + (" and more" if len(runs) > SHOWN else "")

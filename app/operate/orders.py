@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final
+from typing import Any, Final
 
 import httpx
 import structlog
-from msgspec import structs, to_builtins
+from msgspec import convert, structs, to_builtins
 
 from app.gate.refused import Refused
 from app.operate.disturbed import DisturbedNode
-from app.operate.faults import Order
+from app.operate.faults import Effects, Order
 from app.operate.leader_calls import ask_node
 from app.peers import Peers
 from engine.core.clock import SECOND_US, Clock
@@ -87,8 +87,8 @@ class Orders:
             if one.node != node and (not spec.peers or one.node in spec.peers)
         ]
 
-    async def give(self, experiment: str, node: str, spec: ExperimentSpec) -> None:
-        """Have a fault befall a node for some seconds more."""
+    async def give(self, experiment: str, node: str, spec: ExperimentSpec) -> str:
+        """Inject a fault into a node for some more seconds. Return the reason if that failed."""
         order = Order(
             experiment=experiment,
             fault=spec.fault,
@@ -99,7 +99,7 @@ class Orders:
         )
         if not FAULTS[spec.fault].once:
             self._given[node] = order
-        await self._send(node, order)
+        return await self._send(node, order)
 
     async def take_back(self, keep: str = "") -> None:
         """End at once what was given to nodes, but for the one to `keep`."""
@@ -107,20 +107,47 @@ class Orders:
             order = self._given.pop(node)
             await self._send(node, structs.replace(order, ends=True))
 
-    async def _send(self, node: str, order: Order) -> None:
-        """Where it does not arrive, the fault ends by itself."""
+    async def effects(self, node: str) -> Effects | None:
+        """What a node has observed of its faults; None if it does not respond.
+
+        Raises:
+            Refused: its release does not report that.
+        """
         if node == self._node:
-            self._disturbed.obey(order)
-            return
-        urls = [self._peers.url(one) for one in self._members() if one.node == node]
+            return self._disturbed.effects()
         try:
-            for url in urls:
-                asked = to_builtins(order)
-                await ask_node(
-                    url, self._tokens, "POST", "/internal/faults", asked, within_s=ANSWER_S
-                )
-        except (httpx.HTTPError, Refused) as error:
-            log.warning("a node does not hear of its fault", node=node, error=str(error))
+            return convert(await self._ask(node, "GET"), Effects)
+        except httpx.HTTPStatusError as error:
+            if error.response.status_code == httpx.codes.METHOD_NOT_ALLOWED:
+                message = f"{node} runs a release that does not report the effects of faults"
+                raise Refused("CONFLICT", message) from None
+        except (httpx.HTTPError, Refused):
+            pass
+        return None
+
+    async def _send(self, node: str, order: Order) -> str:
+        """Send an order. Return the reason if it certainly was not carried out."""
+        try:
+            if node == self._node:
+                self._disturbed.obey(order)
+            else:
+                await self._ask(node, "POST", to_builtins(order))
+        except httpx.ConnectError:
+            return f"{node} is not reachable"
+        except httpx.HTTPStatusError as error:
+            return f"{node} responded with HTTP {error.response.status_code}"
+        except httpx.HTTPError as error:  # it may have arrived, which its effects will show
+            log.warning("a node did not confirm its fault", node=node, error=repr(error))
+        except (Refused, OSError) as error:
+            return f"{node}: {error}"
+        return ""
+
+    async def _ask(self, node: str, method: str, document: Any = None) -> Any:
+        urls = [self._peers.url(one) for one in self._members() if one.node == node]
+        if not urls:
+            raise Refused("CONFLICT", "it is not a member of the cluster")
+        path = "/internal/faults"
+        return await ask_node(urls[0], self._tokens, method, path, document, within_s=ANSWER_S)
 
     def _members(self) -> list[NodeRegistered]:
         """The nodes of this cluster, as they are reached; not those that are gone."""

@@ -22,13 +22,17 @@ class Lasting(Generic[T]):
 
     Args:
         monotonic_us: microseconds of a clock that nobody sets.
+
+    Attributes:
+        hits: incremented by the code that applies the value, each time it changes an outcome.
     """
 
-    __slots__ = ("_held", "_monotonic_us")
+    __slots__ = ("_held", "_monotonic_us", "hits")
 
     def __init__(self, monotonic_us: Callable[[], int] = _MACHINE.monotonic_us):
         self._monotonic_us = monotonic_us
         self._held: tuple[T, int] | None = None
+        self.hits = 0
 
     def give(self, value: T, lasts_us: int) -> None:
         """Have it hold for so long from now on; not at all where that is 0."""

@@ -21,4 +21,7 @@ class WrongClock:
 
     def now_us(self) -> Instant:
         """Wall time as it would be read, microseconds since the epoch, UTC."""
-        return self._now_us() + (self.ahead_us.value or 0)
+        if ahead_us := self.ahead_us.value:
+            self.ahead_us.hits += 1
+            return self._now_us() + ahead_us
+        return self._now_us()

@@ -14,7 +14,7 @@ from zlib import crc32
 from msgspec import UNSET, structs
 
 from engine.core.clock import Clock
-from engine.core.ids import ExecutionId
+from engine.core.ids import ExecutionId, Instant
 from engine.core.lasting import LASTS_US
 from engine.dispatch.dispatcher import Ended, Request, result_of
 from engine.dispatch.reactor import Reactor
@@ -33,6 +33,8 @@ class Fault(NamedTuple):
     percent: int
     status: int
     delay_us: int
+    period: range = range(0)
+    """The scheduled times of the runs that the experiment's verdict counts."""
 
     def meets(self, request: Request) -> bool:
         """Whether it affects an attempt. The answer for one attempt is always the same."""
@@ -76,6 +78,8 @@ class Disturber:
         self._until_us = 0
         self._held: dict[tuple[ExecutionId, int], _Held] = {}
         self._ended: list[AttemptResult] = []
+        self.affected: dict[str, Instant] = {}
+        """By experiment, the start of the latest period in which one of its runs was affected."""
 
     def obey(self, faults: Iterable[Fault]) -> None:
         """Inject these faults for the next few seconds, and release what other faults hold."""
@@ -91,6 +95,7 @@ class Disturber:
         fault = self._fault_of(request, is_slow=False) if self._faults else None
         if fault is None:
             return False
+        self._note_affected(fault, request)
         began, name = self._clock.now_us(), fault.experiment
 
         def failed(
@@ -132,6 +137,8 @@ class Disturber:
         fault = self._fault_of(request, is_slow=True) if self._faults else None
         if fault is None:
             return False
+        if fault.delay_us:
+            self._note_affected(fault, request)
         result = result_of(ended)
         has_succeeded = result.outcome is AttemptOutcome.SUCCESS and result.lease is UNSET
         left_us = max(0, request.job.spec.timeout_us - (result.finished_us - result.started_us))
@@ -166,6 +173,10 @@ class Disturber:
         """The attempts that have ended since the last call."""
         ended, self._ended = self._ended, []
         return ended
+
+    def _note_affected(self, fault: Fault, request: Request) -> None:
+        if request.execution.scheduled_us in fault.period:
+            self.affected[fault.experiment] = fault.period.start
 
     def _fault_of(self, request: Request, *, is_slow: bool) -> Fault | None:
         if self._clock.monotonic_us() >= self._until_us:

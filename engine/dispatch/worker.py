@@ -213,6 +213,10 @@ class Worker:
         """Inject these faults and no others. They expire unless this is called again."""
         self._reactor.order(lambda: self._disturber.obey(faults))
 
+    def has_affected(self, experiment: str, begun_us: Instant) -> bool:
+        """Whether the fault of the trial that began at `begun_us` has affected an attempt."""
+        return self._disturber.affected.get(experiment) == begun_us
+
     def forget(self) -> None:
         """Drop what waits: leadership is lost. What was sent already is still reported."""
         self._reactor.order(self._expected.clear)

@@ -1,40 +1,176 @@
-"""How runs went while an experiment disturbed them, and before."""
+"""Counts the runs that were due in a period of an experiment.
+
+Finished runs are in the history and open ones in the state. The jobs' schedules show whether
+anything is in neither.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Collection
-from typing import NamedTuple
+from collections import Counter
+from collections.abc import Sequence
+from typing import Final, NamedTuple
 
-from engine.core.ids import Instant, JobId
+from engine.core.clock import rfc3339
+from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.readable import Readable
 from engine.history.sqlfiles import sql
+from engine.model.job import Job
+from engine.model.selecting import matches_name
 from engine.model.trial import Measured
+from engine.model.workflow import workflow_id
+from engine.state.view import View
+from engine.timing.schedule import Every, Schedule
+
+EXCLUDED: Final = "^(paused by|policy|it r[au]ns? in) "
+"""The reasons for deliberate skips. Every other skip counts against an experiment."""
 
 
 class Point(NamedTuple):
-    """How the runs went that were due from `at_us` on; `late_us` of the one that began latest."""
+    """The runs that were due in one step from `at_us` on; `late_us` is their highest lateness."""
 
     at_us: Instant
     runs: int
     failed: int
     missed: int
+    skipped: int
     late_us: int
 
 
-def measured(
-    history: Readable, jobs: Collection[JobId], since: Instant, until: Instant
-) -> Measured:
-    """The runs of these jobs that were due in a stretch of time, and are over."""
-    given = {"jobs": list(jobs), "since": since, "until": until}
-    with history.cursor() as db:
-        (row,) = db.execute(sql("trial_runs"), given).fetchall()
-    return Measured(**dict(zip(Measured.__struct_fields__, row, strict=True)))
+class OpenRun(NamedTuple):
+    """An unfinished run or, without an `id`, some scheduled times that are not decided yet."""
+
+    job: Job
+    scheduled_us: Instant
+    id: ExecutionId = ""
+    times: int = 1
+
+    def __str__(self) -> str:
+        return f"{self.job.name} at {rfc3339(self.scheduled_us)} ({self.id or 'not started'})"
 
 
-def points(
-    history: Readable, jobs: Collection[JobId], since: Instant, until: Instant, step_us: int
-) -> list[Point]:
-    """The same over time; nothing of stretches in which no run was due."""
-    given = {"jobs": list(jobs), "since": since, "until": until, "step": step_us}
-    with history.cursor() as db:
-        return [Point(*row) for row in db.execute(sql("trial_points"), given).fetchall()]
+def watched_jobs(view: View, namespace: str, patterns: Sequence[str]) -> list[Job]:
+    """The jobs that match a pattern, and the workflows that have a step that does."""
+
+    def is_watched(job: Job) -> bool:
+        names = (job.name, *(f"{job.name}.{step}" for step in job.spec.steps))
+        return any(matches_name(patterns, job.id, name) for name in names)
+
+    return [job for job in view.jobs() if job.namespace == namespace and is_watched(job)]
+
+
+class DueRuns:
+    """The runs of some jobs that were due from `since` on and before `until`.
+
+    A workflow's run counts once, without its steps. Jobs that were deleted or renamed since then
+    are included. Backfills are not, because they repeat earlier scheduled times.
+    """
+
+    def __init__(
+        self,
+        view: View,
+        history: Readable,
+        namespace: str,
+        patterns: Sequence[str],
+        since: Instant,
+        until: Instant,
+    ):
+        self._view = view
+        self._history = history
+        self._namespace = namespace
+        self._since = since
+        self._until = until
+        self._jobs = {job.id: job for job in watched_jobs(view, namespace, patterns)}
+        given = {"namespace": namespace, "since": since, "until": until}
+        with history.cursor() as db:
+            recorded = db.execute(sql("trial_jobs"), given).fetchall()
+        former = {workflow_id(key) for key, name in recorded if matches_name(patterns, key, name)}
+        self._ids = [*former | self._jobs.keys()]
+        self._jobs |= {key: job for key in former if (job := view.job(key))}
+
+    def open(self) -> list[OpenRun]:
+        """The runs that have no outcome yet, oldest first."""
+        found = []
+        for job in self._jobs.values():
+            # In this order, so that a time that is decided meanwhile is found as a run.
+            next_us = self._view.next_us(job.id)
+            found += [
+                OpenRun(job, run.scheduled_us, run.id)
+                for run in self._view.open_executions(job.id)
+                if self._since <= run.scheduled_us < self._until and not run.backfill
+            ]
+            if next_us is not None and next_us < self._until:
+                found += self._undecided(job, next_us)
+        return sorted(found, key=lambda run: run.scheduled_us)
+
+    def _undecided(self, job: Job, next_us: Instant) -> list[OpenRun]:
+        schedule = self._view.fires(job)
+        first = next_us if next_us >= self._since else schedule.next_after(self._since - 1)
+        if first is None or first >= self._until:
+            return []
+        return [OpenRun(job, first, times=1 + schedule.count(first, self._until - 1))]
+
+    def count(self, open_runs: Sequence[OpenRun], *, is_complete: bool = False) -> Measured:
+        """Count the runs by their outcome.
+
+        Args:
+            open_runs: the result of `open`.
+            is_complete: the history has every entry that was applied when `open` returned, so a
+                scheduled time that it lacks has no record at all.
+        """
+        given = {"jobs": self._ids, "since": self._since, "until": self._until}
+        given |= {"excluded": EXCLUDED, "open": [run.id for run in open_runs]}
+        with self._history.cursor() as db:
+            rows = db.execute(sql("trial_runs"), given).fetchall()
+        outcomes: Counter[str] = Counter()
+        known: Counter[JobId] = Counter()
+        for job_id, outcome, is_scheduled, first, last, fires, retried, _ in rows:
+            within = fires if first is None else self._within(job_id, first, last, fires)
+            outcomes.update({outcome: within, "retried": retried})
+            known[job_id] += within if is_scheduled else 0
+        for run in open_runs:
+            known[run.job.id] += run.times
+        return Measured(
+            runs=outcomes["succeeded"] + outcomes["failed"],
+            failed=outcomes["failed"],
+            missed=outcomes["missed"],
+            again=outcomes["retried"],
+            late_us=rows[0][-1] if rows else 0,
+            skipped=outcomes["skipped"],
+            unrecorded=self._unrecorded(known) if is_complete else 0,
+            open=sum(run.times for run in open_runs),
+            excluded=outcomes["excluded"],
+        )
+
+    def _within(self, job_id: JobId, first: Instant, last: Instant, fires: int) -> int:
+        """How many of a series of skipped times are in the period."""
+        job = self._jobs.get(job_id)
+        schedule: Schedule | None = self._view.fires(job) if job else None
+        if schedule is None or schedule.count(first - 1, last) != fires:
+            # The schedule of that time is gone, so assume even spacing.
+            period_us = max(1, (last - first) // max(1, fires - 1))
+            schedule = Every(period_us, first % period_us)
+        return schedule.count(max(first, self._since) - 1, min(last, self._until - 1))
+
+    def _unrecorded(self, known: Counter[JobId]) -> int:
+        """How many more times the schedules have than are `known`.
+
+        The current schedule does not tell when a job was due if the job or its calendar has
+        changed, or if it is a heartbeat, whose times follow its pings.
+        """
+        given = {"namespace": self._namespace, "since": self._since}
+        with self._history.cursor() as db:
+            changed = {row[0] for row in db.execute(sql("trial_changed_jobs"), given).fetchall()}
+        calendars = {one.name for one in self._view.calendars() if one.updated_at >= self._since}
+        return sum(
+            max(0, self._view.fires(job).count(self._since - 1, self._until - 1) - known[job.id])
+            for job in self._jobs.values()
+            if job.enabled
+            and not (job.id in changed or job.spec.calendar in calendars or job.spec.runs_elsewhere)
+        )
+
+    def points(self, step_us: int) -> list[Point]:
+        """The finished runs over time, without the steps in which there are none."""
+        given = {"jobs": self._ids, "since": self._since, "until": self._until}
+        given |= {"excluded": EXCLUDED, "step": step_us}
+        with self._history.cursor() as db:
+            return [Point(*row) for row in db.execute(sql("trial_points"), given).fetchall()]

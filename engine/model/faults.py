@@ -30,6 +30,7 @@ HANGS: Final = "hangs"
 SLOW: Final = "slow"
 LEADER: Final = "leader"
 LATENCY: Final = "latency"
+RESTART: Final = "restart"
 FAULTS: Final = {
     FAILS: FaultKind("targets of {jobs} answer with errors"),
     HANGS: FaultKind("targets of {jobs} do not answer"),
@@ -38,7 +39,7 @@ FAULTS: Final = {
     "partition": _of_node("is cut off from {peers}", costs_node=True),
     LATENCY: _of_node("hears {peers} late, and they it", costs_node=True),
     "silence": _of_node("answers nobody", costs_node=True),
-    "restart": _of_node("ends at once, and begins anew", costs_node=True, once=True),
+    RESTART: _of_node("ends at once, and begins anew", costs_node=True, once=True),
     "clock": _of_node("has its clock ahead", costs_node=True),
     "cpu": _of_node("has little CPU left"),
     "memory": _of_node("has little memory left"),

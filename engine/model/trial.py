@@ -1,8 +1,10 @@
-"""How an experiment went."""
+"""A trial: one run of a chaos experiment, with its measurements and its result."""
 
 from __future__ import annotations
 
 from typing import Final, NamedTuple
+
+from msgspec import structs
 
 from engine.core.ids import Instant
 from engine.core.value import Record
@@ -10,32 +12,55 @@ from engine.core.value import Record
 RUNS: Final = "running"
 HELD: Final = "held"
 BROKEN: Final = "broken"
+UNKNOWN: Final = "unknown"
+"""The trial ran, but what was observed supports no verdict."""
 STOPPED: Final = "stopped"
 NOTES_MAX: Final = 20
+UNKNOWN_LEVEL: Final = 4
+"""The log level from which all nodes know `UNKNOWN` and every count of `Measured`."""
 
 
 class Note(NamedTuple):
-    """What happened in a trial."""
+    """Something that happened during a trial."""
 
     at_us: Instant
     text: str
 
 
 class Measured(Record, frozen=True, kw_only=True):
-    """How the runs of a stretch of time went: the `late_us` of the last of the first 99 in 100."""
+    """The outcomes of the runs that were due in a period.
+
+    Attributes:
+        runs: finished runs, including the `failed` ones and those that were tried `again`.
+        missed: scheduled times that were recorded as missed.
+        late_us: the 99th percentile of the lateness of scheduled runs.
+        skipped: runs that were skipped or cancelled, unless they are `missed` or `excluded`.
+        unrecorded: scheduled times that the scheduler has passed and that have no record.
+        open: unfinished runs, and scheduled times that the scheduler has yet to decide.
+        excluded: scheduled times that a pause, a policy or a placement kept from running here.
+    """
 
     runs: int = 0
     failed: int = 0
     missed: int = 0
     again: int = 0
     late_us: int = 0
+    skipped: int = 0
+    unrecorded: int = 0
+    open: int = 0
+    excluded: int = 0
+
+    @property
+    def due(self) -> int:
+        """The number of runs that should have succeeded."""
+        return self.runs + self.missed + self.skipped + self.unrecorded + self.open
 
 
 class Trial(Record, frozen=True, kw_only=True):
-    """The latest run of an experiment; its faults end at `until_us` at the latest.
+    """The latest run of an experiment. Its fault lasts from `begun_us` to `until_us`.
 
-    `verdict` is empty where there was none yet. `asked_us` is when somebody wanted the next one,
-    and `halted_us` when somebody wanted it to end.
+    `verdict` is empty if the experiment has never run. `asked_us` and `halted_us` are the times of
+    the latest requests to start and to stop it.
     """
 
     begun_us: Instant = 0
@@ -50,8 +75,15 @@ class Trial(Record, frozen=True, kw_only=True):
 
 
 def node_of(trial: Trial) -> str:
-    """The node that the fault befalls, where it is one of nodes: the first word of its beginning.
-
-    So the next leader knows it, and people read it.
-    """
+    """The node that a node fault is injected into, which is the first word of the first note."""
     return trial.notes[0].text.partition(" ")[0] if trial.notes else ""
+
+
+def for_older_nodes(trial: Trial) -> Trial:
+    """The trial without what needs `UNKNOWN_LEVEL`. Its notes still give the reason."""
+    before, during = (
+        structs.replace(counts, skipped=0, unrecorded=0, open=0, excluded=0)
+        for counts in (trial.before, trial.during)
+    )
+    verdict = STOPPED if trial.verdict == UNKNOWN else trial.verdict
+    return structs.replace(trial, verdict=verdict, before=before, during=during)

@@ -32,6 +32,7 @@ STATES: Final = {
     "begins": "violet",
     "running": "violet",
     "stopped": "yellow",
+    "unknown": "orange",
     "broken": "red",
     "off": "gray",
 }
@@ -39,10 +40,11 @@ NODES: Final = {"follower": "one node that does not lead", "leader": "the leader
 SHOWN: Final = 5
 PACE: Final = "2s"
 MEASURES: Final[dict[str, Any]] = {
-    "runs": "runs",
+    "runs": "finished",
     "failed": "failed",
     "retried": "tried again",
     "missed": "missed",
+    "unrecorded": "no record",
     "late_ms": st.column_config.NumberColumn("99 % began within", format="%.0f ms"),
 }
 
@@ -68,6 +70,7 @@ def render(console: Console) -> None:
         "begun": [clock(one["begun_at"], console.zone) for one in found],
         "runs": [one["during"]["runs"] for one in found],
         "failed": [one["during"]["failed"] for one in found],
+        "skipped": [one["during"].get("skipped") for one in found],
         "last": [one["notes"][-1]["text"] if one["notes"] else "" for one in found],
     }
     chosen = chosen_of("experiment", columns, STATES, "experiments with how they went")

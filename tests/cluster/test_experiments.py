@@ -1,108 +1,261 @@
-"""Faults of nodes on purpose, in a real cluster: they act, and nobody has to end them."""
+"""Chaos experiments on three real nodes: every kind of fault can hold, and can break.
+
+The experiments with target faults run at the same time as those with node faults. Only one node
+fault can be on at a time, but each waits for its verdict while the next one is on.
+"""
 
 from __future__ import annotations
 
+import threading
 import time
 from collections.abc import Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
+from datetime import datetime
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
 import httpx
 import pytest
 
-from tests.kit.cluster import HTTP, Cluster, Node, job, target, wait_for
+from engine.model.faults import FAULTS, LEADER, RESTART
+from tests.kit.cluster import HTTP, Cluster, Node, cluster, job, target, wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
-GONE_S = 5.0
+CASES = [(fault, verdict) for fault in FAULTS for verdict in ("held", "broken")]
+DURATIONS = ("2s", "6s", "18s", "54s")
+"""On a slow machine a short fault can end before it takes effect, which rightly gives no verdict.
+The experiment is then run for longer. A wrong verdict is never tried again."""
+TOLERANT = {
+    "concurrency": "allow",
+    "missed_run_policy": "execute_all",
+    "retry_policy": {"initial_interval": "1s", "multiplier": 1, "max_attempts": 100},
+}
+FRAGILE = TOLERANT | {"retry_policy": {"max_attempts": 1}}
+SETTINGS = {
+    "slow": {"delay": "3s"},
+    "latency": {"delay": "50ms"},
+    "clock": {"delay": "100ms"},
+    "cpu": {"percent": 1},
+    "memory": {"percent": 1},
+    "disk-slow": {"delay": "100ms"},
+}
+Status = dict[str, Any]
 
 
 @pytest.fixture(scope="module")
 def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    with target() as sink:
-        cluster = Cluster(tmp_path_factory.mktemp("faults"), 3).start()
-        document = job("beat", sink.url, concurrency="allow")
-        cluster.leader().request("POST", "/api/v1/jobs", json=document)
-        wait_for(lambda: len(sink.arrivals) > 1, what="the job runs")
-        yield cluster
-        cluster.stop()
+    with cluster(tmp_path_factory.mktemp("faults"), 3) as started:
+        yield started
 
 
-def begun(nodes: Cluster, at: Node | None = None, **spec: Any) -> str:
-    """Begin an experiment once all nodes are there; asked `at` one that it leaves alone."""
-    at = at or nodes.leader()
-    wait_for(lambda: all(row["connected"] for row in at.status()["nodes"]), what="all links")
-    name = f"e{time.monotonic_ns()}"
-    document = {"name": name, "duration": "10m", "lateness": "1h", "failed": 100, **spec}
-    at.request("POST", "/api/v1/experiments", json=document)
-    at.request("POST", f"/api/v1/experiments/{name}/-/run", json={})
-    path = f"/api/v1/experiments/{name}/-/status"
-    found = wait_for(lambda: (one := at.request("GET", path))["begun_at"] and one, what="it begins")
-    assert found["state"] == "running", found
-    return name
-
-
-def status(node: Node) -> dict[str, Any]:
-    """What the node says of itself; nothing where it does not answer at once."""
+def node_status(node: Node) -> Status:
+    """The node's cluster status; empty if it does not respond at once."""
     try:
-        found: dict[str, Any] = HTTP.get(f"{node.url}/api/v1/cluster/status", timeout=2).json()
+        found: Status = HTTP.get(f"{node.url}/api/v1/cluster/status", timeout=2).json()
         return found.get("data", {})
     except httpx.HTTPError:
         return {}
 
 
-def is_disturbed(node: Node) -> bool:
-    return any("disturbs this node" in one for one in status(node).get("alarms", []))
+def wait_for_links(node: Node) -> None:
+    wait_for(lambda: all(row["connected"] for row in node.status()["nodes"]), what="all links")
 
 
-def stopped(at: Node) -> None:
-    at.request("POST", "/api/v1/experiments/-/stop-all", json={})
+def status(node: Node, name: str) -> Status:
+    found: Status = node.request("GET", f"/api/v1/experiments/{name}/-/status")
+    return found
 
 
-def test_a_silent_leader_is_replaced_and_the_next_goes_on_with_its_experiment(
-    nodes: Cluster,
+def start(node: Node, name: str, /, **spec: Any) -> Status:
+    """Start an experiment on the job of the same name, unless `spec` names others."""
+    document = {"name": name, "jobs": [name], "lateness": "1h", **spec}
+    node.request("POST", "/api/v1/experiments", json=document)
+    node.request("POST", f"/api/v1/experiments/{name}/-/run", json={})
+    return wait_for(lambda: (found := status(node, name))["begun_at"] and found, what=name)
+
+
+def result(node: Node, name: str) -> Status:
+    return wait_for(lambda: (found := status(node, name))["ended_at"] and found, what=name)
+
+
+def add_job(node: Node, name: str, url: str, **fields: Any) -> None:
+    node.request("POST", "/api/v1/jobs", json=job(name, url, **TOLERANT | fields))
+
+
+@contextmanager
+def dependent_target(nodes: Cluster) -> Iterator[str]:
+    """A service that depends on every node: `/NAME` fails once that experiment hits any of them.
+
+    A cluster tolerates the fault of one node, so this is what such a fault can break. Requests
+    wait for the fault, so that the result does not depend on how soon it is injected.
+    """
+    closed = threading.Event()
+
+    def has_hit(name: str) -> bool:
+        lines = (line for node in nodes.nodes for line in node.log().splitlines())
+        return any("disturbs this node" in line and f"default{name}" in line for line in lines)
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_POST(self) -> None:
+            self.rfile.read(int(self.headers["Content-Length"]))
+            while not (has_hit(self.path) or closed.wait(0.5)):
+                pass
+            self.send_error(409)
+
+        def log_message(self, *_: object) -> None:
+            pass
+
+    class Server(ThreadingHTTPServer):
+        def handle_error(self, request: object, client_address: object) -> None:
+            """A former leader hangs up."""
+
+    with Server(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_address[1]}"
+        finally:
+            closed.set()
+            server.shutdown()
+
+
+class Cases:
+    """Runs the experiments of `CASES`, and sends its requests to a node that none of them hits."""
+
+    def __init__(self, nodes: Cluster, healthy_url: str, dependent_url: str):
+        self._nodes = nodes
+        self._node = nodes.leader()
+        self._healthy_url = healthy_url
+        self._dependent_url = dependent_url
+        self._node_fault = threading.Lock()
+
+    def run(self, fault: str, verdict: str) -> Status:
+        for duration in DURATIONS if FAULTS[fault].on_node else DURATIONS[1:]:
+            name = f"{fault}-{verdict}-{duration}"
+            spec = {"fault": fault, "duration": duration, **SETTINGS.get(fault, {})}
+            inject = self._into_node if FAULTS[fault].on_node else self._into_target
+            inject(name, spec, must_hold=verdict == "held")
+            found = result(self._node, name)
+            self._node.request("DELETE", f"/api/v1/jobs/default%2F{name}")
+            if found["state"] in ("held", "broken"):
+                break
+        return found
+
+    def _into_target(self, name: str, spec: dict[str, Any], *, must_hold: bool) -> None:
+        """The jobs are workflows, except for the one that breaks by skipping runs."""
+        if spec["fault"] == "slow" and not must_hold:
+            add_job(self._node, name, self._healthy_url, concurrency="forbid")
+        else:
+            retries = (TOLERANT if must_hold else FRAGILE)["retry_policy"]
+            step = {"type": "http", "config": {"url": self._healthy_url}, "retry_policy": retries}
+            dispatch = {"type": "workflow", "workflow": {"nodes": {"call": step}}}
+            document = job(name, "", dispatch=dispatch, **FRAGILE)
+            del document["webhook"]
+            self._node.request("POST", "/api/v1/jobs", json=document)
+        start(self._node, name, **spec)
+
+    def _into_node(self, name: str, spec: dict[str, Any], *, must_hold: bool) -> None:
+        with self._node_fault:
+            wait_for_links(self._node)
+            leader = self._nodes.leader()
+            victim = next(one for one in self._nodes.nodes if one not in (leader, self._node))
+            if must_hold:
+                add_job(self._node, name, self._healthy_url)
+            else:
+                add_job(self._node, name, self._dependent_url + f"/{name}", **FRAGILE)
+            start(self._node, name, node=victim.name, **spec)
+            wait_for(lambda: self._is_over(name, spec["fault"]), what=f"the end of {name}")
+
+    def _is_over(self, name: str, fault: str) -> bool:
+        found = status(self._node, name)
+        if found["ended_at"] or fault == RESTART:  # the node may still be starting
+            return bool(found["ended_at"])
+        return datetime.fromisoformat(found["ends_at"]).timestamp() <= time.time()
+
+
+@pytest.fixture(scope="module")
+def results(nodes: Cluster) -> dict[tuple[str, str], Future[Status]]:
+    with ExitStack() as stack:
+        healthy = stack.enter_context(target())
+        cases = Cases(nodes, healthy.url, stack.enter_context(dependent_target(nodes)))
+        futures = {}
+        # A change of leader interrupts the faults of the other experiments, so it comes last.
+        for is_last in (False, True):
+            with ThreadPoolExecutor(len(CASES)) as pool:
+                batch = [case for case in CASES if (case[0] == LEADER) is is_last]
+                futures |= {case: pool.submit(cases.run, *case) for case in batch}
+        return futures
+
+
+@pytest.mark.parametrize(("fault", "verdict"), CASES)
+def test_every_fault_can_hold_and_can_break(
+    results: dict[tuple[str, str], Future[Status]], fault: str, verdict: str
 ) -> None:
+    found = results[fault, verdict].result()
+    during = found["during"]
+    assert found["state"] == verdict, found
+    assert any("took effect" in note["text"] for note in found["notes"])
+    assert bool(during["failed"] + during["skipped"]) is (verdict == "broken"), found
+    if not found["notes"][-1]["text"].startswith("ended early"):
+        seconds = int(found["experiment"].rpartition("-")[2].removesuffix("s"))
+        assert during["runs"] + during["skipped"] == seconds, found
+
+
+def test_an_experiment_ends_early_and_raises_an_alarm(nodes: Cluster) -> None:
+    node = nodes.leader()
+    with target() as sink:
+        channel = {"name": "operators", "address": f"{sink.url}/alerts"}
+        node.request("POST", "/api/v1/channels", json=channel)
+        rule = {"name": "alarms", "on": ["alarm"], "channels": ["operators"]}
+        node.request("POST", "/api/v1/rules", json=rule)
+        names = [f"early-{number}" for number in range(7)]
+        for name in names:
+            add_job(node, name, sink.url, **FRAGILE)
+        start(node, "early", fault="fails", jobs=["early-*"], duration="10m", schedule="@yearly")
+        found = result(node, "early")
+        assert found["state"] == "broken"
+        assert found["notes"][-1]["text"].startswith("ended early")
+        for name in names:
+            node.request("DELETE", f"/api/v1/jobs/default%2F{name}")
+
+        def incident_titles() -> list[str]:
+            return [one["title"] for one in node.request("GET", "/api/v1/incidents")["incidents"]]
+
+        wait_for(lambda: "the experiment default/early is broken" in incident_titles())
+        wait_for(lambda: any(one.path == "/alerts" for one in sink.arrivals), what="the alert")
+
+
+def test_the_next_leader_continues_the_experiment_of_a_silent_one(nodes: Cluster) -> None:
     former, others = nodes.leader(), nodes.followers()
-    name = begun(nodes, others[0], fault="silence", node="leader", duration="10m")
-    successor = wait_for(
-        lambda: next((node for node in others if status(node).get("is_leader")), None),
-        what="another leads",
-    )
-    time.sleep(GONE_S + 1)
+    wait_for_links(former)
+    add_job(former, "beat", f"{others[0].url}/echo", schedule="@yearly")
+    start(others[0], "silent", fault="silence", node=former.name, jobs=["beat"], duration="10m")
+
+    def successor() -> Node | None:
+        return next((node for node in others if node_status(node).get("is_leader")), None)
+
+    leader = wait_for(successor, what="a new leader")
+    wait_for(lambda: "took effect" in str(status(leader, "silent")["notes"]), what="its effect")
     with pytest.raises(httpx.ReadTimeout):
-        HTTP.get(f"{former.url}/health", timeout=1)
-    found = successor.request("GET", f"/api/v1/experiments/{name}/-/status")
+        wait_for(lambda: not HTTP.get(f"{former.url}/health", timeout=1), what="its silence")
+    found = status(leader, "silent")
     assert found["state"] == "running"
     assert found["notes"][0]["text"].startswith(f"{former.name} answers nobody")
-    stopped(successor)
-    wait_for(former.healthy, GONE_S, "it answers")
+    leader.request("POST", "/api/v1/experiments/-/stop-all", json={})
+    assert result(leader, "silent")["state"] == "stopped"
+    wait_for(former.healthy, what="it responds")
 
 
-def test_a_process_ends_and_begins_anew(nodes: Cluster) -> None:
-    victim = nodes.followers()[0]
-    before, pid = victim.status()["uptime_s"], victim.pid
-    begun(nodes, fault="restart", node=victim.name, duration="1s")
-    wait_for(lambda: status(victim).get("uptime_s", before) < before, what="it is anew")
-    wait_for(victim.healthy, what="it follows")
-    assert victim.pid == pid
-    assert victim.process is not None
-    assert victim.process.poll() is None
-
-
-def test_a_node_is_cut_off_until_who_ordered_it_is_killed(nodes: Cluster) -> None:
+def test_a_partition_ends_when_the_leader_is_killed(nodes: Cluster) -> None:
     leader, (victim, other) = nodes.leader(), nodes.followers()
-    name = begun(nodes, fault="partition", node=victim.name)
-    wait_for(lambda: is_disturbed(victim), what="it is cut off")
-    wait_for(lambda: not victim.healthy(), what="it hears no leader")
+    wait_for_links(leader)
+    add_job(leader, "cut", f"{other.url}/echo", schedule="@yearly")
+    start(leader, "cut", fault="partition", node=victim.name, duration="10m")
+    wait_for(lambda: not victim.healthy(), what="it is cut off")
     assert other.healthy()
     leader.kill()
-    wait_for(lambda: not is_disturbed(victim), GONE_S, "the fault is gone")
     wait_for(victim.healthy, what="a new leader")
-
-    def stopped_by_itself() -> Any:
-        found = other.request("GET", f"/api/v1/experiments/{name}/-/status")
-        return found if found["state"] == "stopped" else None
-
-    found = wait_for(stopped_by_itself, what="it is stopped")
+    found = result(other, "cut")
+    assert found["state"] == "stopped"
     assert "another node is missing" in found["notes"][-1]["text"]
-    leader.start()
-    wait_for(leader.healthy, what="it is back")

@@ -15,11 +15,12 @@ from app.api.resources import find_resource
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.experiments import ExperimentStates, ExperimentStatus, ExperimentTimeline
-from app.operate.experiments import is_asked, spec_of, watched_jobs
+from app.operate.experiments import is_asked, spec_of
 from app.services import Services
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.durations import parse_duration
-from engine.history.trials import measured, points
+from engine.core.ids import Instant
+from engine.history.trials import DueRuns
 from engine.model.faults import FAULTS
 from engine.model.job import Document
 from engine.model.kinds import KINDS
@@ -127,11 +128,15 @@ def _shown(services: Services, one: Resource) -> Document:
 
 
 def _during(services: Services, one: Resource, trial: Trial) -> Measured:
-    """How its runs went, or go while it runs: the log has that once it is over."""
+    """The final counts of a trial, or the current ones while it runs."""
     if trial.verdict != RUNS:
         return trial.during
-    jobs = [job.id for job in watched_jobs(services.view, one)]
-    return measured(services.history, jobs, trial.begun_us, services.clock.now_us())
+    runs = _due_runs(services, one, trial.begun_us, min(services.clock.now_us(), trial.until_us))
+    return runs.count(runs.open())
+
+
+def _due_runs(services: Services, one: Resource, since: Instant, until: Instant) -> DueRuns:
+    return DueRuns(services.view, services.history, one.namespace, spec_of(one).jobs, since, until)
 
 
 def _timeline(services: Services, one: Resource) -> Document:
@@ -140,8 +145,7 @@ def _timeline(services: Services, one: Resource) -> Document:
     since = trial.begun_us - length_us
     until = min(now, (trial.ended_us or now) + STEP_US) if trial.begun_us else since
     step_us = max(STEP_US, (until - since) // POINTS // STEP_US * STEP_US)
-    jobs = [job.id for job in watched_jobs(services.view, one)]
-    found = points(services.history, jobs, since, until, step_us)
+    found = _due_runs(services, one, since, until).points(step_us)
     ended_us = trial.begun_us if FAULTS[spec.fault].once else trial.until_us
     return {
         "since": rfc3339(since if trial.begun_us else None),
@@ -153,6 +157,7 @@ def _timeline(services: Services, one: Resource) -> Document:
                 "runs": point.runs,
                 "failed": point.failed,
                 "missed": point.missed,
+                "skipped": point.skipped,
                 "late_ms": point.late_us / 1000,
             }
             for point in found
@@ -174,6 +179,10 @@ def _measured(found: Measured) -> Document:
         "runs": found.runs,
         "failed": found.failed,
         "missed": found.missed,
+        "skipped": found.skipped,
+        "unrecorded": found.unrecorded,
+        "open": found.open,
+        "excluded": found.excluded,
         "retried": found.again,
         "late_ms": found.late_us / 1000,
     }

@@ -169,3 +169,9 @@ async def faults(request: Request) -> Response:
         raise invalid("fault", str(error), "an order of this release") from None
     node_services(request).node.obey(order)
     return answer({})
+
+
+@router.get("/faults", dependencies=[Depends(confirm_peer)])
+async def fault_effects(request: Request) -> Response:
+    """Report what this node has observed of injected faults."""
+    return answer(to_builtins(node_services(request).node.fault_effects()))

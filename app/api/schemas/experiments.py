@@ -8,11 +8,17 @@ from app.api.schemas.envelope import Shape
 
 
 class TrialRuns(Shape):
-    """How the runs of a stretch of time went."""
+    """The outcomes of the runs that were due in a period."""
 
-    runs: int
+    runs: int = Field(description="Runs that succeeded or failed.")
     failed: int = Field(description="Runs that failed for good.")
     missed: int = Field(description="Fire times that nobody could decide in time.")
+    skipped: int = Field(description="Runs that were skipped or cancelled; they count as failed.")
+    unrecorded: int = Field(description="Scheduled times of which there is no record.")
+    open: int = Field(description="Runs that have not started or not finished.")
+    excluded: int = Field(
+        description="Scheduled times that a pause, a policy or a placement kept from running."
+    )
     retried: int = Field(description="Runs that needed more than one attempt.")
     late_ms: float = Field(description="99 of 100 began at most so late.")
 
@@ -28,7 +34,7 @@ class ExperimentStatus(Shape):
     """The latest run of an experiment."""
 
     experiment: str
-    state: str = Field(description="new, begins, running, held, broken, stopped or off.")
+    state: str = Field(description="new, begins, running, held, broken, unknown, stopped or off.")
     begun_at: str | None
     ends_at: str | None = Field(description="When its faults end at the latest, or did.")
     ended_at: str | None
@@ -51,6 +57,7 @@ class TrialPoint(Shape):
     runs: int
     failed: int
     missed: int
+    skipped: int
     late_ms: float = Field(description="How late the latest of them began.")
 
 

@@ -14,11 +14,16 @@ from app.console.widgets.format import counted
 
 Json = Mapping[str, Any]
 LATE: Final = "latest start"
+BARS: Final = {
+    "failed": STATUS_COLOR["failed"],
+    "missed": STATUS_COLOR["missed"],
+    "skipped": STATUS_COLOR["cancelled"],
+}
 AXIS: Final = {"axisLabel": {"color": GREY}, "nameTextStyle": {"color": GREY}}
 
 
 def trial_chart(found: Json, zone: str) -> dict[str, Any]:
-    """ECharts options: a line of lateness, bars of what failed or was missed, and the fault."""
+    """ECharts options: a line of lateness, bars of unsuccessful runs, and the fault."""
     since, until = _moment(found["since"]), _moment(found["until"])
     step = timedelta(seconds=found["step_seconds"])
     count = int((until - since) / step) + 1
@@ -26,7 +31,7 @@ def trial_chart(found: Json, zone: str) -> dict[str, Any]:
     points = {round((_moment(one["time"]) - since) / step): one for one in found["points"]}
 
     def of(name: str) -> list[Any]:
-        return [points[place][name] if place in points else None for place in range(count)]
+        return [points[place].get(name) if place in points else None for place in range(count)]
 
     def place(text: str) -> int:
         return max(0, min(count - 1, round((_moment(text) - since) / step)))
@@ -38,10 +43,10 @@ def trial_chart(found: Json, zone: str) -> dict[str, Any]:
             "stack": "all",
             "yAxisIndex": 1,
             "barMaxWidth": 10,
-            "itemStyle": {"color": STATUS_COLOR[name]},
+            "itemStyle": {"color": color},
             "data": of(name),
         }
-        for name in ("failed", "missed")
+        for name, color in BARS.items()
     ]
     late = {
         "name": LATE,
@@ -55,7 +60,7 @@ def trial_chart(found: Json, zone: str) -> dict[str, Any]:
             "itemStyle": {"color": BAND},
             "label": {"color": GREY, "position": "insideTop"},
             "data": [
-                [{"name": "broken", "xAxis": place(one["since"])}, {"xAxis": place(one["until"])}]
+                [{"name": "fault", "xAxis": place(one["since"])}, {"xAxis": place(one["until"])}]
                 for one in found["faults"]
             ],
         },
@@ -78,13 +83,13 @@ def trial_chart(found: Json, zone: str) -> dict[str, Any]:
 
 def in_words(found: Json) -> str:
     """The same in a sentence."""
-    runs, failed, missed = (
-        sum(point[name] for point in found["points"]) for name in ("runs", "failed", "missed")
+    runs, failed, missed, skipped = (
+        sum(point.get(name, 0) for point in found["points"]) for name in ("runs", *BARS)
     )
     late = max((point["late_ms"] for point in found["points"]), default=0.0)
     return (
         f"{counted(runs, 'run')} before and during the experiment, {failed:,} failed, "
-        f"{missed:,} missed; the latest began {milliseconds(late)} late"
+        f"{missed:,} missed, {skipped:,} skipped; the latest began {milliseconds(late)} late"
     )
 
 

@@ -33,6 +33,16 @@ class Order(Record, frozen=True, kw_only=True):
     ends: bool = False
 
 
+class Effects(Record, frozen=True, kw_only=True):
+    """What a node has observed of the faults that were injected into it.
+
+    `ordered_us` has, by experiment, the `given_us` of the latest order that had an effect.
+    """
+
+    uptime_us: int
+    ordered_us: dict[str, Instant]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Seams:
     """Where a fault takes hold of this node."""
@@ -46,6 +56,10 @@ class Seams:
     """How long each write of its history takes longer; for ever where there is no room."""
     burden: Burden
     hand_over: Callable[[], None]
+
+    def hits(self) -> int:
+        """A count that grows whenever a lasting fault has an effect."""
+        return self.links.hits + self.ahead_us.hits + self.write_s.hits + self.burden.hits
 
 
 Fault: TypeAlias = Callable[[Seams, Order, int], None]

@@ -35,6 +35,7 @@ def meet(write_s: Lasting[float]) -> None:
     """
     began = time.monotonic()
     while (takes_s := write_s.value) is not None:
+        write_s.hits += takes_s > 0
         if takes_s == inf:
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
         if time.monotonic() - began >= takes_s:

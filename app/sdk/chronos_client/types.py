@@ -2834,9 +2834,9 @@ class Experiment(TypedDict):
     duration: NotRequired[str]
     """How long it lasts, up to 1h."""
     failed: NotRequired[int]
-    """It ends early once more runs than these percent failed."""
+    """The percentage of runs that may fail, be skipped or be cancelled."""
     lateness: NotRequired[str]
-    """Or once more than one run in a hundred began later than so."""
+    """The limit for the 99th percentile of lateness."""
     mode: NotRequired[Literal["manual", "scheduled", "continuous"]]
     """Whether it begins when somebody asks, by its schedule, or again and again with as long a
     rest between, until something does not hold or somebody ends it.
@@ -2891,9 +2891,9 @@ class ExperimentRequest(TypedDict):
     duration: NotRequired[str]
     """How long it lasts, up to 1h."""
     failed: NotRequired[int]
-    """It ends early once more runs than these percent failed."""
+    """The percentage of runs that may fail, be skipped or be cancelled."""
     lateness: NotRequired[str]
-    """Or once more than one run in a hundred began later than so."""
+    """The limit for the 99th percentile of lateness."""
     mode: NotRequired[Literal["manual", "scheduled", "continuous"]]
     """Whether it begins when somebody asks, by its schedule, or again and again with as long a
     rest between, until something does not hold or somebody ends it.
@@ -2959,7 +2959,7 @@ class ExperimentStatus(TypedDict):
 
     experiment: str
     state: str
-    """new, begins, running, held, broken, stopped or off."""
+    """new, begins, running, held, broken, unknown, stopped or off."""
     begun_at: str | None
     ends_at: str | None
     """When its faults end at the latest, or did."""
@@ -8060,18 +8060,28 @@ class TrialPoint(TypedDict):
     runs: int
     failed: int
     missed: int
+    skipped: int
     late_ms: float
     """How late the latest of them began."""
 
 
 class TrialRuns(TypedDict):
-    """How the runs of a stretch of time went."""
+    """The outcomes of the runs that were due in a period."""
 
     runs: int
+    """Runs that succeeded or failed."""
     failed: int
     """Runs that failed for good."""
     missed: int
     """Fire times that nobody could decide in time."""
+    skipped: int
+    """Runs that were skipped or cancelled; they count as failed."""
+    unrecorded: int
+    """Scheduled times of which there is no record."""
+    open: int
+    """Runs that have not started or not finished."""
+    excluded: int
+    """Scheduled times that a pause, a policy or a placement kept from running."""
     retried: int
     """Runs that needed more than one attempt."""
     late_ms: float

@@ -1,12 +1,36 @@
--- How the runs of some jobs went that were due from $since on, and before $until.
+-- Counts the records of some jobs whose scheduled times are all within [$since, $until), by job and
+-- outcome. A series of skipped times that crosses either end gets a row of its own, with its first
+-- and last time, so that the caller can count the part within. `late_us` is that of all jobs.
+WITH due AS (
+    SELECT
+        *,
+        CASE
+            WHEN status = 'success' THEN 'succeeded'
+            WHEN status IN ('failed', 'unknown') THEN 'failed'
+            WHEN status = 'skipped' AND starts_with(reason, 'missed:') THEN 'missed'
+            WHEN status = 'skipped' AND regexp_matches(reason, $excluded) THEN 'excluded'
+            ELSE 'skipped'
+        END AS outcome,
+        scheduled_time < make_timestamp($since)
+            OR coalesce(scheduled_until, scheduled_time) >= make_timestamp($until) AS crosses
+    FROM executions
+    WHERE job_id IN (SELECT unnest($jobs::VARCHAR[])) AND trigger <> 'backfill'
+        AND id NOT IN (SELECT unnest($open::VARCHAR[]))
+        AND scheduled_time < make_timestamp($until)
+        AND coalesce(scheduled_until, scheduled_time) >= make_timestamp($since)
+)
 SELECT
-    coalesce(sum(fires) FILTER (status IN ('success', 'failed', 'unknown')), 0)::BIGINT AS runs,
-    count(*) FILTER (status IN ('failed', 'unknown')) AS failed,
-    coalesce(sum(fires) FILTER (status = 'skipped' AND starts_with(reason, 'missed:')), 0)::BIGINT
-        AS missed,
-    count(*) FILTER (attempts > 1) AS again,
-    (coalesce(quantile_cont(lateness_ms, 0.99) FILTER (trigger = 'schedule'), 0) * 1000)::BIGINT
-        AS late_us
-FROM executions
-WHERE list_contains($jobs, job_id) AND scheduled_time >= make_timestamp($since)
-    AND scheduled_time < make_timestamp($until)
+    job_id,
+    outcome,
+    trigger = 'schedule' AS is_scheduled,
+    if(crosses, epoch_us(scheduled_time), NULL) AS first_us,
+    if(crosses, epoch_us(scheduled_until), NULL) AS last_us,
+    sum(fires)::BIGINT AS fires,
+    count(*) FILTER (attempts > 1) AS retried,
+    (
+        SELECT (coalesce(quantile_cont(lateness_ms, 0.99), 0) * 1000)::BIGINT
+        FROM due
+        WHERE trigger = 'schedule'
+    ) AS late_us
+FROM due
+GROUP BY 1, 2, 3, 4, 5

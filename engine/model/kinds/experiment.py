@@ -77,10 +77,14 @@ class ExperimentSpec(Spec):
     duration: Annotated[Duration, Field(description="How long it lasts, up to 1h.")] = "1m"
     failed: Annotated[
         int,
-        Field(ge=0, le=100, description="It ends early once more runs than these percent failed."),
+        Field(
+            ge=0,
+            le=100,
+            description="The percentage of runs that may fail, be skipped or be cancelled.",
+        ),
     ] = 0
     lateness: Annotated[
-        Duration, Field(description="Or once more than one run in a hundred began later than so.")
+        Duration, Field(description="The limit for the 99th percentile of lateness.")
     ] = "5s"
     mode: Annotated[
         Literal["manual", "scheduled", "continuous"],

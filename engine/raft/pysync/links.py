@@ -38,7 +38,10 @@ class DisturbedTransport(PeerTransport):
 
     def _is_cut(self, node: Any) -> bool:
         found = self._links.value
-        return found is not None and found.delay_s is None and node.id in found.peers
+        if found is None or found.delay_s is not None or node.id not in found.peers:
+            return False
+        self._links.hits += 1
+        return True
 
     def _holds_back(self, node: Any, act: Callable[[], Any]) -> bool:
         """Whether a message waits, for its link, or behind others: none overtakes another."""
@@ -49,6 +52,7 @@ class DisturbedTransport(PeerTransport):
         if not is_slow and not any(late[1] is node for late in self._late):
             return False
         delay_s = (found.delay_s or 0.0) if found is not None and is_slow else 0.0
+        self._links.hits += delay_s > 0
         self._late.append((now() + delay_s, node, act))
         return True
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from engine.guard.need import Known, Need
 from engine.model.kinds.experiment import ExperimentSpec
 from engine.model.resource import EXPERIMENT
-from engine.model.trial import Trial
+from engine.model.trial import UNKNOWN_LEVEL, Trial, for_older_nodes
 from engine.state.messages import Command, Event
 
 FEATURE = "experiments"
@@ -23,6 +23,11 @@ class NoteTrial(Command, frozen=True, kw_only=True):
     epoch: int
     experiment: str
     trial: Trial
+
+    def needed(self) -> tuple[int, str]:
+        """As in `Command`."""
+        is_released = self.trial == for_older_nodes(self.trial)
+        return self.LEVEL if is_released else UNKNOWN_LEVEL, self.FEATURE
 
 
 class AskTrial(Command, frozen=True, kw_only=True):

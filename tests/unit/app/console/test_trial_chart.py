@@ -21,7 +21,7 @@ FOUND = {
 def test_points_and_faults_stand_where_they_were() -> None:
     chart = trial_chart(FOUND, "Europe/Berlin")
     labels = chart["xAxis"]["data"]
-    late, failed, missed = (one["data"] for one in chart["series"])
+    late, failed, missed, _ = (one["data"] for one in chart["series"])
     assert len(labels) == len(late) == 11
     assert (labels[1], late[1], failed[1]) == ("13:00:02", 3.0, 0)
     assert (labels[6], late[6], failed[6], missed[6]) == ("13:00:12", 900.0, 2, 1)
@@ -32,5 +32,6 @@ def test_points_and_faults_stand_where_they_were() -> None:
 
 def test_it_is_said_in_words() -> None:
     assert in_words(FOUND) == (
-        "7 runs before and during the experiment, 2 failed, 1 missed; the latest began 900 ms late"
+        "7 runs before and during the experiment, 2 failed, 1 missed, 0 skipped; "
+        "the latest began 900 ms late"
     )

@@ -294,6 +294,7 @@ BACKUP_STATE = {
     "fault": "the bucket is not there",
 }
 _MEASURED = {"runs": 60, "failed": 0, "missed": 0, "retried": 18, "late_ms": 12.5}
+_MEASURED |= {"skipped": 0, "unrecorded": 0, "open": 2, "excluded": 0}
 EXPERIMENT_STATE = {
     "experiment": "default/outage",
     "state": "running",
@@ -308,7 +309,7 @@ EXPERIMENT_TIMELINE = {
     "since": AT,
     "until": AT,
     "step_seconds": 1.0,
-    "points": [{"time": AT, "runs": 2, "failed": 1, "missed": 0, "late_ms": 12.5}],
+    "points": [{"time": AT, "runs": 2, "failed": 1, "missed": 0, "skipped": 0, "late_ms": 12.5}],
     "faults": [{"since": AT, "until": AT, "text": "targets of load-* answer late"}],
 }
 _EDITED = {"name": "load", "namespace": "default", "schedule": "@daily", "tags": {"a.b": "c"}}
