@@ -59,6 +59,8 @@ class Sharing:
         self._placements = Placements(placements)
         self._namespaces = [one.body.get("namespaces", ("*",)) for one in placements]
         self.is_any = bool(self.here and placements)
+        self.scope = self.here, {one.name: one.body for one in placements}
+        """Changes whenever other resources may have become shared."""
 
     def rule(self, key: str, tags: Mapping[str, str] | None = None) -> Placing | None:
         """How regions share a thing, if they do; `tags` are those of a job."""
@@ -67,11 +69,7 @@ class Sharing:
             return None
         if kind == JOB:
             spec = JobSpec(name="-", schedule="-", namespace=namespace, tags=dict(tags or {}))
-            placing = self._placements.placing_of(spec)
-            if placing is None or not placing.regions:
-                return placing
-            is_there = any(fnmatchcase(self.here, pattern) for pattern in placing.regions)
-            return placing if is_there else None
+            return self._placements.placing_of(spec)
         if kind == PLACEMENT or (kind == CALENDAR and self.is_any):
             return SETTINGS
         known = KINDS.get(kind)
@@ -81,6 +79,10 @@ class Sharing:
             fnmatchcase(namespace, pattern) for patterns in self._namespaces for pattern in patterns
         )
         return SETTINGS if is_shared else None
+
+    def wants_copy(self, rule: Placing) -> bool:
+        """Whether this region takes a copy of a job that it does not have yet."""
+        return not rule.regions or any(fnmatchcase(self.here, name) for name in rule.regions)
 
     def part(self, rule: Placing) -> int:
         """What the generation of a job has of this region, where each runs it.

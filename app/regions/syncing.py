@@ -37,12 +37,12 @@ from app.regions.sharing import (
     tags_of,
 )
 from app.regions.taking import Taking
+from app.regions.telling import ASKED_AT_ONCE
 from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import contained, describe_error, report_item_failure
 from engine.core.errors import ChronosError, NotReady
 from engine.core.ids import new_request_id
 from engine.federation.merging import Stamp, common_clock
-from engine.federation.register import NONE
 from engine.model.job import Job
 from engine.model.resource import REGION, Resource
 from engine.raft.store import Store
@@ -61,7 +61,6 @@ AGAIN_S: Final = 5.0
 WHOLE_US: Final = 600 * SECOND_US
 """So often all is compared, whatever was noted."""
 NOTED_AT_ONCE: Final = 2_000
-ASKED_AT_ONCE: Final = 500
 FORGOTTEN_US: Final = 90 * 86_400 * SECOND_US
 """So long it is known that something was deleted."""
 
@@ -98,7 +97,7 @@ class Syncing:
         self._clock = clock
         self._editions = Editions(store.view, clock, find_before)
         self._edits = Edits()
-        self._sharing = Sharing(store.view)
+        self._cached = (store.view.resource_changes, store.view.register), Sharing(store.view)
         self._known = store.view.replicated
         self._ahead: dict[str, int] = {}
         self._whole_us = clock.monotonic_us()
@@ -106,14 +105,21 @@ class Syncing:
         self._watched = Tended("region-reader", store.view, self._watch)
         store.subscribe(self._edits.take)
 
+    @property
+    def _sharing(self) -> Sharing:
+        """What is shared under the placements and the membership as they are now."""
+        view = self._store.view
+        if self._cached[0] != (version := (view.resource_changes, view.register)):
+            self._cached = version, Sharing(view)
+        return self._cached[1]
+
     async def run(self) -> None:
         """Keep them the same until cancelled."""
-        view, known = self._store.view, (-1, NONE)
+        view, known = self._store.view, -1
         self._edits.is_over = True
         try:
             while True:
-                if known != (known := (view.resource_changes, view.register.accepted)):
-                    self._sharing = Sharing(view)
+                if known != (known := view.resource_changes):
                     others = (one for one in view.resources(REGION) if one.body.get("connection"))
                     await self._watched.follow((one, one.body["connection"]) for one in others)
                 try:
@@ -231,7 +237,7 @@ class Syncing:
 
     async def _follow(self, region: str, calls: Calls) -> None:
         after, whole_us, refused = -1, self._clock.monotonic_us(), dict[str, str]()
-        tried_us = whole_us
+        tried_us, scope = whole_us, self._sharing.scope
         while True:
             asked_us = self._clock.now_us()
             found = await calls.ask("GET", "/api/v1/regions/-/edits", params={"after": f"{after}"})
@@ -245,7 +251,8 @@ class Syncing:
             await self._fetch(region, calls, wanted, refused)
             await self._keep(found["conflicts"])
             after = found["upto"]
-            if now - whole_us > WHOLE_US:
+            # Edits that were ignored because no placement selected them may be shared now.
+            if scope != (scope := self._sharing.scope) or now - whole_us > WHOLE_US:
                 after, whole_us = -1, now
             elif not found["more"]:
                 await asyncio.sleep(ASK_S)

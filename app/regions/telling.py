@@ -14,6 +14,8 @@ from engine.model.job import Document
 from engine.state.replicas import mark_of
 from engine.state.view import View
 
+ASKED_AT_ONCE: Final = 500
+"""The most documents that one request may name."""
 BYTES_MAX: Final = 3 << 20
 """An answer ends with the entry or the document by which it has so much."""
 

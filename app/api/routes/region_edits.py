@@ -23,8 +23,7 @@ from app.api.schemas.region_edits import (
     Things,
 )
 from app.regions.deciding import conflicts_of, decide
-from app.regions.syncing import ASKED_AT_ONCE
-from app.regions.telling import documents_of, edits_after
+from app.regions.telling import ASKED_AT_ONCE, documents_of, edits_after
 from engine.core.errors import InvalidDocument, Problem
 from engine.state.replicas import DECIDED, OPEN
 
