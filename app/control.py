@@ -129,6 +129,11 @@ class Control:
                 *self.keyring.alarms(cluster.node_id),
                 *self.audit_keeper.alarms(),
                 *region_alarms(self.view, self.scheduler.regions.peer),
+                *(
+                    self.scheduler.regions.handoffs.alarms
+                    if self.scheduler.regions.handoffs
+                    else ()
+                ),
                 *repository_alarms(self.view),
                 *self.disturbed.alarms(),
                 *backup_alarms(self.view, self.clock.now_us(), self.uptime_s()),

@@ -275,7 +275,12 @@ def create_app(services: Services) -> FastAPI:
         services.view, services.clock, lambda: leads(services)
     )
     backups_shown = BackupMetrics(services.view, lambda: leads(services))
-    regions_shown = RegionMetrics(services.view, services.regions.atlas, lambda: leads(services))
+    regions_shown = RegionMetrics(
+        services.view,
+        services.regions.atlas,
+        lambda: leads(services),
+        lambda: services.regions.peer,
+    )
     shown = (
         *(services.run_metrics, targets_shown, services.sources),
         *(subscriptions_shown, backups_shown, services.fleet, regions_shown),

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from functools import partial
+import asyncio
+from functools import cached_property, partial
+from typing import TYPE_CHECKING
 
 from app.assembly.planning import Beside
 from app.assembly.replicated import Replicated
@@ -19,12 +21,13 @@ from app.gitops.room import GitOps
 from app.operate.disturbed import DisturbedNode, seams_of
 from app.operate.experiments import Experiments
 from app.operate.orders import Orders
-from app.regions.before import Before
-from app.regions.room import Regions
-from app.regions.syncing import Syncing
+from app.regions.room import LOOK_S, Regions
 from app.scaling.deciding import Decider
 from app.scaling.telling import Telling
 from engine.scheduler.loop import Scheduler
+
+if TYPE_CHECKING:
+    from app.regions.syncing import Syncing
 
 
 class Reaching:
@@ -44,6 +47,7 @@ class Reaching:
         config, node, store, clock = base.config, base.id, base.store, base.clock
         data_dir, worker = config.cluster.data_dir, sending.worker
         egress = sending.egress
+        self._base, self._gate = base, writing.gate
         self.fleet = FleetStates(clock)
         self.dialer = Dialer(egress)
         baselines = Keeper(base.view, writing.gate, self.fleet, clock)
@@ -59,15 +63,7 @@ class Reaching:
             is_claiming=lambda: scheduler.is_claiming,
             clock=clock,
             load=lambda: 100 * worker.in_flight // wanted,
-        )
-        syncing = Syncing(
-            node,
-            store,
-            writing.gate,
-            self.dialer,
-            epoch=base.epoch,
-            clock=clock,
-            find_before=Before(base.history, base.queries),
+            settings=config.dispatcher,
         )
         self.gitops = GitOps(
             config,
@@ -128,9 +124,31 @@ class Reaching:
         self.beside: Beside = {
             "regions": self.regions.run,
             "fleet": Observer(node, store, self.fleet, self.dialer, baselines).run,
-            "region-sync": syncing.run,
+            "region-sync": self._sync_regions,
             **self.gitops.beside,
             "backups": backups.run,
             "experiments": experiments.run,
             "autoscalers": self.scalers.run,
         }
+
+    async def _sync_regions(self) -> None:
+        """Copy edits between regions, once this cluster is one."""
+        while not self._base.view.whereabouts.region:  # noqa: ASYNC110  # set in Raft's thread
+            await asyncio.sleep(LOOK_S)
+        await self._syncing.run()
+
+    @cached_property
+    def _syncing(self) -> Syncing:
+        from app.regions.before import Before
+        from app.regions.syncing import Syncing
+
+        base = self._base
+        return Syncing(
+            base.id,
+            base.store,
+            self._gate,
+            self.dialer,
+            epoch=base.epoch,
+            clock=base.clock,
+            find_before=Before(base.history, base.queries),
+        )

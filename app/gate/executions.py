@@ -205,6 +205,16 @@ class Executions:
         """
         await self._proposer.propose(CancelExecution(id=execution_id), actor, request_id)
 
+    def _check_residency(self, job: Job) -> None:
+        """Refuse a run that the job's data residency does not allow in this cluster."""
+        if not (reason := self._view.barred(job)):
+            return
+        choice = self._view.whereabouts.choice(job)
+        regions = " or ".join(choice.regions) if choice else ""
+        hint = f"run it in {regions}" if regions else "run it in a region in an allowed country"
+        message = f"{job.name} cannot run here: {reason}; {hint}"
+        raise Refused("CONFLICT", message, (Problem("region_config", reason, hint),))
+
     def _tried(self, job: Job) -> int:
         """The version that a command must name; 0 where there is but one."""
         return job.version if self._view.canary(job.id) else 0
@@ -219,6 +229,7 @@ class Executions:
             if asked is not job:  # what is sent otherwise is new text
                 self._policies.check_jobs([(asked.spec, job.enabled)], job)
             self._policies.check_run(asked)
+            self._check_residency(job)
 
         def make() -> TriggerJob:
             forgotten = self._view.applied_index - REQUESTS_MAX  # the log answers for the rest

@@ -8,7 +8,6 @@ from typing import Final, NamedTuple
 
 from engine.core.ids import JobId
 from engine.federation.placing import Choice
-from engine.federation.whereabouts import chooser
 from engine.model.job import Document, Job, JobSpec
 from engine.state.view import View
 
@@ -56,6 +55,7 @@ class _Known:
     def __init__(self, view: View):
         self.changes = view.resource_changes
         self.regions = view.register.value
+        self.handoffs = view.replicated.handoffs_entry
         self.jobs: dict[JobId, tuple[JobSpec, _Found | None]] = {}
         self.equals: dict[_Found, _Found] = {}
         """Many jobs run in the same regions for the same reason, and share one note of it."""
@@ -75,7 +75,12 @@ class Atlas:
 
     def _current(self) -> _Known:
         view, known = self._view, self._known
-        if known.changes != view.resource_changes or known.regions is not view.register.value:
+        is_same = (
+            known.changes == view.resource_changes
+            and known.regions is view.register.value
+            and known.handoffs == view.replicated.handoffs_entry
+        )
+        if not is_same:
             self._known = known = _Known(view)
         return known
 
@@ -87,8 +92,8 @@ class Atlas:
             if spec is not job.spec:
                 found = None
                 placing = view.whereabouts.placing(job.spec)
-                if placing is not None:
-                    found = placing.name, chooser(placing, job)(known.regions.members)
+                if placing is not None and (choice := view.whereabouts.choice(job)) is not None:
+                    found = placing.name, choice
                     found = known.equals.setdefault(found, found)
                 known.jobs[job.id] = (job.spec, found)
             if found is not None:

@@ -10,8 +10,8 @@ from prometheus_client.registry import Collector
 
 from app.regions.atlas import Atlas
 from engine.core.clock import SECOND_US
-from engine.federation.members import AWAY
-from engine.federation.peer import Peer
+from engine.federation.members import AWAY, Member
+from engine.federation.peer import LOST_US, Peer
 from engine.state.view import View
 
 SILENT_US: Final = 15 * SECOND_US
@@ -43,9 +43,13 @@ class RegionMetrics(Collector):
         view: where that is known.
         atlas: says where jobs run.
         leads: whether this node is the leader.
+        peer: returns this region's part in the membership.
     """
 
-    def __init__(self, view: View, atlas: Atlas, leads: Callable[[], bool]):
+    def __init__(
+        self, view: View, atlas: Atlas, leads: Callable[[], bool], peer: Callable[[], Peer | None]
+    ):
+        self._peer = peer
         self._view = view
         self._atlas = atlas
         self._leads = leads
@@ -62,9 +66,15 @@ class RegionMetrics(Collector):
         if len(members) > 1 and self._leads():
             runs = self._atlas.counts(self._view.jobs()).runs
             for one in members:
-                up.add_metric((one.name,), float(one.state != AWAY))
+                up.add_metric((one.name,), float(self._is_up(one)))
                 jobs.add_metric((one.name,), runs[one.name])
         yield from (up, jobs)
+
+    def _is_up(self, member: Member) -> bool:
+        """Without a majority, a region that does not respond is never agreed to be away."""
+        peer = self._peer()
+        is_silent = peer and peer.name != member.name and peer.silence_us(member.name) >= LOST_US
+        return member.state != AWAY and not is_silent
 
     def describe(self) -> Iterator[Metric]:
         """Nothing, so that registering does not ask the node before it runs."""

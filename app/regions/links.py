@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import msgspec
 
@@ -13,6 +13,9 @@ from engine.federation.peer import Beat, Promise, Reply
 from engine.federation.register import Ballot
 from engine.model.resource import REGION, key_of
 from engine.state.view import View
+
+if TYPE_CHECKING:
+    from engine.federation.reports import Cursor, ReportPage
 
 BEAT_S: Final = 2.0
 """So long another region may take to answer a beat."""
@@ -52,6 +55,12 @@ class Links:
     async def accept(self, region: str, ballot: Ballot, value: Membership) -> bool:
         """As in `Others`."""
         return await self._ask(region, "accept", (ballot, value), bool, AGREE_S)
+
+    async def reports(self, region: str, after: Cursor) -> ReportPage:
+        """Request the next page of a region's reports on shared jobs."""
+        from engine.federation.reports import ReportPage
+
+        return await self._ask(region, "reports", after, ReportPage, AGREE_S)
 
     async def _ask(
         self, region: str, what: str, document: Any, answer: type[T], most_s: float

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 import structlog
@@ -15,8 +16,9 @@ from app.gate.refused import Refused
 from app.operate.leader_calls import LeaderCalls
 from app.regions.atlas import Atlas
 from app.regions.links import Links
+from app.settings.sections import DispatcherSettings
 from engine.core.clock import Clock
-from engine.core.errors import NotReady
+from engine.core.errors import ChronosError, NotReady
 from engine.core.supervisor import spawn
 from engine.federation.members import Member, Membership
 from engine.federation.peer import Beat, Peer
@@ -24,17 +26,21 @@ from engine.federation.register import Ballot, Register
 from engine.model.resource import REGION, key_of
 from engine.raft.store import Store, accepted
 from engine.scheduler.regions import RegionTurns
-from engine.state.messages.regions import NoteRegister
+from engine.state.messages.regions import ChangeHandoffs, ClearHandoffs, NoteRegister
+
+if TYPE_CHECKING:
+    from engine.scheduler.handoffs import HandoffService
 
 log = structlog.get_logger(__name__)
 
 LOOK_S: Final = 1.0
+START_S: Final = 0.2
 CLAIM_S: Final = 0.002
 ABSENT: Final = "no node leads here that takes part in regions; retry after a moment"
 
 
 class Regions:
-    """See the module.
+    """Runs the membership protocol and the handoffs of jobs, and responds to other regions.
 
     Args:
         node: this node's id, the actor of what it keeps.
@@ -47,6 +53,7 @@ class Regions:
         is_claiming: whether its scheduler is about to begin runs.
         clock: the cluster's time.
         load: how busy this cluster is, in percent.
+        settings: what this node may run and read.
     """
 
     def __init__(
@@ -62,6 +69,7 @@ class Regions:
         is_claiming: Callable[[], bool],
         clock: Clock,
         load: Callable[[], int],
+        settings: DispatcherSettings,
     ):
         self._node = node
         self._store = store
@@ -74,6 +82,7 @@ class Regions:
         self._is_claiming = is_claiming
         self._clock = clock
         self._load = load
+        self._settings = settings
         self._loop: asyncio.AbstractEventLoop | None = None
 
     # ---- while this node leads ----------------------------------------------------------------
@@ -85,11 +94,13 @@ class Regions:
             while True:
                 name = view.whereabouts.region
                 if not name:
+                    await self._clear_handoffs()
                     await asyncio.sleep(LOOK_S)
                     continue
                 task = spawn("region-peer", partial(self._run_peer, name), is_urgent=True)
                 try:
-                    while view.whereabouts.region == name:  # noqa: ASYNC110  # set in Raft's thread
+                    while view.whereabouts.region == name:
+                        await self._clear_handoffs()
                         await asyncio.sleep(LOOK_S)
                 finally:
                     task.cancel()
@@ -101,9 +112,39 @@ class Regions:
         """Run a new peer, built from the log, so that a restart inherits no half-updated state."""
         self._turns.peer = peer = self._peer(name)
         try:
-            await peer.run()
+            async with asyncio.TaskGroup() as tasks:
+                tasks.create_task(self._hand_off(peer))
+                await peer.run()
         finally:
             self._turns.peer = None
+
+    async def _hand_off(self, peer: Peer) -> None:
+        """Run the handoff service whenever all regions support it."""
+        while True:
+            if self._store.view.whereabouts.hands_off:
+                self._turns.handoffs = self._turns.handoffs or self._handoff_service()
+                await self._turns.handoffs.run(peer)
+            await asyncio.sleep(START_S)
+
+    def _handoff_service(self) -> HandoffService:
+        from app.regions.readiness import Readiness
+        from engine.scheduler.handoffs import HandoffService
+
+        return HandoffService(
+            self._node,
+            self._store,
+            self._clock,
+            epoch=self._epoch,
+            fetch=self._links.reports,
+            problem=Readiness(self._store.view, self._settings).problem,
+        )
+
+    async def _clear_handoffs(self) -> None:
+        """Delete assignments that no longer apply, which would keep their jobs from running."""
+        view = self._store.view
+        if view.replicated.has_handoffs and not view.whereabouts.hands_off:
+            with suppress(ChronosError):  # it is tried again at the next look
+                await self._store.propose(ClearHandoffs(epoch=self._epoch()), actor=self._node)
 
     def _peer(self, name: str) -> Peer:
         return Peer(
@@ -146,12 +187,13 @@ class Regions:
             load=self._load(),
             through_us=through_us,
             behind=behind,
+            hands_off=view.level() >= ChangeHandoffs.LEVEL,
         )
 
     # ---- what other regions ask ---------------------------------------------------------------
 
     async def take(self, what: str, said: Any, *, forward: bool = True) -> Any:
-        """Answer another region, in any loop; `what` is beat, prepare or accept.
+        """Answer another region, in any loop; `what` is beat, prepare, accept or reports.
 
         Raises:
             NotReady: no leader answers, or its log does not.
@@ -178,6 +220,10 @@ class Regions:
             ballot = msgspec.convert(said, Ballot)
             self._check(peer, ballot.region)
             answer = await peer.promise(ballot)
+        elif what == "reports":
+            answer = self._turns.handoffs and self._turns.handoffs.page(said)
+            if answer is None:
+                raise NotReady("this region does not hand off jobs yet; retry after a moment")
         else:
             answer = await peer.accept(*msgspec.convert(said, tuple[Ballot, Membership]))
         if not self._leads():
@@ -191,6 +237,11 @@ class Regions:
             raise Refused("NOT_FOUND", said)
 
     # ---- what people ask ----------------------------------------------------------------------
+
+    @property
+    def peer(self) -> Peer | None:
+        """This region's part in the membership, on the node that leads."""
+        return self._turns.peer
 
     async def told(self, *, forward: bool = True) -> Mapping[str, Any]:
         """How the regions are, as the leader knows it."""

@@ -8,6 +8,7 @@ from typing import Any, Final
 from app.regions.atlas import Atlas
 from engine.core.clock import Clock, rfc3339
 from engine.federation.members import AWAY, Member
+from engine.federation.peer import LOST_US
 from engine.model.job import Document
 from engine.model.resource import REGION
 from engine.state.view import View
@@ -45,6 +46,7 @@ def _region(
         "region": name,
         "is_own": is_own,
         "state": member.state if member else NEW,
+        "is_responding": is_own or (silent_us is not None and silent_us < LOST_US),
         "country": member.country if member else "",
         "latitude": member.latitude if member else None,
         "longitude": member.longitude if member else None,

@@ -21,7 +21,8 @@ class Member(Record, frozen=True, kw_only=True):
     `country` is its code of two letters, `latitude` and `longitude` are in degrees, None where it
     does not say. Of `capacity` 0 it runs nothing, and only votes. `load` is in percent. All fire
     times up to `through_us` that were its own are decided, but for those of the jobs that are
-    `behind`, each with its first; 0 where nobody knows.
+    `behind`, each with its first; 0 where nobody knows. `hands_off` is set once all of its nodes
+    support handoffs.
     """
 
     name: str
@@ -34,6 +35,7 @@ class Member(Record, frozen=True, kw_only=True):
     state: str = ACTIVE
     through_us: Instant = 0
     behind: tuple[tuple[JobId, Instant], ...] = ()
+    hands_off: bool = False
 
     def decided(self, job: JobId) -> Instant:
         """Up to when all fire times of a job are decided, if it is this region's."""
@@ -48,6 +50,11 @@ class Membership(Record, frozen=True, kw_only=True):
 
     members: tuple[Member, ...] = ()
     former: tuple[tuple[Member, ...], ...] = ()
+
+    @property
+    def hands_off(self) -> bool:
+        """Whether jobs move by confirmed handoffs, which needs the support of every region."""
+        return len(self.members) > 1 and all(member.hands_off for member in self.members)
 
     def member(self, name: str) -> Member | None:
         """One by its name."""

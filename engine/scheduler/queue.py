@@ -31,6 +31,7 @@ from engine.state.messages.executions import (
 )
 from engine.state.messages.jobs import JobCreated, JobSwitched, JobUpdated
 from engine.state.messages.pauses import JobsResumed
+from engine.state.messages.regions import HandoffsChanged
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
 from engine.state.view import View
 
@@ -105,6 +106,10 @@ class DueQueue:
             elif isinstance(event, ClusterStarted):
                 for job_id in event.jobs:
                     self._push(event.at, job_id)
+            elif isinstance(event, HandoffsChanged):
+                for job_id in event.handoffs:
+                    if (next_us := self._view.next_us(job_id)) is not None:
+                        self._push(next_us, job_id)
 
     def _ask_again(self, executions: Iterable[Execution]) -> None:
         """Have those begin that wait for their moment, and not for places, workers or a target.

@@ -1,32 +1,46 @@
-"""Which fire times other regions run, as this one knows them."""
+"""Tells the scheduler which scheduled times are not this region's to run."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from itertools import islice
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from engine.core.clock import Clock
 from engine.core.containment import report_item_failure
 from engine.core.ids import Instant, JobId
+from engine.federation.assignments import Handoff
 from engine.federation.peer import Peer
-from engine.federation.turns import Elsewhere, turn_of
+from engine.federation.turns import (
+    Elsewhere,
+    unconfirmed_before,
+    unconfirmed_turn,
+    was_interrupted,
+)
 from engine.federation.whereabouts import chooser
 from engine.model.job import Job
 from engine.state.view import View
 
-BEGINS: Final = "this region has only begun to look for the others"
+if TYPE_CHECKING:
+    from engine.scheduler.handoffs import HandoffService
+
+WAIT: Final = Elsewhere(0, is_own=True)
+"""The scheduled time stays due, because it may turn out to be this region's."""
 BEHIND_MAX: Final = 200
-"""Of so many jobs other regions are told one by one that they are behind."""
+"""A heartbeat lists at most this many jobs that are behind."""
 
 
 class RegionTurns:
-    """See the module.
+    """Decides for each due job whether it runs in this region.
 
     Args:
         view: where placements are known, and what the regions agreed on.
         clock: the cluster's time.
-        on_change: told when this region may run jobs again.
+        on_change: called when this region may run jobs again.
+
+    Attributes:
+        peer: this region's part in the membership. Without it, no shared job runs here.
+        handoffs: follows the reports of the other regions.
     """
 
     def __init__(self, view: View, clock: Clock, on_change: Callable[[], None]):
@@ -35,43 +49,71 @@ class RegionTurns:
         self._known: tuple[object, ...] = (-1, None, False)
         self.on_change = on_change
         self.peer: Peer | None = None
-        """This region's part in agreeing; without it, it runs nothing that regions share."""
+        self.handoffs: HandoffService | None = None
 
     def is_changed(self) -> bool:
-        """Whether another answer may hold than when this was asked last."""
+        """Whether decisions may differ from those made before the last call."""
         view, before = self._view, self._known
         holds = self.peer is not None and self.peer.holds and not self.peer.looks
         self._known = view.resource_changes, view.register.value, holds
         return before != self._known
 
     def elsewhere(self, job: Job, first: Instant, now: Instant) -> Elsewhere | None:
-        """Which fire times of a job from `first` on are not run here."""
+        """The scheduled times of a job from `first` on that are not run here, if any."""
         where, peer = self._view.whereabouts, self.peer
         if where.is_open(job.spec):
             return None
-        if reason := where.barred(job.spec):
-            return Elsewhere(now, reason)
-        placing = where.placing(job.spec)
+        placing, handoff = where.placing(job.spec), self._view.replicated.handoff(job.id)
+        if placing is None and (reason := where.barred(job.spec)):
+            return Elsewhere(now, f"missed: {reason}")
         if peer is None or peer.looks:
-            is_shared = placing is not None or where.is_shared(job.spec)
-            return Elsewhere(0, BEGINS, is_own=True) if is_shared else None
+            return WAIT if placing or handoff or where.is_shared(job.spec) else None
         if placing is None:
-            return None
-        return turn_of(
-            job.id,
-            first,
-            now,
-            region=peer.name,
-            membership=self._view.register.value,
-            holds=peer.holds,
-            choose=chooser(placing, job),
-            said=peer.said,
-        )
+            if handoff is None or handoff.handles(first):
+                return None
+            return self._reported(job, handoff, first, now)
+        membership, choose = self._view.register.value, chooser(placing, job)
+        if not membership.hands_off:
+            if where.is_withheld(job):
+                reason = where.barred(job.spec)
+                return Elsewhere(now, f"missed: {reason}") if reason else None
+            return unconfirmed_turn(
+                job.id,
+                first,
+                now,
+                region=peer.name,
+                membership=membership,
+                holds=peer.holds,
+                choose=choose,
+                said=peer.said,
+            )
+        if earlier := unconfirmed_before(job.id, first, peer.name, membership, choose):
+            return earlier
+        if handoff is None:
+            return None if where.is_local(job) and not where.barred(job.spec) else WAIT
+        if not handoff.handles(first):
+            return self._reported(job, handoff, first, now)
+        return None if self._may_run(peer, job, handoff, first) else WAIT
+
+    def _may_run(self, peer: Peer, job: Job, handoff: Handoff, first: Instant) -> bool:
+        """Whether a job that is active here is still this region's."""
+        view, regions_of = self._view, handoff.assignment.regions
+        register = view.register
+        if view.whereabouts.barred(job.spec) or peer.name not in regions_of(register.value.members):
+            return False
+        if handoff.ballot != register.accepted and was_interrupted(
+            first, peer.name, register.value, regions_of
+        ):
+            return False
+        return peer.holds or not view.replicated.is_copied(job)
+
+    def _reported(self, job: Job, handoff: Handoff, first: Instant, now: Instant) -> Elsewhere:
+        return self.handoffs.outcome(job, handoff, first, now) if self.handoffs else WAIT
 
     def decided(self) -> tuple[Instant, tuple[tuple[JobId, Instant], ...]]:
-        """Up to when fire times are decided that are this region's, but for jobs that are behind.
+        """Up to when this region has decided its scheduled times, and the jobs that are behind.
 
-        These come with their first one: their run before is not over, or they are paused.
+        Those come with their first undecided time: their previous run is open, or they are paused.
         """
         now = self._clock.now_us()
         due = sorted((at, key) for key, at in self._view.next_fires().items() if at <= now)

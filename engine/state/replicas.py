@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import msgspec
 
-from engine.core.ids import Instant
+from engine.core.ids import Instant, JobId
 from engine.core.value import Record
+from engine.federation.assignments import Handoff
 from engine.federation.merging import Stamp
 from engine.model.calendar import Calendar
 from engine.model.job import Job
@@ -89,13 +90,16 @@ class Notes(Record, frozen=True, kw_only=True):
 class Replicas:
     """By key what is known of each document, the latest change last.
 
-    `latest` is the latest edit that this region knows of any.
+    `latest` is the latest edit that this region knows of any. `handoffs` has this region's record
+    of each shared job, and `handoffs_entry` is the entry that last changed an assignment.
     """
 
     latest: Instant = 0
     known: dict[str, Replica] = field(default_factory=dict)
     conflicts: dict[str, Conflict] = field(default_factory=dict)
     faults: dict[str, str] = field(default_factory=dict)
+    handoffs: dict[JobId, Handoff] = field(default_factory=dict)
+    handoffs_entry: int = 0
 
 
 def mark_of(thing: Thing | None) -> int:

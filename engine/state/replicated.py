@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 
-from engine.core.ids import Instant
-from engine.state.replicas import Conflict, Replica, Thing, thing_in
-from engine.state.state import State
+from engine.core.ids import Instant, JobId
+from engine.federation.assignments import Handoff
+from engine.model.job import Job
+from engine.state.replicas import JOB, Conflict, Replica, Thing, mark_of, thing_in
+from engine.state.state import State, full_name
 
 
 class Replicated:
@@ -59,3 +61,50 @@ class Replicated:
         """Why documents are not the same in all regions, by their keys."""
         with self._lock:
             return self._state().replicas.faults.copy()
+
+    # ---- shared jobs --------------------------------------------------------------------------
+
+    def handoff(self, job: JobId) -> Handoff | None:
+        """This region's record of a shared job."""
+        return self._state().replicas.handoffs.get(job)
+
+    @property
+    def has_handoffs(self) -> bool:
+        """Whether any job has such a record."""
+        return bool(self._state().replicas.handoffs)
+
+    @property
+    def handoffs_entry(self) -> int:
+        """The entry that last changed an assignment."""
+        return self._state().replicas.handoffs_entry
+
+    def is_copied(self, job: Job) -> bool:
+        """Whether a job was received from, or offered to, other regions."""
+        return self.replica(_key(job)) is not None
+
+    def is_withheld(self, job: Job) -> bool:
+        """Whether a job cannot be offered to other regions, for example because of a secret."""
+        return not self.is_copied(job) and _key(job) in self._state().replicas.faults
+
+    def is_local(self, job: Job, region: str) -> bool:
+        """Whether a job comes from this region, which is called `region`."""
+        replica = self.replica(_key(job))
+        is_new_here = job.version == 1 and not job.updated_by.startswith("region:")
+        return replica is None or is_new_here or replica.known.keys() <= {region}
+
+    def edits(self, job: Job, region: str) -> dict[str, Instant]:
+        """The latest edit from each region in a job, including one that is not offered yet."""
+        replica = self.replica(_key(job))
+        edits = dict(replica.known) if replica else {}
+        if replica is None or replica.mark != mark_of(job):
+            edits[region] = max(job.updated_at, edits.get(region, 0) + 1)
+        return edits
+
+    def workflows_running(self, job: Job) -> list[JobId]:
+        """The workflows with a step that runs a job."""
+        with self._lock:
+            return sorted(self._state().run_by.get(full_name(job.namespace, job.name), ()))
+
+
+def _key(job: Job) -> str:
+    return f"{JOB}/{job.namespace}/{job.name}"

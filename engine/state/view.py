@@ -106,7 +106,10 @@ class View:
         self._policies = RunPolicies(book, suspensions=self.suspensions)
         self.replicated = Replicated(lambda: self._state, lock)
         self.whereabouts = Whereabouts(
-            self.resources, lambda: self.resource_changes, lambda: self.register.value
+            self.resources,
+            lambda: self.resource_changes,
+            lambda: self.register.value,
+            self.replicated,
         )
         """Says in which regions jobs run."""
 
@@ -420,7 +423,7 @@ class View:
             return ""
         if not choice.regions:
             return f"no region runs it: {choice.reason}"
-        return f"it runs in {' and '.join(choice.regions)}: {choice.reason}"
+        return f"it is assigned to {' and '.join(choice.regions)}: {choice.reason}"
 
     @property
     def register(self) -> Register:

@@ -123,6 +123,8 @@ def _story(console: Console, one: Mapping[str, Any]) -> str:
     if one["state"] == "away":
         heard = one["heard_at"]
         said.append(f"was last heard {clock(heard, console.zone)}" if heard else "is not heard")
+    elif one["state"] != "new" and not one.get("is_responding", True):
+        said.append("is **not responding**, and no other region has taken over its jobs")
     elif one["state"] == "returned":
         said.append("is back, and has all its jobs again within 5 minutes")
     taken = [f"{plain(name)} runs {jobs:,}" for name, jobs in one["elsewhere"].items()]

@@ -53,6 +53,11 @@ class Regions:
         found = self.node(name).request("GET", "/api/v1/regions/-/jobs")["jobs"]
         return {one["job"]: " ".join(one["regions"]) for one in found}
 
+    def count_with_owner(self, name: str) -> int:
+        """How many jobs have been handed to the region that their placement selects."""
+        found = self.node(name).request("GET", "/api/v1/regions/-/jobs")["jobs"]
+        return sum(one["regions"] == [one["owner"]] for one in found)
+
     def stop(self) -> None:
         for cluster in self.clusters.values():
             cluster.stop()
@@ -95,7 +100,7 @@ def test_jobs_of_a_lost_region_run_elsewhere_with_the_same_ids(regions: Regions)
     with target() as server:
         jobs = [job(f"job-{k}", f"{server.url}/job-{k}", concurrency="allow") for k in range(JOBS)]
         regions.node("eu").request("POST", "/api/v1/jobs/batch", json={"jobs": jobs})
-        wait_for(lambda: all(len(regions.placed(name)) == JOBS for name in PLACES))
+        wait_for(lambda: all(regions.count_with_owner(name) == JOBS for name in PLACES))
         where = regions.placed("eu")
         assert {*where.values()} == {*PLACES}, "each region has some"
         assert regions.placed("us") == where

@@ -238,6 +238,7 @@ class Door:
                 is_claiming=lambda: False,
                 clock=self.clock,
                 load=lambda: 0,
+                settings=self.config.dispatcher,
             ),
             node=self,
             tasks=TaskMonitor("chronos-1", Supervisor()),

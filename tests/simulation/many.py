@@ -9,7 +9,7 @@ from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.simulation import merging, owning, placing, world
+from tests.simulation import handoffs, merging, owning, placing, world
 from tests.simulation.mixes import world as mixes
 from tests.simulation.raft_sim import world as raft_world
 
@@ -41,6 +41,7 @@ WORLDS: dict[str, Callable[[int], str | None]] = {
     "placing": placing.broken_by,
     "owning": owning.broken_by,
     "merging": merging.broken_by,
+    "handoffs": handoffs.broken_by,
 }
 
 

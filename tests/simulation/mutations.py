@@ -366,7 +366,7 @@ def _lone_region(stack: contextlib.ExitStack) -> None:
 
 
 def _no_cut(stack: contextlib.ExitStack) -> None:
-    _swap(stack, turns, "_decided", lambda *_: ("", 0))
+    _swap(stack, turns, "unconfirmed_before", lambda *_: None)
 
 
 MUTANTS = (

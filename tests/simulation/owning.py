@@ -17,7 +17,7 @@ from engine.federation.members import Member
 from engine.federation.peer import Peer
 from engine.federation.placing import Placing, choose
 from engine.federation.register import Register
-from engine.federation.turns import turn_of
+from engine.federation.turns import unconfirmed_turn
 from tests.simulation.loop import VirtualLoop
 
 JOBS = 4
@@ -119,7 +119,7 @@ class Region:
         self.peer = None
 
     def turn(self, job):
-        return turn_of(
+        return unconfirmed_turn(
             str(job),
             self.next[job],
             self.now_us(),

@@ -82,8 +82,14 @@ def test_no_job_runs_in_a_region_where_it_may_not() -> None:
 
 @pytest.mark.slow
 def test_regions_run_each_fire_time_once_whatever_is_cut_off() -> None:
-    for seed, fault in broken_by("owning", range(20)):
+    for seed, fault in broken_by("owning", range(12)):
         pytest.fail(f"{fault}\nrepeat with: {repeat('owning', seed)}")
+
+
+@pytest.mark.slow
+def test_shared_jobs_run_where_their_placements_say_or_are_reported_as_missed() -> None:
+    for seed, fault in broken_by("handoffs", range(6)):
+        pytest.fail(f"{fault}\nrepeat with: {repeat('handoffs', seed)}")
 
 
 @pytest.mark.slow

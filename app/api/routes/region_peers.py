@@ -37,7 +37,13 @@ async def take_value(request: Request) -> Response:
     return await _taken(request, "accept")
 
 
+@router.post("/-/reports", openapi_extra=SAID)
+async def job_reports(request: Request) -> Response:
+    """Return this region's reports on shared jobs that changed after a cursor."""
+    return await _taken(request, "reports")
+
+
 async def _taken(request: Request, what: str) -> Response:
-    """The messages are those of `engine/federation/peer.py`."""
+    """The messages are those of `engine/federation/peer.py` and `reports.py` beside it."""
     document = await read_object(request)
     return answer(await node_services(request).regions.take(what, document.get("said")))

@@ -18,6 +18,10 @@ class RegionStatus(Shape):
         description="away: nobody hears of it, and others run its jobs. returned: it is back, and "
         "gets its jobs again after a while. new: the others have not agreed on it yet."
     )
+    is_responding: bool = Field(
+        description="Whether it was heard from in the last 5 seconds. Without a majority, a region "
+        "that does not respond stays active."
+    )
     country: str
     latitude: float | None
     longitude: float | None

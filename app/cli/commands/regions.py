@@ -36,6 +36,11 @@ def status(context: typer.Context, output: Form = Output.TABLE) -> None:
     notes = []
     if not found["runs_jobs"]:
         notes.append(f"{found['region']} hears of no majority, so it runs no shared job")
+    notes += [
+        f"{region['region']} is not responding, and no other region has taken over its jobs"
+        for region in found["regions"]
+        if region["state"] in ("active", "returned") and not region.get("is_responding", True)
+    ]
     if count := found["unplaced_jobs"]:
         run = "1 job runs" if count == 1 else f"{count:,} jobs run"
         notes.append(f"{run} nowhere: see chronosctl region jobs --in -")

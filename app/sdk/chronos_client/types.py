@@ -5916,6 +5916,10 @@ class RegionStatus(TypedDict):
     """away: nobody hears of it, and others run its jobs. returned: it is back, and gets its
     jobs again after a while. new: the others have not agreed on it yet.
     """
+    is_responding: bool
+    """Whether it was heard from in the last 5 seconds. Without a majority, a region that does
+    not respond stays active.
+    """
     country: str
     latitude: float | None
     longitude: float | None

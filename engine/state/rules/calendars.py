@@ -16,6 +16,7 @@ from engine.state.messages.calendars import (
 )
 from engine.state.rules.awaited import settle_all
 from engine.state.rules.endings import cancelled, leaves_due, repeats, running_of, supersede
+from engine.state.rules.regions import restart_handoff
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
@@ -78,6 +79,7 @@ def saved(state: State, event: CalendarSaved) -> None:
     """The calendar as it is now, and each observer in a generation of its own."""
     state.calendars[event.calendar.name] = event.calendar
     for job, next_us in event.moved:
+        restart_handoff(state, job.id, next_us, is_retimed=True)
         state.jobs[job.id] = job
         state.ran.pop(job.id, None)
         if next_us is None or not job.enabled:

@@ -57,6 +57,7 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
     if refusal := fenced(state, command.epoch):
         return refusal
     begun: list[str] = []
+    handoffs = state.replicas.handoffs
     for skip in command.skips:
         job = claimable(state, skip.job_id, skip.generation, skip.first_us)
         if job is not None:
@@ -65,6 +66,8 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
         job = claimable(state, fire.job_id, fire.generation, fire.fire_us)
         if job is None or (place >= len(command.fires) and state.open_by_job.get(job.id)):
             continue
+        if handoffs and job.id in handoffs and not handoffs[job.id].handles(fire.fire_us):
+            continue  # it was planned before the job was handed to another region
         if state.canaries:
             job = state.shared_out(job)
         bounded = is_bounded(state, job)

@@ -36,6 +36,7 @@ from engine.state.rules.endings import (
 )
 from engine.state.rules.offers import ask_again
 from engine.state.rules.owners import disown, own_job
+from engine.state.rules.regions import restart_handoff
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.resources import missing_named
 from engine.state.rules.shares import beyond_quota
@@ -136,6 +137,11 @@ def created(state: State, event: JobCreated) -> None:
 def _store(state: State, job: Job, next_us: Instant | None) -> None:
     if state.awaited.users:
         note_switch(state, job)
+    if job.id in state.replicas.handoffs:
+        old = state.jobs[job.id]
+        is_retimed = not old.spec.fires_like(job.spec)
+        if is_retimed or old.enabled != job.enabled:
+            restart_handoff(state, job.id, next_us, is_retimed=is_retimed)
     state.jobs[job.id] = share(job)
     state.by_name.setdefault(job.namespace, {})[job.name] = job.id
     if job.spec.target is not None:
@@ -321,6 +327,7 @@ def deleted(state: State, event: JobDeleted) -> None:
     _unname(state, job)
     state.next_us.pop(job.id, None)
     state.last_runs.pop(job.id, None)
+    state.replicas.handoffs.pop(job.id, None)
     state.ran.pop(job.id, None)
     if state.canaries.pop(job.id, None):
         del state.former[job.id]

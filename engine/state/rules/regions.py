@@ -1,9 +1,20 @@
-"""Regions: what this one promised and accepted."""
+"""Regions: what this one promised and accepted, and which shared jobs it runs."""
 
 from __future__ import annotations
 
+from msgspec import structs
+
+from engine.core.ids import Instant, JobId
+from engine.federation.assignments import Handoff, HandoffChange
+from engine.federation.register import Ballot
 from engine.state.messages import Accepted
-from engine.state.messages.regions import NoteRegister, RegisterNoted
+from engine.state.messages.regions import (
+    ChangeHandoffs,
+    ClearHandoffs,
+    HandoffsChanged,
+    NoteRegister,
+    RegisterNoted,
+)
 from engine.state.rules.cluster import fenced
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
@@ -23,3 +34,75 @@ def note(state: State, command: NoteRegister, context: Context) -> Decision:
 def noted(state: State, event: RegisterNoted) -> None:
     """As the fact says."""
     state.register = event.register
+
+
+@decides(ChangeHandoffs)
+def change_handoffs(state: State, command: ChangeHandoffs, context: Context) -> Decision:
+    """A region starts and stops at the job's next undecided time, so none falls in between."""
+    if refusal := fenced(state, command.epoch):
+        return refusal
+    yield HandoffsChanged(
+        handoffs={
+            job: _changed(
+                state.replicas.handoffs.get(job),
+                change,
+                command.ballot,
+                state.next_us.get(job, context.at),
+            )
+            for job, change in command.changes.items()
+            if job in state.jobs
+        }
+    )
+    return Accepted()
+
+
+def _changed(
+    handoff: Handoff | None, change: HandoffChange, ballot: Ballot, next_us: Instant
+) -> Handoff:
+    handoff = structs.replace(
+        handoff or Handoff(assignment=change.assignment), assignment=change.assignment
+    )
+    if not change.is_active:
+        return handoff.deactivated(next_us)
+    if handoff.active_from_us is not None:
+        return handoff
+    from_us = max(next_us, change.not_before_us)
+    return structs.replace(handoff, active_from_us=from_us, ballot=ballot)
+
+
+@decides(ClearHandoffs)
+def clear_handoffs(state: State, command: ClearHandoffs, context: Context) -> Decision:
+    """Delete every record."""
+    if refusal := fenced(state, command.epoch):
+        return refusal
+    yield HandoffsChanged(handoffs=dict.fromkeys(state.replicas.handoffs))
+    return Accepted()
+
+
+@evolves(HandoffsChanged)
+def handoffs_changed(state: State, event: HandoffsChanged) -> None:
+    """Store the records."""
+    replicas = state.replicas
+    replicas.handoffs_entry = state.applied_index
+    for job, handoff in event.handoffs.items():
+        if handoff is None:
+            del replicas.handoffs[job]
+        else:
+            replicas.handoffs[job] = handoff
+
+
+def restart_handoff(state: State, job: JobId, next_us: Instant | None, *, is_retimed: bool) -> None:
+    """Keep a record true when a job's next scheduled time is set other than by a run.
+
+    The region has not handled the times in between. If the job `is_retimed`, what it handled
+    earlier says nothing about the new schedule. Call this before `State.next_us` changes.
+    """
+    before = state.replicas.handoffs.get(job)
+    if before is None:
+        return
+    handoff = before.deactivated(state.next_us.get(job, 0))
+    if before.active_from_us is not None:
+        handoff = structs.replace(
+            handoff, active_from_us=next_us or state.now, ballot=before.ballot
+        )
+    state.replicas.handoffs[job] = structs.replace(handoff, spans=()) if is_retimed else handoff

@@ -21,6 +21,7 @@ from engine.state.messages import Accepted, Rejected
 from engine.state.messages.time import AimJobs, JobsAimed, SetTimeBack, TimeSetBack
 from engine.state.rules.awaited import settle_all
 from engine.state.rules.cluster import fenced
+from engine.state.rules.regions import restart_handoff
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
@@ -137,6 +138,7 @@ def aim(state: State, command: AimJobs, context: Context) -> Decision:
 def aimed(state: State, event: JobsAimed) -> None:
     """The jobs fire at other times."""
     for aim in event.aims:
+        restart_handoff(state, aim.job_id, aim.next_us, is_retimed=True)
         if aim.next_us is None:
             state.next_us.pop(aim.job_id, None)
         else:

@@ -367,5 +367,6 @@ CASES: dict[str, Case] = {
     ),
     "take_beat": Case("regions/-/beat", {"said": {}}, status=503),
     "take_proposal": Case("regions/-/prepare", {"said": {}}, status=503),
+    "job_reports": Case("regions/-/reports", {"said": {}}, status=503),
     "take_value": Case("regions/-/accept", {"said": {}}, status=503),
 }

@@ -32,6 +32,16 @@ async def test_a_lost_region_is_an_alarm_and_its_jobs_count_elsewhere(
     assert 'chronos_region_jobs{region="eu"} 1.0' in metrics
 
 
+async def test_a_silent_region_is_down_although_no_majority_can_agree_on_that(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    lose_region(door, (Member(name="eu"), Member(name="us")))
+    door.services.regions._turns.peer = SimpleNamespace(name="eu", silence_us=lambda _: 75_000_000)
+    metrics = (await client.get("/metrics")).text
+    assert 'chronos_region_up{region="us"} 0.0' in metrics
+    assert 'chronos_region_up{region="eu"} 1.0' in metrics
+
+
 def test_regions_without_a_majority_say_what_does_not_run(door: Door) -> None:
     lose_region(door, (Member(name="eu"), Member(name="us")))
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from contextlib import nullcontext
 from typing import Any
 
 import pytest
@@ -15,6 +16,8 @@ from engine.federation.whereabouts import Whereabouts
 from engine.model.job import JobSpec
 from engine.model.region_config import RegionConfig, Routing
 from engine.model.resource import Resource
+from engine.state.replicated import Replicated
+from engine.state.state import State
 
 FRANKFURT = Member(name="fra", country="DE", latitude=50.1, longitude=8.7, priority=1)
 PARIS = Member(name="par", country="FR", latitude=48.9, longitude=2.4, priority=2)
@@ -142,7 +145,10 @@ def test_the_first_placement_by_name_that_is_about_a_job_holds() -> None:
 )
 def test_a_job_without_a_placement_stays_in_its_countries(own: dict[str, str], reason: str) -> None:
     regions = [Resource(kind="region", namespace="", name="here", body=own)]
-    where = Whereabouts(lambda kind: regions if kind == "region" else [], lambda: 1, Membership)
+    copies = Replicated(State, nullcontext())
+    where = Whereabouts(
+        lambda kind: regions if kind == "region" else [], lambda: 1, Membership, copies
+    )
     countries = RegionConfig(data_residency=("DE", "FR"))
     assert where.barred(JobSpec(name="job", schedule="@daily", region_config=countries)) == reason
     assert not where.barred(JobSpec(name="job", schedule="@daily"))

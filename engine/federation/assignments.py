@@ -1,0 +1,124 @@
+"""Which regions a shared job is assigned to, and when this region was the one to run it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import lru_cache
+from typing import Final, NamedTuple
+
+from msgspec import field, structs
+
+from engine.core.ids import Instant
+from engine.core.value import Value
+from engine.federation.members import AWAY, Member
+from engine.federation.placing import Choice, Placing, choose
+from engine.federation.register import NONE, Ballot
+
+SPANS_MAX: Final = 8
+UNCONFIRMED: Final = "has not confirmed that it can run it"
+
+
+class Assignment(Value, frozen=True, kw_only=True):
+    """What decides which regions run a job. Regions adopt the one with the highest `order`.
+
+    It holds its own copy of the placement, so that regions agree on the result while an edit of
+    the placement or the job is still on its way to some of them.
+
+    Attributes:
+        number: one more than that of the assignment that it replaces.
+        author: the region that wrote it.
+        job: the job's `namespace/name`, by which jobs are spread over regions.
+        confirmed: the regions that reported that they have the job and can run it.
+        problems: why each of the other regions is not confirmed.
+        fallback: the region that keeps the job while none that the placement allows is confirmed.
+    """
+
+    number: int = 0
+    author: str
+    job: str
+    placing: Placing
+    confirmed: tuple[str, ...] = ()
+    problems: dict[str, str] = field(default_factory=dict)
+    fallback: str = ""
+
+    @property
+    def order(self) -> tuple[int, str]:
+        """The key by which assignments of one job are compared."""
+        return self.number, self.author
+
+    def regions(self, members: Sequence[Member]) -> tuple[str, ...]:
+        """The regions that run the job while the federation has these members."""
+        if self.fallback:
+            is_live = any(one.name == self.fallback and one.state != AWAY for one in members)
+            return (self.fallback,) if is_live else ()
+        return self.confirmed_choice(members).regions
+
+    def confirmed_choice(self, members: Sequence[Member]) -> Choice:
+        """What the placement selects among the confirmed regions."""
+        return choose(self.placing, self.job, _only(tuple(members), self.confirmed))
+
+    def explain(self, wanted: Choice, members: Sequence[Member]) -> Choice:
+        """Where the job runs, with the reason if that differs from what its placement wants."""
+        regions = self.regions(members)
+        reasons = [
+            f"{name} {self.problems.get(name, UNCONFIRMED)}"
+            for name in wanted.regions
+            if name not in regions
+        ]
+        return Choice(regions, wanted.owner, "; ".join(reasons) or wanted.reason)
+
+
+@lru_cache(1_000)
+def _only(members: tuple[Member, ...], names: tuple[str, ...]) -> tuple[Member, ...]:
+    """The members, of which only those named have the capacity to run jobs."""
+    return tuple(
+        member if member.name in names else structs.replace(member, capacity=0)
+        for member in members
+    )
+
+
+class Span(NamedTuple):
+    """The scheduled times from `from_us` up to, but not including, `until_us`."""
+
+    from_us: Instant
+    until_us: Instant
+
+
+class Handoff(Value, frozen=True, kw_only=True):
+    """This region's record of a shared job.
+
+    Attributes:
+        active_from_us: the first scheduled time that this region handles. None while it does not
+            run the job.
+        ballot: that of the membership under which the region became active.
+        spans: the latest earlier periods in which it was active, under the current schedule.
+    """
+
+    assignment: Assignment
+    active_from_us: Instant | None = None
+    ballot: Ballot = NONE
+    spans: tuple[Span, ...] = ()
+
+    def handles(self, scheduled_us: Instant) -> bool:
+        """Whether a scheduled time is this region's to run."""
+        return self.active_from_us is not None and scheduled_us >= self.active_from_us
+
+    def deactivated(self, until_us: Instant) -> Handoff:
+        """The record after the region has handled the scheduled times before `until_us`."""
+        spans = self.spans
+        if self.active_from_us is not None and self.active_from_us < until_us:
+            spans = (*spans, Span(self.active_from_us, until_us))[-SPANS_MAX:]
+        return Handoff(assignment=self.assignment, spans=spans)
+
+
+class HandoffChange(Value, frozen=True, kw_only=True):
+    """What a region's record of a job should become.
+
+    Attributes:
+        is_active: whether the region runs the job.
+        not_before_us: if it was not active: other regions handled the scheduled times before this.
+    """
+
+    assignment: Assignment
+    is_active: bool = False
+    not_before_us: Instant = 0

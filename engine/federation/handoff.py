@@ -1,0 +1,242 @@
+"""Decides when a region hands a job to another region, and when it starts to run one.
+
+A handoff has three steps, each stored in the log of the region that takes it:
+
+1. The region that runs the job writes a new assignment and stops, in one entry.
+2. The other regions adopt that assignment from its reports.
+3. The assigned region starts once the others report that they adopted it and do not run the job.
+
+The loss or return of a region needs no new assignment. It changes the membership, from which the
+same assignment selects another confirmed region.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Final
+
+from msgspec import structs
+
+from engine.core.clock import SECOND_US
+from engine.core.ids import Instant, JobId
+from engine.federation.assignments import Assignment, Handoff, HandoffChange
+from engine.federation.placing import Placing, choose
+from engine.federation.reports import Federation, JobReport
+from engine.federation.turns import former_runners, was_interrupted
+
+EDIT_DELAY_US: Final = 10 * SECOND_US
+"""A region stays confirmed for this long after an edit that has not reached it."""
+REPEAT_US: Final = 5 * SECOND_US
+"""A takeover repeats at most this much of what a lost region may have run after its last report."""
+
+NO_COPY: Final = "does not have the job"
+OUTDATED: Final = "does not have the job's latest edit"
+
+
+@dataclass(frozen=True)
+class SharedJob:
+    """A job in a federation.
+
+    Attributes:
+        name: its `namespace/name`.
+        own: this region's report on it.
+        placing: None if no placement selects it, in which case each region runs its own copy.
+        is_local: whether it was only ever edited in this region.
+        is_barred: whether its data residency excludes this region.
+        next_us: its next scheduled time in this region.
+    """
+
+    federation: Federation
+    id: JobId
+    name: str
+    own: JobReport
+    placing: Placing | None
+    is_local: bool
+    is_barred: bool
+    next_us: Instant | None
+    now_us: Instant
+
+    @cached_property
+    def reports(self) -> dict[str, JobReport]:
+        """The reports of all regions that have the job."""
+        others = self.federation.others.items()
+        reports = {name: region.jobs[self.id] for name, region in others if self.id in region.jobs}
+        return reports | {self.federation.region: self.own}
+
+    @cached_property
+    def _latest_edits(self) -> dict[str, Instant]:
+        latest: dict[str, Instant] = {}
+        for report in self.reports.values():
+            for region, at in report.edits.items():
+                latest[region] = max(at, latest.get(region, 0))
+        return latest
+
+    @property
+    def edit_due_us(self) -> Instant:
+        """By when the latest edit should have reached every region."""
+        return max(self._latest_edits.values(), default=0) + EDIT_DELAY_US
+
+    @property
+    def awaits_edit(self) -> bool:
+        """Whether a recent edit has not reached every region yet."""
+        latest, is_recent = self._latest_edits, self.now_us < self.edit_due_us
+        return is_recent and any(report.edits != latest for report in self.reports.values())
+
+    @property
+    def is_misplaced(self) -> bool:
+        """Whether the job runs outside its placement, or not in every region that it requires."""
+        if self.own.handoff is None or self.placing is None:
+            return False
+        assignment, members = self.own.handoff.assignment, self.federation.members
+        if self.placing.runs == "all_clusters":
+            return assignment.regions(members) != choose(self.placing, self.name, members).regions
+        return bool(assignment.fallback)
+
+    def next_change(self) -> HandoffChange | None:
+        """How this region's record of the job should change now, if at all."""
+        handoff = self.own.handoff
+        records = [report.handoff for report in self.reports.values() if report.handoff]
+        assignment = max(
+            (record.assignment for record in records), key=lambda one: one.order, default=None
+        )
+        if self.placing is None:
+            is_needed = handoff is not None and handoff.active_from_us is None
+            return self._activation(assignment) if assignment and is_needed else None
+        if assignment is None and self.is_local:
+            return self._first(self.placing)
+        assignment = self._reassigned(assignment, self.placing) or assignment
+        if assignment is None:
+            return None
+        was_active = handoff is not None and handoff.active_from_us is not None
+        is_active = self._is_assigned_here(assignment)
+        if is_active and handoff is not None and was_active:
+            is_active = not self._was_interrupted(handoff)
+        elif is_active and self._may_start(assignment):
+            return self._activation(assignment)
+        else:
+            is_active = False
+        if handoff is not None and (handoff.assignment, was_active) == (assignment, is_active):
+            return None
+        return HandoffChange(assignment=assignment, is_active=is_active)
+
+    # ---- writing an assignment ----------------------------------------------------------------
+
+    def _first(self, placing: Placing) -> HandoffChange:
+        """Record that a newly shared job keeps running where it is."""
+        assignment = Assignment(author=self.federation.region, job=self.name, placing=placing)
+        assignment = self._with_fallback(assignment, self.federation.region)
+        return HandoffChange(assignment=assignment, is_active=self._is_assigned_here(assignment))
+
+    def _reassigned(self, old: Assignment | None, placing: Placing) -> Assignment | None:
+        """A new assignment, if one is needed and this region is the one to write it.
+
+        That is the region that runs the job or, if there is none, the one that would run it next.
+        """
+        federation, here = self.federation, self.federation.region
+        if not (federation.holds_lease and federation.is_informed):
+            return None
+        running = old.regions(federation.members) if old else ()
+        if running and running[0] != here:
+            return None
+        if not running and federation.current != federation.live:
+            return None  # a region that is out of contact may be running it
+        problems = {
+            member.name: problem
+            for member in federation.members
+            if (problem := self._problem(member.name, old))
+        }
+        new = Assignment(
+            number=old.number + 1 if old else 0,
+            author=here,
+            job=self.name,
+            placing=placing,
+            confirmed=tuple(one.name for one in federation.members if one.name not in problems),
+            problems=problems,
+        )
+        new = self._with_fallback(new, here if running or old is None else old.fallback)
+        if old is not None and structs.replace(new, number=old.number, author=old.author) == old:
+            return None
+        regions = new.regions(federation.members)
+        if not running and here != min(regions or self.reports.keys() & {here, *federation.live}):
+            return None
+        return new if all(self._can_take_over(name) for name in {*regions} - {*running}) else None
+
+    def _with_fallback(self, assignment: Assignment, region: str) -> Assignment:
+        """Keep the job in a region if the placement allows some regions, but none is confirmed."""
+        members = self.federation.members
+        is_waiting = (
+            choose(assignment.placing, self.name, members).owner
+            and not assignment.confirmed_choice(members).owner
+        )
+        is_barred = self.is_barred and region == self.federation.region
+        return structs.replace(assignment, fallback=region if is_waiting and not is_barred else "")
+
+    def _problem(self, region: str, old: Assignment | None) -> str:
+        """Why a region is not confirmed. Empty if it is."""
+        report = self.reports.get(region)
+        was_confirmed = old is not None and region in old.confirmed
+        if report is None:
+            return "" if was_confirmed and region not in self.federation.current else NO_COPY
+        if report.problem:
+            return f"cannot run it: {report.problem}"
+        is_latest = report.edits == self._latest_edits
+        return "" if is_latest or (was_confirmed and self.awaits_edit) else OUTDATED
+
+    def _can_take_over(self, region: str) -> bool:
+        """Whether a region is reachable, and has the same job and placement as this one."""
+        if region == self.federation.region:
+            return True
+        report = self.reports.get(region)
+        return (
+            region in self.federation.current
+            and report is not None
+            and (report.edits, report.placing) == (self._latest_edits, self.own.placing)
+        )
+
+    # ---- starting and stopping ----------------------------------------------------------------
+
+    def _is_assigned_here(self, assignment: Assignment) -> bool:
+        federation = self.federation
+        return not self.is_barred and federation.region in assignment.regions(federation.members)
+
+    def _was_interrupted(self, handoff: Handoff) -> bool:
+        """Whether others took the job over under a membership that this region never saw."""
+        register = self.federation.register
+        return (
+            handoff.ballot != register.accepted
+            and self.next_us is not None
+            and was_interrupted(
+                self.next_us, self.federation.region, register.value, handoff.assignment.regions
+            )
+        )
+
+    def _may_start(self, assignment: Assignment) -> bool:
+        """Whether every region in contact has made way for this one."""
+        federation = self.federation
+        if not (federation.holds_lease and federation.is_informed):
+            return False
+        running = assignment.regions(federation.members)
+        for name in federation.current & self.reports.keys():
+            handoff = self.reports[name].handoff
+            if handoff is None or handoff.assignment.order != assignment.order:
+                return False
+            if handoff.active_from_us is not None and name not in running:
+                return False
+        return True
+
+    def _activation(self, assignment: Assignment) -> HandoffChange:
+        """Start after the scheduled times that other regions handled."""
+        federation = self.federation
+        periods = federation.handled(self.id, self.own.schedule)
+        ends = [period.until_us for period in periods if period.from_us < period.until_us]
+        # If a lost region's report is old, a long period would run twice. Its last heartbeat
+        # does not name jobs, so that period is recorded as missed instead.
+        former, first = federation.register.value.former, self.next_us or self.now_us
+        for member in former_runners(first, federation.region, former, assignment.regions):
+            other = federation.others.get(member.name)
+            if member.through_us - (other.progress.through_us if other else 0) > REPEAT_US:
+                ends.append(member.decided(self.id) + 1)
+        return HandoffChange(
+            assignment=assignment, is_active=True, not_before_us=max(ends, default=0)
+        )
