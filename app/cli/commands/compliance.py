@@ -21,9 +21,15 @@ def compliance(
     file: Annotated[
         Path | None, typer.Option("--file", "-f", help="Write a report: .html, .pdf, .xlsx, .csv.")
     ] = None,
+    check: Annotated[
+        bool,
+        typer.Option(
+            "--check", help="Exit with 1 if a control fails, or 4 if one cannot be evaluated."
+        ),
+    ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Evaluate the controls of a framework; exit with 1 if any fails."""
+    """Evaluate the controls of a framework."""
     if file is not None and not framework:
         raise typer.BadParameter("name a framework, such as soc2", param_hint="--file")
     with connected(context) as client:
@@ -36,9 +42,9 @@ def compliance(
         else:
             columns = ("framework", "title", "passed", "failed", "unknown")
             show(results, output, rows(results, columns))
-    if any(result["failed"] for result in results):
+    if check and any(result["failed"] for result in results):
         raise typer.Exit(REFUSED)
-    if any(result["unknown"] > result.get("manual", 0) for result in results):
+    if check and any(result["unknown"] > result.get("manual", 0) for result in results):
         raise typer.Exit(INCONCLUSIVE)
 
 

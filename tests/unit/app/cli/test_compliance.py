@@ -39,7 +39,7 @@ def test_every_format_shows_the_same_statuses(run: Run, door: Door, tmp_path: Pa
 
     files = {suffix: tmp_path / f"report.{suffix}" for suffix in ("pdf", "xlsx", "csv")}
     for file in files.values():
-        written = run("compliance", "pci_dss", "-f", str(file))
+        written = run("compliance", "pci_dss", "--check", "-f", str(file))
         assert (written.exit_code, totals in written.stdout) == (1, True), written.output
     text = "".join(page.extract_text() for page in pypdf.PdfReader(files["pdf"]).pages)
     cells = re.findall(r"^(\d+\.\d+\.\d+)\n.*?^(passed|failed|unknown)$", text, re.M | re.S)
@@ -59,5 +59,6 @@ def test_the_exit_code_follows_the_worst_status(
         method = outcome if name == "login" else "passed"
         fixed = check._replace(function=lambda _, found, m=method, **__: getattr(found, m)("x"))
         monkeypatch.setitem(CHECKS, name, fixed)
-    assert run("compliance", "soc2").exit_code == code
-    assert run("compliance").exit_code == code
+    assert run("compliance", "soc2", "--check").exit_code == code
+    assert run("compliance", "--check").exit_code == code
+    assert run("compliance", "soc2").exit_code == 0
