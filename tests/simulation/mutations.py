@@ -24,7 +24,7 @@ from app.notify import alerts, planning, routing
 from app.workbench import resume
 from engine.dispatch.guards.guard import Guard
 from engine.dispatch.watchdog import Watchdog
-from engine.federation import peer, placing, turns
+from engine.federation import handoff, peer, placing, reports, turns
 from engine.model.job import Guarantee
 from engine.raft.cluster_time import ClusterTime
 from engine.raft.pysync.append import Append
@@ -369,6 +369,14 @@ def _no_cut(stack: contextlib.ExitStack) -> None:
     _swap(stack, turns, "unconfirmed_before", lambda *_: None)
 
 
+def _unconfirmed(stack: contextlib.ExitStack) -> None:
+    _swap(stack, handoff.SharedJob, "_problem", lambda *_: "")
+
+
+def _assumed_progress(stack: contextlib.ExitStack) -> None:
+    _swap(stack, reports.Progress, "until_us", lambda self, _: self.through_us + 5_000_000)
+
+
 MUTANTS = (
     Mutant("epoch-fence", "what an older leader proposes is accepted", _no_fence),
     Mutant("claim", "a claim is no compare-and-set", _any_claim),
@@ -438,6 +446,8 @@ MUTANTS = (
     Mutant("take-over", "a region is replaced before it stopped", _early_take_over, "owning"),
     Mutant("region-lease", "a region that is cut off runs jobs", _lone_region, "owning"),
     Mutant("decided", "who takes over runs what was run", _no_cut, "owning", ("ran twice",)),
+    Mutant("confirmed", "a job moves to a region that cannot run it", _unconfirmed, "handoffs"),
+    Mutant("reported", "a run counts as handled without a report", _assumed_progress, "handoffs"),
     Mutant("residency", "jobs leave their countries", _anywhere, "placing"),
     Mutant("away", "a region that is away keeps its jobs", _unheard, "placing"),
 )
