@@ -82,7 +82,7 @@ def test_no_job_runs_in_a_region_where_it_may_not() -> None:
 
 @pytest.mark.slow
 def test_regions_run_each_fire_time_once_whatever_is_cut_off() -> None:
-    for seed, fault in broken_by("owning", range(12)):
+    for seed, fault in broken_by("owning", range(20)):
         pytest.fail(f"{fault}\nrepeat with: {repeat('owning', seed)}")
 
 
