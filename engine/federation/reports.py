@@ -16,7 +16,7 @@ from engine.core.value import Record, Value
 from engine.federation.assignments import Handoff
 from engine.federation.members import AWAY, Member
 from engine.federation.register import NONE, Ballot, Register
-from engine.federation.turns import Elsewhere
+from engine.federation.turns import HANDLED_IN, Elsewhere
 
 PAGE_MAX: Final = 1_000
 BEHIND_MAX: Final = 1_000
@@ -253,7 +253,7 @@ class Federation:
         periods = [*self.handled(job, schedule)]
         for period in periods:
             if period.from_us <= first < period.until_us:
-                reason = f"handled in region {period.region}"
+                reason = f"{HANDLED_IN} {period.region}"
                 return Elsewhere(min(period.until_us - 1, last_us), reason, is_own)
         gap_ends = [period.from_us - 1 for period in periods if period.from_us > first]
         if own_us is not None:

@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from engine.core.ids import Instant, JobId
 from engine.federation.members import Member, Membership
 from engine.federation.placing import Choice
+
+HANDLED_IN: Final = "handled in region"
+ASSIGNED_TO: Final = "assigned to"
+"""These start the reasons of the skips that are left to other regions."""
 
 RegionsOf = Callable[[Sequence[Member]], Sequence[str]]
 """Returns the regions that run a job while the federation has the given members."""
@@ -103,4 +107,4 @@ def unconfirmed_before(
 
 
 def _left_to(*regions: str) -> str:
-    return f"assigned to {' and '.join(regions)}; unconfirmed until all regions are upgraded"
+    return f"{ASSIGNED_TO} {' and '.join(regions)}; unconfirmed until all regions are upgraded"

@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 
 from engine.core.clock import rfc3339
 from engine.core.ids import ExecutionId, Instant, JobId
+from engine.federation.turns import ASSIGNED_TO, HANDLED_IN
 from engine.history.readable import Readable
 from engine.history.sqlfiles import sql
 from engine.model.job import Job
@@ -21,7 +22,7 @@ from engine.model.workflow import workflow_id
 from engine.state.view import View
 from engine.timing.schedule import Every, Schedule
 
-EXCLUDED: Final = "^(paused by|policy|it r[au]ns? in) "
+EXCLUDED: Final = f"^(paused by|policy|{HANDLED_IN}|{ASSIGNED_TO}) "
 """The reasons for deliberate skips. Every other skip counts against an experiment."""
 
 

@@ -32,7 +32,7 @@ from engine.federation.reports import (
     ReportPage,
     digest,
 )
-from engine.federation.turns import Elsewhere
+from engine.federation.turns import ASSIGNED_TO, Elsewhere
 from engine.model.job import Job
 from engine.raft.store import Store
 from engine.state.messages import Committed, Event
@@ -175,7 +175,7 @@ class HandoffService:
         if is_reboot(job.spec.schedule):  # the start of one cluster is not that of another
             regions = handoff.assignment.regions(self._federation.members)
             if regions and self._federation.region not in regions:
-                return Elsewhere(now, f"not run here: it is assigned to {' and '.join(regions)}")
+                return Elsewhere(now, f"{ASSIGNED_TO} {' and '.join(regions)}")
         return self._federation.outcome(job.id, _schedule_of(job), handoff, first, now)
 
     # ---- this region's reports ----------------------------------------------------------------

@@ -192,7 +192,11 @@ async def test_runs_that_are_skipped_because_they_overlap_count_as_failed(leader
 
 @pytest.mark.parametrize(
     ("reason", "state", "count"),
-    [("missed: no leader", "broken", "missed"), ("paused by ann", "held", "excluded")],
+    [
+        ("missed: no leader", "broken", "missed"),
+        ("paused by ann", "held", "excluded"),
+        ("handled in region us", "held", "excluded"),
+    ],
 )
 async def test_a_series_of_skips_counts_only_within_the_fault(
     leader: Leader, reason: str, state: str, count: str
