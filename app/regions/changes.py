@@ -79,8 +79,6 @@ def change_of(told: Told, present: Present, sharing: Sharing) -> Change | None:
     rule = sharing.rule(key, tags)
     if rule is None and (edition.body is not None or present.thing is not None):
         return None
-    if rule and present.thing is None and edition.body and not sharing.wants_copy(rule):
-        return None
     known, lost = generation_of(present.thing), tuple[Overruled, ...]()
     if present.edition is not None:
         is_known = present.is_noted and present.edition.stamp.knows(edition.stamp)

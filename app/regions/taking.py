@@ -90,13 +90,19 @@ class Taking:
                 continue
             try:
                 present = self._editions.present(one.key, self._sharing)
-                if (change := change_of(one, present, self._sharing)) is not None:
+                change = change_of(one, present, self._sharing)
+                if change is not None and self._is_wanted(change):
                     found.append(change)
             except (HoldsSecret, NotReady) as error:
                 self.faults[one.key] = str(error)
             except Exception as error:
                 self._fail(one.key, error)
         return found
+
+    def _is_wanted(self, change: Change) -> bool:
+        """A region that a placement does not list follows the jobs it has, but takes no others."""
+        is_new_job = change.is_job and change.is_new and self._renamed(change) is None
+        return not is_new_job or self._sharing.wants_copy(change.rule)
 
     def _fail(self, key: str, error: Exception) -> None:
         """Record an unexpected error for one resource."""

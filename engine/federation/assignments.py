@@ -30,7 +30,7 @@ class Assignment(Value, frozen=True, kw_only=True):
         job: the job's `namespace/name`, by which jobs are spread over regions.
         confirmed: the regions that reported that they have the job and can run it.
         problems: why each of the other regions is not confirmed.
-        fallback: the region that keeps the job while none that the placement allows is confirmed.
+        fallback: the region that keeps the job while none that the placement allows can take it.
     """
 
     number: int = 0

@@ -31,6 +31,7 @@ REPEAT_US: Final = 5 * SECOND_US
 """A takeover repeats at most this much of what a lost region may have run after its last report."""
 
 NO_COPY: Final = "does not have the job"
+LINKED: Final = "cannot run a job that is linked to it by dependencies"
 OUTDATED: Final = "does not have the job's latest edit"
 
 
@@ -44,6 +45,7 @@ class SharedJob:
         placing: None if no placement selects it, in which case each region runs its own copy.
         is_local: whether it was only ever edited in this region.
         is_barred: whether its data residency excludes this region.
+        is_abandoned: whether `has_no_runner` has been true for too long to be a deletion.
         next_us: its next scheduled time in this region.
     """
 
@@ -54,6 +56,7 @@ class SharedJob:
     placing: Placing | None
     is_local: bool
     is_barred: bool
+    is_abandoned: bool
     next_us: Instant | None
     now_us: Instant
 
@@ -92,6 +95,14 @@ class SharedJob:
         if self.placing.runs == "all_clusters":
             return assignment.regions(members) != choose(self.placing, self.name, members).regions
         return bool(assignment.fallback)
+
+    @property
+    def has_no_runner(self) -> bool:
+        """Whether the job is assigned to a region that reports that it does not have it."""
+        if self.own.handoff is None:
+            return False
+        running = self.own.handoff.assignment.regions(self.federation.members)
+        return bool(running) and running[0] in self.federation.current - self.reports.keys()
 
     def next_change(self) -> HandoffChange | None:
         """How this region's record of the job should change now, if at all."""
@@ -136,7 +147,8 @@ class SharedJob:
         federation, here = self.federation, self.federation.region
         if not (federation.holds_lease and federation.is_informed):
             return None
-        running = old.regions(federation.members) if old else ()
+        is_abandoned = self.is_abandoned and self.has_no_runner
+        running = old.regions(federation.members) if old and not is_abandoned else ()
         if running and running[0] != here:
             return None
         if not running and federation.current != federation.live:
@@ -154,7 +166,7 @@ class SharedJob:
             confirmed=tuple(one.name for one in federation.members if one.name not in problems),
             problems=problems,
         )
-        new = self._with_fallback(new, here if running or old is None else old.fallback)
+        new = self._with_fallback(new, here if running or not old or is_abandoned else old.fallback)
         if old is not None and structs.replace(new, number=old.number, author=old.author) == old:
             return None
         regions = new.regions(federation.members)
@@ -163,11 +175,11 @@ class SharedJob:
         return new if all(self._can_take_over(name) for name in {*regions} - {*running}) else None
 
     def _with_fallback(self, assignment: Assignment, region: str) -> Assignment:
-        """Keep the job in a region if the placement allows some regions, but none is confirmed."""
+        """Keep the job in a region while none of those that the placement allows can take it."""
         members = self.federation.members
         is_waiting = (
             choose(assignment.placing, self.name, members).owner
-            and not assignment.confirmed_choice(members).owner
+            and not assignment.confirmed_choice(members).regions
         )
         is_barred = self.is_barred and region == self.federation.region
         return structs.replace(assignment, fallback=region if is_waiting and not is_barred else "")
@@ -180,6 +192,9 @@ class SharedJob:
             return "" if was_confirmed and region not in self.federation.current else NO_COPY
         if report.problem:
             return f"cannot run it: {report.problem}"
+        reporting = self.reports.keys() & {self.federation.region, *self.federation.live}
+        if any(region in self.reports[name].splitting for name in reporting):
+            return LINKED
         is_latest = report.edits == self._latest_edits
         return "" if is_latest or (was_confirmed and self.awaits_edit) else OUTDATED
 

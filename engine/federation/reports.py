@@ -44,6 +44,8 @@ class JobReport(Value, frozen=True, kw_only=True):
         schedule: a digest of everything that decides when its copy is due.
         placing: a digest of the placement that applies there.
         problem: why the region cannot run the job. Empty if it can.
+        splitting: the regions that cannot run every job that dependencies link to it. A region
+            that lacks a dependent job does not know of it, so it cannot report this itself.
         handoff: None if the region has no record of the job yet.
     """
 
@@ -52,6 +54,7 @@ class JobReport(Value, frozen=True, kw_only=True):
     schedule: int
     placing: int
     problem: str = ""
+    splitting: tuple[str, ...] = ()
     handoff: Handoff | None = None
 
     @property

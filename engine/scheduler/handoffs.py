@@ -53,6 +53,8 @@ OVERDUE_US: Final = 120 * SECOND_US
 """A scheduled time that no region has accounted for raises an alarm after this long."""
 MISPLACED_US: Final = 30 * SECOND_US
 """A job that does not run where its placement requires raises an alarm after this long."""
+ABANDONED_US: Final = 20 * SECOND_US
+"""A job is taken from a region that has lacked it for this long. A deletion arrives sooner."""
 EVENTS_MAX: Final = 100_000
 
 _JOB_EVENTS: Final = (JobCreated, JobUpdated, JobSwitched, JobDeleted)
@@ -106,6 +108,9 @@ class HandoffService:
         self._review_at: dict[JobId, Instant] = {}
         """When the regions that still lack a job's latest edit cease to be confirmed."""
         self._misplaced_us: dict[JobId, int] = {}
+        self._abandoned_us: dict[JobId, int] = {}
+        self._splits: dict[JobId, tuple[str, ...]] = {}
+        """The results of `_splitting` since the latest slice of jobs began."""
 
     def _take(self, committed: Committed) -> None:
         """Queue the events that change reports. Called in the log's thread."""
@@ -240,15 +245,33 @@ class HandoffService:
             schedule=_schedule_of(job),
             placing=digest(placing),
             problem=self._problem(job),
+            splitting=self._splitting(job.id),
             handoff=handoff,
         )
+
+    def _splitting(self, job_id: JobId) -> tuple[str, ...]:
+        """The regions that cannot run every job that dependencies link to this one."""
+        if job_id not in self._splits:
+            linked = self._view.replicated.linked_by_dependencies(job_id)
+            if len(linked) == 1:
+                return ()
+            regions = [
+                name
+                for name, region in self._others.items()
+                if region.jobs
+                and any(job not in region.jobs or region.jobs[job].problem for job in linked)
+            ]
+            if any((report := self._log.get(job)) and report.problem for job in linked):
+                regions.append(self._view.whereabouts.region)
+            self._splits |= dict.fromkeys(sorted(linked), tuple(regions))
+        return self._splits[job_id]
 
     # ---- handoffs -----------------------------------------------------------------------------
 
     async def _review(self, federation: Federation) -> None:
         """Review some jobs, and store the changes that they need."""
         self._note_events()
-        now_us, changes = self._clock.now_us(), {}
+        now_us, changes, self._splits = self._clock.now_us(), {}, {}
         if not self._unreviewed:
             self._unreviewed = {job: None for job, at in self._review_at.items() if at <= now_us}
         for job_id in [*islice(self._unreviewed, SLICE)]:
@@ -256,6 +279,9 @@ class HandoffService:
             with contained("job", job_id):
                 if change := self._next_change(federation, job_id):
                     changes[job_id] = change
+        # A change of one job can be a reason to move those that are linked to it.
+        if not self._splits.keys().isdisjoint(changes):
+            self._unreviewed |= dict.fromkeys(self._splits)
         if not changes:
             return
         ballot = federation.register.accepted
@@ -269,7 +295,9 @@ class HandoffService:
     def _next_change(self, federation: Federation, job_id: JobId) -> HandoffChange | None:
         report, job = self._update_report(job_id), self._view.job(job_id)
         self._review_at.pop(job_id, None)
-        since_us = self._misplaced_us.pop(job_id, self._clock.monotonic_us())
+        monotonic_us = self._clock.monotonic_us()
+        misplaced_us = self._misplaced_us.pop(job_id, monotonic_us)
+        abandoned_us = self._abandoned_us.pop(job_id, monotonic_us)
         if report is None or job is None:
             return None
         where = self._view.whereabouts
@@ -281,13 +309,16 @@ class HandoffService:
             placing=where.placing(job.spec),
             is_local=where.is_local(job),
             is_barred=bool(where.barred(job.spec)),
+            is_abandoned=monotonic_us - abandoned_us > ABANDONED_US,
             next_us=self._view.next_us(job_id),
             now_us=self._clock.now_us(),
         )
         if shared.awaits_edit:
             self._review_at[job_id] = shared.edit_due_us
         if job.enabled and shared.is_misplaced:
-            self._misplaced_us[job_id] = since_us
+            self._misplaced_us[job_id] = misplaced_us
+        if shared.has_no_runner:
+            self._abandoned_us[job_id] = abandoned_us
         return shared.next_change()
 
     # ---- alarms -------------------------------------------------------------------------------

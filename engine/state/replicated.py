@@ -8,6 +8,7 @@ from contextlib import AbstractContextManager
 from engine.core.ids import Instant, JobId
 from engine.federation.assignments import Handoff
 from engine.model.job import Job
+from engine.state.awaited import job_named
 from engine.state.replicas import JOB, Conflict, Replica, Thing, mark_of, thing_in
 from engine.state.state import State, full_name
 
@@ -89,8 +90,10 @@ class Replicated:
     def is_local(self, job: Job, region: str) -> bool:
         """Whether a job comes from this region, which is called `region`."""
         replica = self.replica(_key(job))
-        is_new_here = job.version == 1 and not job.updated_by.startswith("region:")
-        return replica is None or is_new_here or replica.known.keys() <= {region}
+        if replica is None or replica.known.keys() <= {region}:
+            return True
+        # A job that replaces a deleted one inherits the edits of its name.
+        return replica.region == region and job.version == 1
 
     def edits(self, job: Job, region: str) -> dict[str, Instant]:
         """The latest edit from each region in a job, including one that is not offered yet."""
@@ -99,6 +102,19 @@ class Replicated:
         if replica is None or replica.mark != mark_of(job):
             edits[region] = max(job.updated_at, edits.get(region, 0) + 1)
         return edits
+
+    def linked_by_dependencies(self, job: JobId) -> set[JobId]:
+        """A job, and all that it waits for or that wait for it, directly or not."""
+        linked, unvisited = {job}, [job]
+        with self._lock:
+            state = self._state()
+            while unvisited:
+                if (known := state.jobs.get(unvisited.pop())) is not None:
+                    upstream = {job_named(state, name) for name in known.spec.depends_on}
+                    found = upstream.union(state.awaited.users.get(known.id, ())) - linked - {""}
+                    linked |= found
+                    unvisited += found
+        return linked
 
     def workflows_running(self, job: Job) -> list[JobId]:
         """The workflows with a step that runs a job."""

@@ -177,8 +177,11 @@ class Region:
     async def create_job(self, name, **fields):
         await self.gate.jobs.create([job(name, **fields)], **self._how)
 
-    async def edit_job(self, name, **fields):
-        await self.gate.jobs.update(f"default/{name}", job(name, **fields), **self._how)
+    async def edit_job(self, name, *, renamed="", **fields):
+        await self.gate.jobs.update(f"default/{name}", job(renamed or name, **fields), **self._how)
+
+    async def delete_job(self, name):
+        await self.gate.jobs.delete(f"default/{name}", **self._how)
 
     def choice(self, name):
         """Where this region shows that a job runs."""

@@ -210,6 +210,83 @@ def test_a_run_that_is_due_before_an_edit_arrives_is_recorded_as_missed():
     played(scenario, TWO)
 
 
+def test_a_job_survives_a_rename_while_it_runs_outside_its_placement():
+    async def scenario(federation):
+        eu, us = federation.regions.values()
+        await eu.apply("placement", "all", regions=["us"])
+        await eu.create_job("resident", **IN_GERMANY)
+        await sleep(5)
+        await us.edit_job("resident", renamed="renamed", **IN_GERMANY)
+        await sleep(5)
+        assert eu.view.job("default/renamed").id == us.view.job("default/renamed").id
+
+    played(scenario, TWO)
+
+
+def test_jobs_that_depend_on_each_other_move_only_together():
+    async def scenario(federation):
+        eu, us = federation.regions.values()
+        await eu.apply("secret", "token", value="s3cr3t")
+        await eu.create_job("first", schedule="@daily")
+        await eu.apply("placement", "all", **PREFER_US)
+        await sleep(5)
+        assert eu.choice("first").regions == ("us",)
+        after = {"schedule": "@daily", "dependencies": {"depends_on": ["first"]}}
+        await eu.create_job("second", **JOBS["stored"], **after)
+        await sleep(8)
+        assert eu.choice("first").regions == eu.choice("second").regions == ("eu",)
+        await us.apply("secret", "token", value="s3cr3t")
+        await sleep(10)
+        assert eu.choice("first").regions == eu.choice("second").regions == ("us",)
+
+    played(scenario, TWO)
+
+
+def test_a_takeover_lasts_although_the_lost_region_had_a_later_edit():
+    async def scenario(federation):
+        _, eu, us = federation.regions.values()
+        await us.apply("placement", "all", **PREFER_US)
+        await us.create_job("plain")
+        await sleep(6)
+        await us.edit_job("plain", **JOBS["inline"])
+        await sleep(1)
+        await us.stop()
+        await sleep(12)
+        assert await outcomes(federation, "plain") == {eu.name}
+
+    played(scenario)
+
+
+def test_a_job_is_taken_from_a_region_that_lacks_it_but_not_while_it_is_being_deleted():
+    async def scenario(federation):
+        eu, us = federation.regions.values()
+        await eu.apply("placement", "all", **PREFER_US)
+        await eu.create_job("deleted")
+        await eu.create_job("lost")
+        await sleep(6)
+        await us.delete_job("deleted")
+        assert await outcomes(federation, "deleted", 3) == {""}
+        us.tasks[-1].cancel()  # it no longer syncs, so the next deletion is its own
+        await us.delete_job("lost")
+        await sleep(30)
+        assert await outcomes(federation, "lost") == {"eu"}
+
+    played(scenario, TWO)
+
+
+def test_a_copy_of_another_regions_data_does_not_make_its_jobs_local():
+    async def scenario(federation):
+        eu = federation.regions["eu"]
+        await eu.apply("placement", "all")
+        await eu.create_job("plain")
+        await sleep(2)
+        job = eu.view.job("default/plain")
+        assert eu.view.replicated.is_local(job, "eu")
+        assert not eu.view.replicated.is_local(job, "restored")
+
+    played(scenario, TWO)
+
+
 def test_a_region_that_leaves_runs_its_copies():
     async def scenario(federation):
         eu, us = federation.regions.values()
