@@ -6,19 +6,9 @@ import numpy as np
 import pytest
 
 from analytics.models.detector import detectors
-from analytics.models.runs import Runs
 from tests.kit.runs import noise
 
 pytestmark = pytest.mark.parametrize("name", detectors.names())
-
-
-def head(runs: Runs, size: int) -> Runs:
-    parts = {
-        field: getattr(runs, field)[:size]
-        for field in Runs.__dataclass_fields__
-        if field != "timezone"
-    }
-    return Runs(**parts, timezone=runs.timezone)
 
 
 @pytest.mark.parametrize("size", [0, 1, 7])
@@ -30,7 +20,10 @@ def test_too_few_runs_are_not_judged(name: str, size: int) -> None:
 
 def test_a_run_is_judged_by_those_before_it_only(name: str) -> None:
     runs = noise(2, 600, every_us=3_600_000_000)
-    whole, part = detectors.get(name)().judge(runs), detectors.get(name)().judge(head(runs, 433))
+    whole, part = (
+        detectors.get(name)().judge(runs),
+        detectors.get(name)().judge(runs.only(slice(433))),
+    )
     for field in ("value", "expected", "low", "high", "score"):
         np.testing.assert_allclose(
             getattr(whole, field)[:433], getattr(part, field), equal_nan=True, err_msg=field

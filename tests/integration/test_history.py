@@ -48,7 +48,7 @@ def test_one_reads_what_one_has_written(open_history: Open) -> None:
     assert history.wait_for(12, 120)
     assert history.watermark == 12
     assert history.lag == 0
-    assert history.rows == 29
+    assert history.rows == 30
     assert history.lag == 0
     assert not history.wait_for(13, 0.01)
 
@@ -65,7 +65,7 @@ def test_an_entry_at_or_below_the_watermark_is_skipped(open_history: Open) -> No
     assert history.watermark == 12
     for entry in story():
         history.project(entry)
-    assert history.rows == 29
+    assert history.rows == 30
     assert history.content_hash(12) == before
 
 
@@ -279,7 +279,7 @@ def test_a_broken_file_is_moved_aside_and_the_history_starts_empty(
     for entry in story():
         history.project(entry)
     assert history.wait_for(12, 120)
-    assert history.rows == 29
+    assert history.rows == 30
 
 
 def test_a_file_in_use_is_not_taken_for_a_broken_one(open_history: Open, tmp_path: Path) -> None:

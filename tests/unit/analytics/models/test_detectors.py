@@ -110,10 +110,7 @@ def test_a_missing_stretch_and_a_burst_break_the_cadence_and_only_the_first_nigh
     day = (runs.at_us // HOUR_US) % 24
     keep = (day >= 8) & (day < 20)  # pauses each night
     keep[1000:1060] = False
-    fields = {
-        name: getattr(runs, name)[keep] for name in Runs.__dataclass_fields__ if name != "timezone"
-    }
-    paused = Runs(**fields)
+    paused = runs.only(keep)
     assert flagged("cadence", paused) == [48, 488]
     paused.at_us[900:] -= 14 * 60_000_000
     assert 900 in flagged("cadence", paused)

@@ -38,7 +38,7 @@ TEXTS = {
 VALUES = (
     dict.fromkeys(TEXTS, "text")
     | {name: ["text"] for name in ("ids", "job_ids", "jobs", "keys")}
-    | {"marks": [1], "tags": "{}", "pointer": "/team"}
+    | {"marks": [1], "tags": "{}", "pointer": "/team", "excluded": "^paused"}
 )
 """Parameters that are neither numbers nor cast to a list."""
 
