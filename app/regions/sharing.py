@@ -18,11 +18,11 @@ from engine.model.document import job_document, parse_job
 from engine.model.job import Document, Job, JobSpec
 from engine.model.kinds import KINDS
 from engine.model.redaction import redacted_body
-from engine.model.resource import CONNECTION, PLACEMENT, Resource, as_written
+from engine.model.resource import CONNECTION, PLACEMENT, SECRET, Resource, as_written
 from engine.state.replicas import CALENDAR, JOB, SHARED, Thing
 from engine.state.view import View
 
-OF_ITS_OWN: Final = (CONNECTION, "exception")
+OF_ITS_OWN: Final = (CONNECTION, SECRET, "exception")
 """Kinds that each region has for itself: where it reaches things, and what is allowed there."""
 TIMES: Final = (
     *("schedule", "timezone", "dialect", "dst", "starts_at", "ends_at", "calendar", "on_closed"),

@@ -137,7 +137,7 @@ class Syncing:
     async def _note(self) -> None:
         """Note what was edited here."""
         keys: Iterable[str] = self._edits.taken()
-        if not self._sharing.is_any:
+        if not self._sharing.here:
             return
         now = self._clock.monotonic_us()
         if self._edits.is_over or now - self._whole_us > WHOLE_US:
@@ -201,8 +201,8 @@ class Syncing:
         """Give a job the generation that it should have here."""
         key, part = job_key(job), self._part(job)
         replica = self._known.replica(key)
-        if replica is None or part is None:
-            return
+        if replica is None or part is None or replica.mark != mark_of(job):
+            return  # an edit that was not offered, such as one with a secret, must stay as it is
         document, written = job_in(body_of(job))
         notes = Notes(things={key: replica}, before={key: replica.mark})
         try:
