@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from app.gate.level import ClusterLevel
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
+from engine.federation.turns import ASSIGNED_TO
 from engine.model.calendar import Calendar
 from engine.model.job import Job, JobSpec
 from engine.model.reader import one_of
@@ -73,4 +74,9 @@ class FireTimes:
         if first is None or first > now or not self._level.is_exact:
             return None
         reason = f"superseded: {why} came before it was decided"
+        if regions := view.whereabouts.other_runners(job):
+            reason = (
+                f"{ASSIGNED_TO} {' and '.join(regions)}; the job changed before this was "
+                "confirmed, so see the history there"
+            )
         return skip_through(job, view.fires(job), first, now, reason)

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from app.gate.policies import add_warning
 from app.gate.proposer import Proposer
 from app.gate.refused import Refused, known_job
 from engine.core.clock import Clock
@@ -44,7 +45,20 @@ class Pauses:
             return PauseJobs(pause=asked)
 
         await self._proposer.decide(pause, actor, request_id)
-        return self._known(identity) or pause().pause
+        begun = self._known(identity) or pause().pause
+        self._warn_about_regions(begun)
+        return begun
+
+    def _warn_about_regions(self, pause: Pause) -> None:
+        view = self._store.view
+        where = view.whereabouts
+        job = view.job(pause.scope.value) if pause.scope.kind is ScopeKind.JOB else None
+        if where.placing(job.spec) if job else view.replicated.has_handoffs:
+            message = (
+                f"this pause applies only in the region {where.region}; to stop a shared job in "
+                "all regions, disable it, or pause it in each"
+            )
+            add_warning("pause", ("", pause.id), "scope", message)
 
     async def pass_over(self, *, note: str, actor: str, request_id: str) -> None:
         """Have all fire times that came due up to now and are not decided skipped, with a note.

@@ -183,7 +183,12 @@ def _problem(violation: Violation, place: str) -> Problem:
 
 def warn(workflow: JobSpec, problem: Problem) -> None:
     """Add a built-in warning about a workflow to the response. It belongs to no policy."""
+    message = f"{workflow.name}: {problem.reason}; {problem.hint}"
+    add_warning("workflow", (workflow.namespace, workflow.name), problem.field, message)
+
+
+def add_warning(kind: str, subject: tuple[str, str], field: str, message: str) -> None:
+    """Add a built-in warning about a namespace and name to the response."""
     if (gathered := WARNED.get()) is not None:
-        message = f"{workflow.name}: {problem.reason}; {problem.hint}"
-        warning = Violation("", "", "workflow", message, "warning", problem.field, None)
-        gathered[(workflow.namespace, workflow.name), warning.key] = warning
+        warning = Violation("", "", kind, message, "warning", field, None)
+        gathered[subject, warning.key] = warning

@@ -487,6 +487,7 @@ def _not_done(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
             not job.enabled
             or not rule.applies_to(job, AlertKind.NOT_DONE)
             or job.created_at >= until
+            or view.whereabouts.other_runners(job)  # rules are shared, so those regions check it
         ):
             continue
         last = view.last_run(job.id)

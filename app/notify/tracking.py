@@ -88,6 +88,9 @@ def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
     last = view.last_run(workflow_id(job_id))  # steps have no record of their own
     if last is not None and incident.kind is not AlertKind.EXPERIMENT:
         last = last.real
+    # The region that has handled a later run reports the job's failures from now on.
+    if last and last.scheduled_us > failure.fire_us and view.whereabouts.other_runners(job):
+        return True
     if last is None or last.status is not Status.SUCCESS or _is_workflow_open(view, failure):
         return False
     if last.scheduled_us == failure.fire_us and is_step(job_id):

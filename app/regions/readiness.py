@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from app.local_secrets import LocalSecrets
 from app.settings.sections import DispatcherSettings
 from engine.core.errors import ChronosError
+from engine.model.execution import Status
 from engine.model.job import Job, JobSpec
 from engine.model.references import in_vault, is_local
 from engine.model.resource import CONNECTION, SECRET, VAULT, key_of
@@ -36,6 +37,11 @@ class Readiness:
     def _job_problems(self, job: Job, seen: set[str]) -> Iterator[str]:
         if reason := self._view.barred(job):
             yield reason
+        # Pings are not passed between regions, so any other region would report them as missed.
+        if job.spec.runs_elsewhere:
+            last = self._view.last_run(job.id)
+            if last is None or last.status is Status.SKIPPED:
+                yield "it receives no pings there"
         for spec in job.spec.parts:
             yield from self._missing_credentials(spec)
             yield from self._missing_runner(spec)

@@ -46,7 +46,7 @@ def _region(
         "region": name,
         "is_own": is_own,
         "state": member.state if member else NEW,
-        "is_responding": is_own or (silent_us is not None and silent_us < LOST_US),
+        "is_responding": is_own or (None if silent_us is None else silent_us < LOST_US),
         "country": member.country if member else "",
         "latitude": member.latitude if member else None,
         "longitude": member.longitude if member else None,

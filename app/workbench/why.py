@@ -255,6 +255,8 @@ def _to_come(case: _Case) -> Why | None:
     job = case.view.job(case.job_id)
     if job is None:
         return case.says(Verdict.DELETED, "Will not run: the job is deleted")
+    if elsewhere := case.view.run_elsewhere(job):  # where this cluster's pauses do not apply
+        return case.says(Verdict.SKIPPED, f"Will not run in this cluster: {elsewhere}")
     held = case.view.held_at(job, case.at_us)
     if held is not None:
         is_denied = isinstance(held, Denial)
@@ -262,8 +264,6 @@ def _to_come(case: _Case) -> Why | None:
             case.facts.append(Fact(held.from_us, pause_words(held)))
         verdict = Verdict.SKIPPED if is_denied else Verdict.PAUSED
         return case.says(verdict, f"Will not run: {held_words(held)}")
-    if elsewhere := case.view.run_elsewhere(job):
-        return case.says(Verdict.SKIPPED, f"Will not run in this cluster: {elsewhere}")
     start = job.planned_start(case.at_us)
     drawn = f", starting at {rfc3339(start)} within its window" if start != case.at_us else ""
     return case.says(Verdict.PLANNED, f"Will run{drawn}")
@@ -278,11 +278,11 @@ def _lost(case: _Case) -> Why:
     """A fire time of the past of which no decision is recorded."""
     job, next_us = case.view.job(case.job_id), case.view.next_us(case.job_id)
     if job is not None and next_us is not None and next_us <= case.at_us:
+        if elsewhere := case.view.run_elsewhere(job):
+            return case.says(Verdict.SKIPPED, f"Does not run in this cluster: {elsewhere}")
         pause = case.view.pause_at(job, case.at_us)
         if pause is not None:
             return case.says(Verdict.PAUSED, f"Does not run: {pause_words(pause)}")
-        if elsewhere := case.view.run_elsewhere(job):
-            return case.says(Verdict.SKIPPED, f"Does not run in this cluster: {elsewhere}")
         if lines_up(job.spec) and case.view.is_busy(job.id):
             at = rfc3339(next_us)
             words = f"Waits in line: missed runs are made one after the other, next that of {at}"

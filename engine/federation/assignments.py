@@ -27,7 +27,8 @@ class Assignment(Value, frozen=True, kw_only=True):
     Attributes:
         number: one more than that of the assignment that it replaces.
         author: the region that wrote it.
-        job: the job's `namespace/name`, by which jobs are spread over regions.
+        job: the `namespace/name` by which the job is spread over regions. Jobs that dependencies
+            link all use the first of their names, so that they stay together.
         confirmed: the regions that reported that they have the job and can run it.
         problems: why each of the other regions is not confirmed.
         fallback: the region that keeps the job while none that the placement allows can take it.
@@ -57,9 +58,13 @@ class Assignment(Value, frozen=True, kw_only=True):
         """What the placement selects among the confirmed regions."""
         return choose(self.placing, self.job, _only(tuple(members), self.confirmed))
 
-    def explain(self, wanted: Choice, members: Sequence[Member]) -> Choice:
-        """Where the job runs, with the reason if that differs from what its placement wants."""
-        regions = self.regions(members)
+    def allows(self, region: str, members: Sequence[Member]) -> bool:
+        """Whether the placement lets a region run the job."""
+        return bool(choose(self.placing, self.job, _only(tuple(members), (region,))).owner)
+
+    def explain(self, placing: Placing, members: Sequence[Member]) -> Choice:
+        """Where the job runs, with the reason if that differs from what `placing` selects."""
+        wanted, regions = choose(placing, self.job, members), self.regions(members)
         reasons = [
             f"{name} {self.problems.get(name, UNCONFIRMED)}"
             for name in wanted.regions

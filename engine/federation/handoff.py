@@ -40,7 +40,7 @@ class SharedJob:
     """A job in a federation.
 
     Attributes:
-        name: its `namespace/name`.
+        name: as `Assignment.job`.
         own: this region's report on it.
         placing: None if no placement selects it, in which case each region runs its own copy.
         is_local: whether it was only ever edited in this region.
@@ -94,7 +94,7 @@ class SharedJob:
         assignment, members = self.own.handoff.assignment, self.federation.members
         if self.placing.runs == "all_clusters":
             return assignment.regions(members) != choose(self.placing, self.name, members).regions
-        return bool(assignment.fallback)
+        return bool(assignment.fallback) and not assignment.allows(assignment.fallback, members)
 
     @property
     def has_no_runner(self) -> bool:

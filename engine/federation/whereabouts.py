@@ -111,15 +111,20 @@ class Whereabouts:
         if placing is None:
             return None
         membership = self._membership()
-        wanted = chooser(placing, job)(membership.members)
         if handoff := self._copies.handoff(job.id):
-            return handoff.assignment.explain(wanted, membership.members)
+            return handoff.assignment.explain(placing, membership.members)
+        wanted = chooser(placing, job)(membership.members)
         stays = self.is_local(job) if membership.hands_off else self.is_withheld(job)
         if stays and not self.barred(job.spec):
             return Choice((self.region,), wanted.owner, "no other region has confirmed it")
         if membership.hands_off:
             return Choice((), wanted.owner, "this region has no report on it yet")
         return wanted
+
+    def other_runners(self, job: Job) -> tuple[str, ...]:
+        """The regions that run a job instead of this one."""
+        choice = self.choice(job)
+        return () if choice is None or self.region in choice.regions else choice.regions
 
     @property
     def hands_off(self) -> bool:

@@ -9,7 +9,7 @@ import asyncio
 from collections import deque
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from itertools import islice
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec import convert, structs
 
@@ -61,6 +61,13 @@ _JOB_EVENTS: Final = (JobCreated, JobUpdated, JobSwitched, JobDeleted)
 _EVENTS: Final = frozenset({*_JOB_EVENTS, CalendarSaved, ReplicasNoted, HandoffsChanged})
 
 
+class _Group(NamedTuple):
+    """Jobs that must run in the same region. See `Assignment.job` and `JobReport.splitting`."""
+
+    name: str
+    splitting: tuple[str, ...] = ()
+
+
 class HandoffService:
     """Reports on this region's shared jobs, follows the reports of others, and moves jobs.
 
@@ -109,8 +116,8 @@ class HandoffService:
         """When the regions that still lack a job's latest edit cease to be confirmed."""
         self._misplaced_us: dict[JobId, int] = {}
         self._abandoned_us: dict[JobId, int] = {}
-        self._splits: dict[JobId, tuple[str, ...]] = {}
-        """The results of `_splitting` since the latest slice of jobs began."""
+        self._groups: dict[JobId, _Group] = {}
+        """The results of `_group` since the latest slice of jobs began."""
 
     def _take(self, committed: Committed) -> None:
         """Queue the events that change reports. Called in the log's thread."""
@@ -245,33 +252,33 @@ class HandoffService:
             schedule=_schedule_of(job),
             placing=digest(placing),
             problem=self._problem(job),
-            splitting=self._splitting(job.id),
+            splitting=self._group(job).splitting,
             handoff=handoff,
         )
 
-    def _splitting(self, job_id: JobId) -> tuple[str, ...]:
-        """The regions that cannot run every job that dependencies link to this one."""
-        if job_id not in self._splits:
-            linked = self._view.replicated.linked_by_dependencies(job_id)
+    def _group(self, job: Job) -> _Group:
+        """A job, together with those that dependencies link to it."""
+        if job.id not in self._groups:
+            linked = self._view.replicated.linked_by_dependencies(job)
+            name = min(f"{one.namespace}/{one.name}" for one in linked)
             if len(linked) == 1:
-                return ()
+                return _Group(name)
             regions = [
-                name
-                for name, region in self._others.items()
-                if region.jobs
-                and any(job not in region.jobs or region.jobs[job].problem for job in linked)
+                region
+                for region, reports in self._others.items()
+                if reports.jobs and any(_lacks(reports.jobs.get(one.id)) for one in linked)
             ]
-            if any((report := self._log.get(job)) and report.problem for job in linked):
+            if any(map(self._problem, linked)):
                 regions.append(self._view.whereabouts.region)
-            self._splits |= dict.fromkeys(sorted(linked), tuple(regions))
-        return self._splits[job_id]
+            self._groups |= dict.fromkeys((one.id for one in linked), _Group(name, tuple(regions)))
+        return self._groups[job.id]
 
     # ---- handoffs -----------------------------------------------------------------------------
 
     async def _review(self, federation: Federation) -> None:
         """Review some jobs, and store the changes that they need."""
         self._note_events()
-        now_us, changes, self._splits = self._clock.now_us(), {}, {}
+        now_us, changes, self._groups = self._clock.now_us(), {}, {}
         if not self._unreviewed:
             self._unreviewed = {job: None for job, at in self._review_at.items() if at <= now_us}
         for job_id in [*islice(self._unreviewed, SLICE)]:
@@ -280,8 +287,8 @@ class HandoffService:
                 if change := self._next_change(federation, job_id):
                     changes[job_id] = change
         # A change of one job can be a reason to move those that are linked to it.
-        if not self._splits.keys().isdisjoint(changes):
-            self._unreviewed |= dict.fromkeys(self._splits)
+        if not self._groups.keys().isdisjoint(changes):
+            self._unreviewed |= dict.fromkeys(self._groups)
         if not changes:
             return
         ballot = federation.register.accepted
@@ -304,7 +311,7 @@ class HandoffService:
         shared = SharedJob(
             federation=federation,
             id=job_id,
-            name=f"{job.namespace}/{job.name}",
+            name=self._group(job).name,
             own=report,
             placing=where.placing(job.spec),
             is_local=where.is_local(job),
@@ -357,6 +364,10 @@ class HandoffService:
             report and report.schedule == own.schedule and report.active_from_us is not None
             for report in reports
         )
+
+
+def _lacks(report: JobReport | None) -> bool:
+    return report is None or bool(report.problem)
 
 
 def _schedule_of(job: Job) -> int:

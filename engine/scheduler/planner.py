@@ -274,7 +274,8 @@ def _look_again(view: View, pause: Pause, job: Job, first: Instant) -> Instant:
     last = view.last_run(job.id)
     if last is None or last.status != Status.SKIPPED or last.scheduled_us < pause.from_us:
         return first
-    if view.waited_for_by(job.id):  # whose runs want to know
+    # Dependent jobs wait for the decision, and another region that took over would run it.
+    if view.waited_for_by(job.id) or view.replicated.handoff(job.id):
         return first
     gathered = first + PAUSED_STRETCH_US
     return gathered if pause.until_us is None else min(gathered, pause.until_us)

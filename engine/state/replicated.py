@@ -103,17 +103,17 @@ class Replicated:
             edits[region] = max(job.updated_at, edits.get(region, 0) + 1)
         return edits
 
-    def linked_by_dependencies(self, job: JobId) -> set[JobId]:
+    def linked_by_dependencies(self, job: Job) -> list[Job]:
         """A job, and all that it waits for or that wait for it, directly or not."""
-        linked, unvisited = {job}, [job]
+        linked, seen = [job], {job.id}
         with self._lock:
             state = self._state()
-            while unvisited:
-                if (known := state.jobs.get(unvisited.pop())) is not None:
-                    upstream = {job_named(state, name) for name in known.spec.depends_on}
-                    found = upstream.union(state.awaited.users.get(known.id, ())) - linked - {""}
-                    linked |= found
-                    unvisited += found
+            for known in linked:  # which grows meanwhile
+                upstream = [job_named(state, name) for name in known.spec.depends_on]
+                for other in (*upstream, *state.awaited.users.get(known.id, ())):
+                    if other not in seen and other in state.jobs:
+                        seen.add(other)
+                        linked.append(state.jobs[other])
         return linked
 
     def workflows_running(self, job: Job) -> list[JobId]:

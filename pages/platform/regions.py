@@ -97,7 +97,8 @@ def _notices(console: Console, found: Mapping[str, Any]) -> None:
             icon=":material/link_off:",
         )
     for one in found["regions"]:
-        if one["state"] in ("away", "returned") or one["elsewhere"] or one["why"]:
+        is_silent = one.get("is_responding") is False
+        if one["state"] in ("away", "returned") or one["elsewhere"] or one["why"] or is_silent:
             _notice(console, one)
     if jobs := found["unplaced_jobs"]:
         st.markdown(f":red-badge[nowhere] {counted(jobs, 'job')} may run in no region that is here")
@@ -123,7 +124,7 @@ def _story(console: Console, one: Mapping[str, Any]) -> str:
     if one["state"] == "away":
         heard = one["heard_at"]
         said.append(f"was last heard {clock(heard, console.zone)}" if heard else "is not heard")
-    elif one["state"] != "new" and not one.get("is_responding", True):
+    elif one["state"] != "new" and one.get("is_responding") is False:
         said.append("is **not responding**, and no other region has taken over its jobs")
     elif one["state"] == "returned":
         said.append("is back, and has all its jobs again within 5 minutes")

@@ -277,7 +277,7 @@ class Federation:
             for region, reason in reasons.items()
             if reason.startswith(HANDLED)
             and (runner := reason.removeprefix(HANDLED)) not in self.runs[name, second]
-            and not reasons.get(runner, "").startswith("missed")
+            and not reasons.get(runner, "").startswith(("missed", "paused"))
         ]
 
 

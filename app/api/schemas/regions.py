@@ -18,9 +18,9 @@ class RegionStatus(Shape):
         description="away: nobody hears of it, and others run its jobs. returned: it is back, and "
         "gets its jobs again after a while. new: the others have not agreed on it yet."
     )
-    is_responding: bool = Field(
+    is_responding: bool | None = Field(
         description="Whether it was heard from in the last 5 seconds. Without a majority, a region "
-        "that does not respond stays active."
+        "that does not respond stays active. Null if that is not known yet."
     )
     country: str
     latitude: float | None

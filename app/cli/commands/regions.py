@@ -39,12 +39,12 @@ def status(context: typer.Context, output: Form = Output.TABLE) -> None:
     notes += [
         f"{region['region']} is not responding, and no other region has taken over its jobs"
         for region in found["regions"]
-        if region["state"] in ("active", "returned") and not region.get("is_responding", True)
+        if region["state"] in ("active", "returned") and region.get("is_responding") is False
     ]
     if count := found["unplaced_jobs"]:
         run = "1 job runs" if count == 1 else f"{count:,} jobs run"
         notes.append(f"{run} nowhere: see chronosctl region jobs --in -")
-    show(found, output, [*notes, *rows(found["regions"], COLUMNS)])
+    show(found, output, [*notes, *rows(found["regions"], COLUMNS, whole=["why"])])
 
 
 @app.command()
@@ -64,7 +64,7 @@ def jobs(
             job=job, q=words, region=region, owner=owner, limit=limit, offset=offset
         )
     lines = [one | {"regions": ", ".join(one["regions"]) or "nowhere"} for one in found["jobs"]]
-    show(found, output, rows(lines, JOB_COLUMNS))
+    show(found, output, rows(lines, JOB_COLUMNS, whole=["why"]))
     if output is Output.TABLE and found["total"] > offset + len(lines):
         typer.echo(f"{len(lines)} of {found['total']}: see --limit and --offset", err=True)
 
@@ -83,7 +83,7 @@ def conflicts(
         for one in found["conflicts"]
     ]
     faults = [{"thing": thing, "fault": fault} for thing, fault in found["faults"].items()]
-    told = ["", "not the same in all regions:", *rows(faults, ("thing", "fault"))]
+    told = ["", "not the same in all regions:", *rows(faults, ("thing", "fault"), whole=["fault"])]
     show(found, output, [*rows(lines, CONFLICT_COLUMNS), *(told if faults else ())])
 
 

@@ -10,6 +10,8 @@ import pytest
 from app.notify.alerts import Alert, Heard, lasting
 from app.notify.planning import BACK_US, GATHERED_US, plan
 from app.notify.rules import rules_of
+from engine.federation.members import Member, Membership
+from engine.federation.register import Register
 from engine.model.canary import CanaryRule
 from engine.model.circuit import Circuit
 from engine.model.execution import AttemptOutcome, AttemptResult, Trigger
@@ -19,11 +21,18 @@ from engine.model.pause import Pause
 from engine.model.pause_document import parse_scope
 from engine.state.messages.canaries import EndCanary
 from engine.state.messages.cluster import ClaimLeadership, RegisterNode
-from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions, TriggerJob
+from engine.state.messages.executions import (
+    Begin,
+    RecordExecutions,
+    Skip,
+    StartExecutions,
+    TriggerJob,
+)
 from engine.state.messages.incidents import AnswerIncident, RecordIncidents
 from engine.state.messages.jobs import UpdateJob
 from engine.state.messages.pauses import PauseJobs
 from engine.state.messages.pings import Ping, RecordPings, Signal
+from engine.state.messages.regions import NoteRegister
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.messages.targets import PutOff, PutOffAttempts, RecordTargets
 from engine.state.view import View
@@ -230,6 +239,36 @@ def test_a_rule_is_about_what_it_says(rule: dict[str, Any], is_told: bool) -> No
     story.run("a", 500)
     story.round()
     assert (story.round(GATHERED_US) == OPENED) is is_told
+
+
+def assign_to_another_region(story: Story) -> None:
+    story.define("region", "eu", place="")
+    story.define("placement", "all", place="", regions=["us"])
+    members = Membership(members=(Member(name="eu"), Member(name="us")))
+    story.log.ok(NoteRegister(epoch=story.view.epoch, register=Register(value=members)))
+    story.view.changed(jobs=False, resources=True)
+
+
+def test_a_deadline_is_left_to_the_region_that_runs_the_job() -> None:
+    story = Story("backup", schedule="0 2 * * *")
+    story.define("rule", "by-three", jobs=["backup"], done_by="03:00")
+    assign_to_another_region(story)
+    story.log.now += DAY + 4 * HOUR
+    story.round()
+    assert story.round(GATHERED_US) == []
+
+
+def test_an_incident_ends_when_another_region_has_handled_a_later_run() -> None:
+    story = Story("backup")
+    story.run("backup", 500)
+    story.round()
+    assert story.round(GATHERED_US) == OPENED
+    assign_to_another_region(story)
+    assert story.round() == []
+    story.log.now = due = 30 * DAY
+    skip = Skip(story.view.jobs()[0].id, 1, due, due, 1, due + DAY, "handled in region us")
+    story.log.ok(StartExecutions(epoch=story.view.epoch, skips=(skip,)))
+    assert story.round() == RESOLVED
 
 
 def test_a_job_that_did_not_run_by_three_is_reported_until_it_has() -> None:

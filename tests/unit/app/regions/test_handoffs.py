@@ -8,6 +8,7 @@ from asyncio import sleep
 import pytest
 from msgspec import structs
 
+from app.gate.policies import WARNED
 from app.gate.refused import Refused
 from app.regions.room import Regions
 from engine.core.clock import SECOND_US
@@ -238,6 +239,79 @@ def test_jobs_that_depend_on_each_other_move_only_together():
         await us.apply("secret", "token", value="s3cr3t")
         await sleep(10)
         assert eu.choice("first").regions == eu.choice("second").regions == ("us",)
+
+    played(scenario, TWO)
+
+
+def test_a_partition_keeps_dependent_jobs_together():
+    async def scenario(federation):
+        eu = federation.regions["eu"]
+        await eu.create_job("parent", schedule="@daily")
+        children = [f"child-{number}" for number in range(6)]
+        for name in children:
+            await eu.create_job(name, schedule="@daily", dependencies={"depends_on": ["parent"]})
+        await eu.apply("placement", "all", mode="partition")
+        await sleep(8)
+        assert {eu.choice(name).regions for name in children} == {eu.choice("parent").regions}
+        assert "confirmed" not in eu.choice("parent").reason
+
+    played(scenario)
+
+
+def test_a_heartbeat_job_is_not_moved_to_a_region_that_receives_no_pings():
+    async def scenario(federation):
+        eu = federation.regions["eu"]
+        await eu.create_job("backup", schedule="@daily", dispatch={"type": "heartbeat"})
+        await eu.apply("placement", "all", **PREFER_US)
+        await sleep(15)
+        assert eu.choice("backup").regions == ("eu",)
+        assert eu.choice("backup").reason == "us cannot run it: it receives no pings there"
+        assert eu.alarms == []
+
+    played(scenario, TWO)
+
+
+def test_the_deletion_of_the_last_placement_reaches_other_regions():
+    async def scenario(federation):
+        eu, us = federation.regions.values()
+        await eu.apply("placement", "all", **PREFER_US)
+        await eu.create_job("plain")
+        await sleep(5)
+        await eu.delete("placement//all")
+        assert await outcomes(federation, "plain") == {"eu us"}
+        assert us.view.resource("placement//all") is None
+
+    played(scenario, TWO)
+
+
+def test_a_pause_warns_that_it_is_local_and_its_runs_are_not_made_up_after_a_handoff():
+    async def scenario(federation):
+        eu = federation.regions["eu"]
+        await eu.apply("placement", "all", mode="failover", regions=["eu", "us"])
+        await eu.create_job("plain")
+        await sleep(5)
+        WARNED.set(warnings := {})
+        await eu.gate.pauses.pause({"scope": "all"}, actor="test", request_id="pause")
+        assert ["only in the region eu" in one.message for one in warnings.values()] == [True]
+        paused = range(federation.second + 1, federation.second + 6)
+        await sleep(6)
+        await eu.apply("placement", "all", **PREFER_US)
+        await sleep(8)
+        assert federation.ran_in("plain", paused) == {""}
+
+    played(scenario, TWO)
+
+
+def test_an_edit_does_not_deny_the_runs_of_another_region(monkeypatch):
+    monkeypatch.setattr(planner, "PAUSED_STRETCH_US", 60 * SECOND_US)
+
+    async def scenario(federation):
+        eu = federation.regions["eu"]
+        await eu.apply("placement", "all", **PREFER_US)
+        await eu.create_job("plain")
+        await sleep(12)
+        await eu.edit_job("plain", enabled=False)
+        assert federation.skips["plain", federation.second - 2]["eu"].startswith("assigned to us")
 
     played(scenario, TWO)
 
