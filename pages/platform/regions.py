@@ -26,7 +26,13 @@ PAGE = Page(
 )
 PACE: Final = "5s"
 PAGE_SIZE: Final = 50
-STATES: Final = {"active": "green", "returned": "orange", "away": "red", "new": "blue"}
+STATES: Final = {
+    "active": "green",
+    "returned": "orange",
+    "away": "red",
+    "silent": "red",
+    "new": "blue",
+}
 NOWHERE: Final = "-"
 JOIN: Final = """\
 # how to reach the others, with an API key of each as the password
@@ -65,6 +71,9 @@ def _regions(console: Console) -> list[str]:
         show_error(error)
         return []
     regions = found["regions"]
+    for region in regions:  # without a majority, the regions cannot agree that one is away
+        if region["state"] in ("active", "returned") and region.get("is_responding") is False:
+            region["state"] = "silent"
     if not regions:
         _how_to_join()
         return []
@@ -97,8 +106,7 @@ def _notices(console: Console, found: Mapping[str, Any]) -> None:
             icon=":material/link_off:",
         )
     for one in found["regions"]:
-        is_silent = one.get("is_responding") is False
-        if one["state"] in ("away", "returned") or one["elsewhere"] or one["why"] or is_silent:
+        if one["state"] in ("away", "silent", "returned") or one["elsewhere"] or one["why"]:
             _notice(console, one)
     if jobs := found["unplaced_jobs"]:
         st.markdown(f":red-badge[nowhere] {counted(jobs, 'job')} may run in no region that is here")
@@ -124,8 +132,8 @@ def _story(console: Console, one: Mapping[str, Any]) -> str:
     if one["state"] == "away":
         heard = one["heard_at"]
         said.append(f"was last heard {clock(heard, console.zone)}" if heard else "is not heard")
-    elif one["state"] != "new" and one.get("is_responding") is False:
-        said.append("is **not responding**, and no other region has taken over its jobs")
+    elif one["state"] == "silent":
+        said.append("is not responding, and the jobs that it ran have not been taken over")
     elif one["state"] == "returned":
         said.append("is back, and has all its jobs again within 5 minutes")
     taken = [f"{plain(name)} runs {jobs:,}" for name, jobs in one["elsewhere"].items()]

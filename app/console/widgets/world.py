@@ -15,7 +15,13 @@ from analytics.charts.colors import GREY, GRID
 Spec = dict[str, Any]
 LAND: Final = Path(__file__).parents[3] / "data" / "map" / "land.yaml"
 HEIGHT: Final = 380
-TONES: Final = {"active": "#1FA971", "returned": "#C77E05", "away": "#E5484D", "new": "#3B82F6"}
+TONES: Final = {
+    "active": "#1FA971",
+    "returned": "#C77E05",
+    "away": "#E5484D",
+    "silent": "#E5484D",
+    "new": "#3B82F6",
+}
 """By the states of regions."""
 
 
