@@ -256,7 +256,7 @@ class _Resolver:
 
     def relies_on(self, hold: Resource, names: Collection[str]) -> bool:
         """Whether a hold needs audit records that erasing these names would change."""
-        from engine.history.erasure import is_about  # rarely used
+        from engine.history.audit_redaction import is_about  # rarely used
 
         actors = [actor for person in hold.body["people"] for actor in self._actors(person)]
         return any(name in actors for name in names) or any(

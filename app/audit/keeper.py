@@ -20,10 +20,11 @@ from app.audit.status import AuditStatus, cluster_status
 from app.datadir import AUDIT_ALARM
 from app.keyring import Keyring
 from engine.core.clock import Clock, rfc3339
-from engine.core.errors import ChronosError
+from engine.core.errors import ChronosError, NotReady
 from engine.history.audit_tree import AuditTree, Grown
 from engine.history.store import History
 from engine.proof.head import AuditHead
+from engine.proof.record import count_records
 from engine.raft.store import Store
 from engine.state.messages import Accepted
 from engine.state.messages.audit import CONTRADICTION, AuditCheck, ReportAuditCheck, SignAudit
@@ -31,6 +32,7 @@ from engine.state.messages.cluster import Barrier
 
 if TYPE_CHECKING:
     from engine.history.audit_scan import Scan
+    from engine.proof.amendments import Blank
 
 log = structlog.get_logger(__name__)
 
@@ -97,7 +99,8 @@ class AuditKeeper:
             if alarm:
                 yield (
                     f"the audit log of {node} was altered: {alarm}; run chronosctl audit verify "
-                    "on that node, and then chronosctl audit resolve"
+                    "on that node, repair its log by rebuilding the node or restoring a backup, "
+                    "and then run chronosctl audit resolve"
                 )
 
     def status(self, *, is_thorough: bool = False) -> AuditStatus:
@@ -113,11 +116,21 @@ class AuditKeeper:
         view = self._store.view
         checks = {node: view.audit_checks().get(node) for node in self._others()}
         checks[self._node] = inspected[0] if inspected else None
-        unproven = self._scanned.unproven if self._scanned else 0
+        unproven = len({blank.record for blank in self._scanned.unproven}) if self._scanned else 0
         now_ms = self._clock.now_us() // 1000
         return cluster_status(
             [*self.alarms()], checks, self._node_count, view.audit_head, now_ms, unproven
         )
+
+    def unproven_blanks(self) -> list[Blank]:
+        """What erasures by an earlier release may have blanked, after a new pass. Blocks.
+
+        Raises:
+            NotReady: this node cannot check its log now.
+        """
+        if self._inspect(is_thorough=True) is None:
+            raise NotReady("this node's history is behind the log; try again")
+        return self._scanned.unproven if self._scanned else []
 
     def can_continue_signing(self) -> bool:
         """Whether some member may still have a log that extends the latest signature."""
@@ -171,7 +184,7 @@ class AuditKeeper:
                 return None
             problems = list(scan.named)
             if scan.count > len(problems):
-                problems.append(f"{scan.count - len(problems):,} more faults")
+                problems.append(f"and {scan.count - len(problems):,} more that audit verify lists")
             findings = [scan.digest] if scan.count else []
             if contradiction := _contradiction(grown, head):
                 problems.append(contradiction)
@@ -312,5 +325,7 @@ def _contradiction(grown: Grown, head: AuditHead | None) -> str:
         return ""
     when = rfc3339(head.at_ms * 1000)
     if grown.size < head.size:
-        return f"{head.size - grown.size} of the records that were signed at {when} are missing"
+        return (
+            f"it lacks {count_records(head.size - grown.size)} that the signature of {when} covers"
+        )
     return f"its records are not those that were signed at {when}"

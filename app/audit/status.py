@@ -7,6 +7,7 @@ from typing import Final, NamedTuple, Protocol
 
 from engine.core.clock import rfc3339
 from engine.proof.head import AuditHead
+from engine.proof.record import count_records
 from engine.state.messages.audit import AuditCheck
 
 GRACE_MS: Final = 60_000
@@ -69,7 +70,16 @@ def cluster_status(
             f"{late} has not compared its audit log with the signature of {when}: it may be down, "
             "catching up, still checking, or waiting for all nodes to be upgraded",
         )
-    reason = f"{head.size:,} records match the signature of {when} on {', '.join(current)}"
     if unproven:
-        reason += f"; an earlier release erased {unproven:,} of them without listing them"
-    return AuditStatus(True, reason)
+        from engine.proof.amendments import HOW_TO_ACCEPT  # rarely used
+
+        return AuditStatus(
+            None,
+            f"{count_records(unproven)} cannot be verified, because an erasure by an earlier "
+            "release did not list what it blanked; chronosctl audit verify names the records: "
+            f"{HOW_TO_ACCEPT}",
+        )
+    return AuditStatus(
+        True,
+        f"the signature of {when} matches {count_records(head.size)} on {', '.join(current)}",
+    )

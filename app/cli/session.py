@@ -98,7 +98,7 @@ def _faults(error: ApiError) -> Iterator[str]:
         return
     for detail in error.details:
         field, reason, hint = (detail.get(key, "") for key in ("field", "reason", "hint"))
-        yield f"{field}: {reason}" + (f" ({hint})" if hint else "")
+        yield (f"{field}: {reason}" if field else reason) + (f" ({hint})" if hint else "")
 
 
 def remedy(reason: str) -> str:

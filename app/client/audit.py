@@ -31,10 +31,19 @@ class AuditCalls(Transport):
         return self._get("/api/v1/audit/status", {"thorough": "true" if thorough else None})
 
     def resolve_audit_alarm(
-        self, reason: str, *, restart_signing: bool = False, idempotency_key: str | None = None
+        self,
+        reason: str,
+        *,
+        restart_signing: bool = False,
+        accept_old_erasures: bool = False,
+        idempotency_key: str | None = None,
     ) -> Json:
         """Close the audit alarms, and return the status as `audit_status` does."""
-        body = {"reason": reason, "restart_signing": restart_signing}
+        body = {
+            "reason": reason,
+            "restart_signing": restart_signing,
+            "accept_old_erasures": accept_old_erasures,
+        }
         return self._write("POST", "/api/v1/audit/resolve", body, key=idempotency_key)
 
     def audit_lines(self, form: str, **filters: Any) -> Iterator[bytes]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from app.gate.proposer import Proposer
-from engine.state.messages.audit import ErasePerson, ResolveAuditAlarm
+from engine.state.messages.audit import ErasePerson, RedactedCopy, ResolveAuditAlarm
 
 
 class Audit:
@@ -17,7 +17,9 @@ class Audit:
         name: str,
         people: tuple[str, ...] = (),
         records: tuple[str, ...] = (),
+        copies: tuple[RedactedCopy, ...] = (),
         *,
+        previous: str = "",
         actor: str,
         request_id: str,
     ) -> str:
@@ -26,19 +28,29 @@ class Audit:
         Raises:
             Refused: something still grants them access, or a legal hold names them.
         """
-        command = ErasePerson(name=name, people=people, records=records)
+        command = ErasePerson(
+            name=name, people=people, records=records, copies=copies, previous=previous
+        )
         if not self._proposer.is_supported(command):
             command = ErasePerson(name=name)
         person: str = await self._proposer.propose(command, actor, request_id)
         return person
 
     async def resolve(
-        self, reason: str, *, restart_signing: bool, actor: str, request_id: str
+        self,
+        reason: str,
+        accepted: tuple[tuple[str, str, str], ...],
+        *,
+        restart_signing: bool,
+        actor: str,
+        request_id: str,
     ) -> None:
-        """Close all audit alarms.
+        """Close all audit alarms; see `ResolveAuditAlarm`.
 
         Raises:
             Refused: there are none, or some nodes are not upgraded yet.
         """
-        command = ResolveAuditAlarm(reason=reason, restart_signing=restart_signing)
+        command = ResolveAuditAlarm(
+            reason=reason, restart_signing=restart_signing, accepted=accepted
+        )
         await self._proposer.propose(command, actor, request_id)

@@ -11,10 +11,11 @@ import orjson
 
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
+from engine.history.audit_leaves import HAS_CONTENTS, ID
 from engine.history.audit_tree import BEHIND, Place, bound_of
 from engine.history.readable import Readable
 from engine.model.job import Document
-from engine.proof.record import SIGNING
+from engine.proof.record import REDACTED_COPY, SIGNING
 
 PAGE: Final = 5_000
 """So many records of an export are in memory at once."""
@@ -22,6 +23,8 @@ _COLUMNS: Final = (
     "raft_index, raft_pos, epoch_us(recorded_at), actor, action, target, outcome, detail::VARCHAR, "
     "namespace, ip_address, times, changes::VARCHAR, person"
 )
+_COPY_OF: Final = "json_extract_string(detail, '$.copy_of')"
+_COPIES: Final = f"audit WHERE action = '{REDACTED_COPY}' AND {HAS_CONTENTS}"
 _NAMES: Final = """
 SELECT job_id, arg_max(namespace || '/' || job_name, raft_index)
 FROM job_versions WHERE list_contains($ids, job_id) GROUP BY job_id
@@ -61,10 +64,10 @@ class Wanted:
             parts.append("$user IN (actor, person)")
             values["user"] = self.user
         if not self.action:
-            parts.append(f"action <> '{SIGNING}'")
+            parts.append(f"action NOT IN ('{SIGNING}', '{REDACTED_COPY}')")
         if self.resource:
             # A command about several things names them in its details.
-            parts.append("(target = $resource OR contains(detail::VARCHAR, $quoted))")
+            parts.append(_or_its_copy("target = $resource OR contains(detail::VARCHAR, $quoted)"))
             values |= {"resource": self.resource, "quoted": orjson.dumps(self.resource).decode()}
         if self.success is not None:
             parts.append(f"outcome {'=' if self.success else '<>'} 'accepted'")
@@ -73,12 +76,19 @@ class Wanted:
                 parts.append(f"recorded_at {sign} make_timestamp(${name}::BIGINT)")
                 values[name] = at
         for number, word in enumerate(self.words):
-            parts.append(
-                "contains(lower(concat_ws(' ', actor, action, target, namespace, ip_address, "
+            has_word = (
+                "contains(lower(concat_ws(' ', actor, {}, target, namespace, ip_address, "
                 f"detail::VARCHAR, changes::VARCHAR)), $word{number})"
             )
+            parts.append(_or_its_copy(has_word.format("action"), has_word.format("NULL")))
             values[f"word{number}"] = word.lower()
         return " AND ".join(parts) or "true", values
+
+
+def _or_its_copy(condition: str, of_copy: str = "") -> str:
+    """A condition that a blanked record also meets through its redacted copy."""
+    copied = f"SELECT {_COPY_OF} FROM {_COPIES} AND ({of_copy or condition})"  # noqa: S608  # our own text
+    return f"({condition} OR NOT {HAS_CONTENTS} AND {ID} IN ({copied}))"
 
 
 def latest(
@@ -123,9 +133,31 @@ def pages(history: Readable, wanted: Wanted) -> Iterator[list[Document]]:
 
 
 def _documents(db: duckdb.DuckDBPyConnection, rows: list[Any]) -> list[Document]:
+    rows = _with_copies(db, rows)
     ids = list({row[5] for row in rows if row[5].startswith("job_")})
     names = dict(db.execute(_NAMES, {"ids": ids}).fetchall()) if ids else {}
     return [_document(row, names.get(row[5], "")) for row in rows]
+
+
+def _with_copies(db: duckdb.DuckDBPyConnection, rows: list[Any]) -> list[Any]:
+    """The rows, with the contents of each blanked one taken from its redacted copy."""
+    blanked = [f"{row[0]}-{row[1]}" for row in rows if row[5].startswith("per_")]
+    if not blanked:
+        return rows
+    copies = db.execute(
+        f"SELECT {_COPY_OF}, {ID}, target, detail::VARCHAR, changes::VARCHAR FROM {_COPIES} "  # noqa: S608  # our own text
+        f"AND {_COPY_OF} IN (SELECT unnest(?::VARCHAR[])) ORDER BY raft_index",
+        [blanked],
+    ).fetchall()
+    by_original = {original: rest for original, *rest in copies}
+    merged = [list(row) for row in rows]
+    for row in merged:
+        if found := by_original.get(f"{row[0]}-{row[1]}"):
+            copy, row[5], detail, row[11] = found
+            details = orjson.loads(detail) | {"redacted_copy": copy}
+            del details["copy_of"]
+            row[7] = orjson.dumps(details)
+    return merged
 
 
 def _document(row: Any, name: str) -> Document:

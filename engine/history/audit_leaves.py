@@ -29,6 +29,9 @@ WHO: Final = f"CASE WHEN who_salt = '' THEN '' ELSE {_bound('who_salt', 'actor',
 """What binds a record to who did it."""
 WHAT: Final = _bound("what_salt", "target", _TEXTS["detail"], _TEXTS["changes"])
 """What binds it to what was done."""
+HAS_ACTOR: Final = f"who_salt <> '' AND NOT starts_with(who_salt, '{ERASED}')"
+HAS_CONTENTS: Final = f"NOT starts_with(what_salt, '{ERASED}')"
+ID: Final = "raft_index || '-' || raft_pos"
 LEAF: Final = "unhex(sha256(concat(chr(0), {})))".format(
     _framed(
         f"'{VERSION}'",

@@ -12,10 +12,10 @@ from typing import Any, Final
 import msgspec
 
 from engine.history.audit_export import count_strays, select_rows
-from engine.history.audit_leaves import LOGGED, RECORD
+from engine.history.audit_leaves import HAS_ACTOR, LOGGED, RECORD
 from engine.history.audit_tree import BLOCKS_AT_ONCE, Grown, Place
 from engine.history.readable import Readable
-from engine.proof.amendments import Amendments, restart_faults
+from engine.proof.amendments import Amendments, Blank, restart_faults
 from engine.proof.check import differences, stray_faults
 from engine.proof.merkle import root_of
 from engine.proof.record import (
@@ -42,13 +42,14 @@ class Scan:
         named: the first few faults.
         count: the number of all faults.
         restarts: the faults that say that signing was restarted; they are not counted.
-        unproven: the number of blanked records that an earlier release's erasure does not list.
+        unproven: what an earlier release's erasure may have blanked; see `Amendments`.
     """
 
     def __init__(self, history: Readable):
         self.named: list[str] = []
         self.restarts: list[str] = []
-        self.count = self.unproven = 0
+        self.unproven: list[Blank] = []
+        self.count = 0
         self._history = history
         self._amendments = Amendments()
         self._digest = sha256()
@@ -85,10 +86,23 @@ class Scan:
         self._block = last
         if is_last:
             amendments = self._amendments
-            self._add([*stray_faults(strays), *amendments.faults(), *amendments.unexplained()])
+            faults = amendments.faults(self._still_named([*amendments.doubtful]))
+            self._add([*stray_faults(strays), *faults, *amendments.unexplained()])
             self.restarts = restart_faults(amendments.restarts)
-            self.unproven = len({one for ones in amendments.unproven.values() for one in ones})
+            self.unproven = amendments.unproven
         return is_last
+
+    def _still_named(self, people: list[str]) -> set[str]:
+        """Those of `people` who have a record with an intact actor."""
+        if not people:
+            return set()
+        with self._history.cursor() as db:
+            rows = db.execute(
+                "SELECT DISTINCT person FROM audit "  # noqa: S608  # our own text
+                f"WHERE person IN (SELECT unnest(?::VARCHAR[])) AND {HAS_ACTOR}",
+                [people],
+            ).fetchall()
+        return {person for (person,) in rows}
 
     def _compare(
         self, rows: Sequence[Any], written: list[bytes], block: int, before: Place, end: Place

@@ -15,8 +15,10 @@ from engine.model.document import job_document, parse_job
 from engine.model.job import Document, Job, unsaved
 from engine.model.redaction import HIDDEN, redacted_body
 from engine.model.resource import Resource
+from engine.proof.record import REDACTED_COPY
 from engine.state.messages import Committed, Event
 from engine.state.messages.audit import (
+    PSEUDONYM,
     Attempt,
     AttemptsNoted,
     AuditAlarmResolved,
@@ -185,11 +187,26 @@ def noted(event: AttemptsNoted) -> Iterator[tuple[Attempt, str, Document]]:
 
 
 def erased_records(committed: Committed) -> Document:
-    """What an erasure commits to in its own record; empty for any other command."""
+    """The blanked records that an erasure or a resolution lists; empty for other commands."""
     event = committed.events[0] if committed.events else None
     if isinstance(event, PersonErased) and event.people is not None:
         return {"people": event.people, "records": event.records}
+    if isinstance(event, AuditAlarmResolved) and event.accepted:
+        return {"accepted": event.accepted}
     return {}
+
+
+def copy_rows(event: PersonErased) -> Iterator[tuple[object, ...]]:
+    """The values of the audit rows that hold an erasure's redacted copies. They have no actor."""
+    for copy in event.copies:
+        target, detail, changes = (
+            text.replace(PSEUDONYM, event.person)
+            for text in (copy.target, copy.detail, copy.changes)
+        )
+        yield (
+            *("", REDACTED_COPY, target, "accepted", detail, copy.namespace, "", 1, changes),
+            *("", *halves(copy.salt), None),
+        )
 
 
 def signed(event: AuditSigned) -> Document:

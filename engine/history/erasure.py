@@ -5,7 +5,6 @@ An audit record keeps its hash: the hash that was made with a salt takes the pla
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
@@ -14,25 +13,26 @@ import msgspec
 import orjson
 import pyarrow as pa
 
-from engine.history.audit_leaves import WHAT, WHO
+from engine.core.ids import new_salt
+from engine.history.audit_leaves import HAS_ACTOR, HAS_CONTENTS, ID, WHAT, WHO
+from engine.history.audit_redaction import Contents, is_about, redacted
 from engine.history.readable import Readable
 from engine.history.renewal import renew_later
 from engine.history.schema import AUDIT, RESOURCE_VERSIONS, STORED, Column, Table
-from engine.model.erasure import IDENTIFIERS, Eraser, names_people
-from engine.proof.amendments import Erasure
+from engine.model.erasure import IDENTIFIERS, Eraser
+from engine.proof.amendments import Erasure, Resolution
 from engine.proof.record import ERASED, ERASURE, RESOLUTION, SIGNING, TIME_SET
+from engine.state.messages.audit import RedactedCopy
 
 RECORDS_MAX: Final = 10_000
 """The most records that one erasure lists; more need another erasure."""
+COPY_CHARS_MAX: Final = 1 << 20
+"""Likewise for the total size of its redacted copies."""
 PAGE: Final = 2_000
-_ID: Final = "raft_index || '-' || raft_pos"
-_HAS_CONTENTS: Final = f"NOT starts_with(what_salt, '{ERASED}')"
-_HAS_ACTOR: Final = f"who_salt <> '' AND NOT starts_with(who_salt, '{ERASED}')"
 _IS_EVIDENCE: Final = (
     f"outcome = 'accepted' AND action IN ('{ERASURE}', '{RESOLUTION}', '{SIGNING}', '{TIME_SET}')"
 )
 """Verification reads these records, so they keep their contents."""
-_CONTACT: Final = frozenset({"email", "title"})
 
 
 class Plan(NamedTuple):
@@ -40,6 +40,13 @@ class Plan(NamedTuple):
 
     people: tuple[str, ...] = ()
     records: tuple[str, ...] = ()
+    copies: tuple[RedactedCopy, ...] = ()
+
+
+class _Record(NamedTuple):
+    id: str
+    namespace: str
+    contents: Contents
 
 
 def keys_of(history: Readable, person: str) -> list[str]:
@@ -58,11 +65,46 @@ def plan(history: Readable, name: str) -> Plan:
     with history.cursor() as db:
         people = db.execute(
             "SELECT DISTINCT person FROM audit "  # noqa: S608  # our own text
-            f"WHERE actor = ? AND person <> '' AND {_HAS_ACTOR} ORDER BY person",
+            f"WHERE actor = ? AND person <> '' AND {HAS_ACTOR} ORDER BY person",
             [name],
         ).fetchall()
-        records = _records_about(db, name)[:RECORDS_MAX]
-    return Plan(tuple(person for (person,) in people), tuple(records))
+        records: list[str] = []
+        copies: list[RedactedCopy] = []
+        size = 0
+        for record in _records_about(db, name):
+            if len(records) == RECORDS_MAX or size > COPY_CHARS_MAX:
+                break
+            records.append(record.id)
+            if copy := _copy_of(record, name):
+                copies.append(copy)
+                size += len(copy.detail) + len(copy.changes)
+    return Plan(tuple(person for (person,) in people), tuple(records), tuple(copies))
+
+
+def _copy_of(record: _Record, name: str) -> RedactedCopy | None:
+    contents = redacted(name, record.contents)
+    if contents is None:
+        return None
+    original = record.contents.detail.get("copy_of", record.id)
+    return RedactedCopy(
+        namespace=record.namespace,
+        target=contents.target,
+        detail=orjson.dumps(contents.detail | {"copy_of": original}).decode(),
+        changes=orjson.dumps(contents.changes).decode(),
+        salt=new_salt(),
+    )
+
+
+def count_mentions(history: Readable, names: list[str]) -> int:
+    """The number of audit records that are by or about any of these people and keys."""
+    with history.cursor() as db:
+        about = [record.id for name in names for record in _records_about(db, name)]
+        rows = db.execute(
+            "SELECT count(*) FROM audit "  # noqa: S608  # our own text
+            f"WHERE list_contains(?, actor) OR {ID} IN (SELECT unnest(?::VARCHAR[]))",
+            [names, about],
+        ).fetchall()
+    return int(rows[0][0])
 
 
 def erasures(db: duckdb.DuckDBPyConnection, after: int = 0) -> Iterator[tuple[int, Erasure]]:
@@ -104,12 +146,13 @@ def _erase_audit(
     given = {"person": erasure.value, "index": index}
     records, people = list(erasure.records), [erasure.value, *(erasure.people or ())]
     if erasure.people is None and name is not None:
-        records = _records_about(db, name)
+        accepted = _accepted_records(db, index, erasure.value)
+        records = [one.id for one in _records_about(db, name)] if accepted is None else accepted
     _update(
         db,
         AUDIT,
         f"what_salt = '{ERASED}' || {WHAT}, target = $person, detail = '{{}}', changes = '[]'",
-        f"{_ID} IN (SELECT unnest($records::VARCHAR[])) AND {_HAS_CONTENTS}",
+        f"{ID} IN (SELECT unnest($records::VARCHAR[])) AND {HAS_CONTENTS}",
         given | {"records": records},
     )
     whose = "actor = $name" if erasure.people is None else "list_contains($people, person)"
@@ -117,9 +160,30 @@ def _erase_audit(
         db,
         AUDIT,
         f"actor = $person, ip_address = '', who_salt = if(who_salt = '', '', '{ERASED}' || {WHO})",
-        f"({whose} AND {_HAS_ACTOR} OR actor = $name AND who_salt = '')",
+        f"({whose} AND {HAS_ACTOR} OR actor = $name AND who_salt = '')",
         given | {"name": name} | ({} if erasure.people is None else {"people": people}),
     )
+
+
+def _accepted_records(db: duckdb.DuckDBPyConnection, index: int, person: str) -> list[str] | None:
+    """The contents that a resolution attributes to an erasure without a list; None if none does.
+
+    Repeating that erasure, as a restore does, must not blank any others.
+    """
+    for (detail,) in db.execute(
+        "SELECT detail::VARCHAR FROM audit "
+        "WHERE raft_index > ? AND action = ? AND outcome = 'accepted' ORDER BY raft_index",
+        [index, RESOLUTION],
+    ).fetchall():
+        try:
+            blanks = msgspec.json.decode(detail or "", type=Resolution).accepted
+        except msgspec.DecodeError:  # the check of the audit log reports the record
+            continue
+        if blanks is not None:
+            return [
+                one.record for one in blanks if (one.part, one.pseudonym) == ("contents", person)
+            ]
+    return None
 
 
 def _erase_tables(db: duckdb.DuckDBPyConnection, eraser: Eraser, index: int) -> None:
@@ -210,52 +274,17 @@ def _erased(text: str, column: Column, eraser: Eraser) -> str:
     return text if erased is value else msgspec.json.encode(erased).decode()
 
 
-def _records_about(db: duckdb.DuckDBPyConnection, name: str) -> list[str]:
-    """The ids of the audit records whose contents are about a person."""
+def _records_about(db: duckdb.DuckDBPyConnection, name: str) -> Iterator[_Record]:
+    """The audit records whose contents are about a person."""
     db.execute(
-        f"SELECT {_ID}, target, detail::VARCHAR, changes::VARCHAR FROM audit "  # noqa: S608  # our own text
+        f"SELECT {ID}, namespace, target, detail::VARCHAR, changes::VARCHAR FROM audit "  # noqa: S608  # our own text
         "WHERE (contains(target, $own) OR contains(detail::VARCHAR, $text) "
-        f"OR contains(changes::VARCHAR, $text)) AND {_HAS_CONTENTS} AND NOT ({_IS_EVIDENCE}) "
+        f"OR contains(changes::VARCHAR, $text)) AND {HAS_CONTENTS} AND NOT ({_IS_EVIDENCE}) "
         "ORDER BY raft_index, raft_pos",
         {"own": (own := name.removeprefix("key:")), "text": orjson.dumps(own).decode()[1:-1]},
     )
-    found: list[str] = []
     while rows := db.fetchmany(PAGE):
-        found += [
-            record
-            for record, target, detail, changes in rows
-            if is_about(name, target, orjson.loads(detail or "{}"), orjson.loads(changes or "[]"))
-        ]
-    return found
-
-
-def is_about(name: str, target: str, detail: Any, changes: Any) -> bool:
-    """Whether an audit record is about a person, and not about something of the same name.
-
-    >>> is_about("ann", "user//ann", {}, []), is_about("ann", "job_1", {"value": "ann"}, [])
-    (True, False)
-    >>> is_about("ann", "/api/v1/users/ann/-/password", {}, [])
-    True
-    """
-    account = "key" if name.startswith("key:") else "user"
-    own = name.removeprefix("key:")
-    if target == f"{account}//{own}" or f"{target}/".startswith(f"/api/v1/{account}s/{own}/"):
-        return True
-    word = re.compile(rf"(?<![\w.@-]){re.escape(name)}(?![\w@-])")
-    if isinstance(detail, dict) and word.search(str(detail.get("message", ""))):
-        return True
-    return isinstance(changes, list) and any(
-        change.get("of") == f"{account} {own}"
-        or change.get("field") == f"members.{name}"
-        or (_may_name_people(change) and word.search(str(change)))
-        for change in changes
-        if isinstance(change, dict)
-    )
-
-
-def _may_name_people(change: dict[str, Any]) -> bool:
-    field = str(change.get("field", "")).partition(".")[0]
-    if str(change.get("of")).startswith("namespace "):  # its owner is a team
-        return False
-    is_sentence = not change.get("of")
-    return is_sentence or names_people(field) or field in _CONTACT or "approvers" in str(change)
+        for record, namespace, target, detail, changes in rows:
+            contents = Contents(target, orjson.loads(detail or "{}"), orjson.loads(changes or "[]"))
+            if is_about(name, *contents):
+                yield _Record(record, namespace, contents)

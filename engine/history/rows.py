@@ -15,7 +15,7 @@ import orjson
 from msgspec import UNSET
 
 from engine.core.ids import Instant, JobId
-from engine.history.audited import changes_of, erased_records, halves, noted, signed
+from engine.history.audited import changes_of, copy_rows, erased_records, halves, noted, signed
 from engine.history.changes import incident_changes, resource_change
 from engine.history.events import event_rows
 from engine.history.journal import journal_rows, undelivered_rows, watched_rows
@@ -29,7 +29,7 @@ from engine.model.redaction import redacted_url
 from engine.model.workflow import StepStatus
 from engine.proof.record import SIGNING
 from engine.state.messages import COMMANDS, Committed, Event, Rejected
-from engine.state.messages.audit import AttemptsNoted, AuditSigned
+from engine.state.messages.audit import AttemptsNoted, AuditSigned, PersonErased
 from engine.state.messages.events import EventsLeft, EventsTaken
 from engine.state.messages.executions import (
     AttemptEnded,
@@ -192,6 +192,10 @@ def project(committed: Committed, rows: Rows) -> int:
     if _is_audited(committed):
         rows["audit"].append(_audit(head, count, committed))
         count += 1
+        if committed.events and isinstance(erasure := committed.events[0], PersonErased):
+            for values in copy_rows(erasure):
+                rows["audit"].append(_row(head, count, values))
+                count += 1
     if committed.watched:
         watched = watched_rows(committed)
         rows["journal"] += [_row(head, place, one) for place, one in enumerate(watched, count)]

@@ -6,13 +6,15 @@ Neither changes the record's hash, so each must be accounted for by a later reco
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from collections.abc import Collection, Iterator, Sequence
+from typing import Final, NamedTuple
 
 import msgspec
 
 from engine.core.value import Value
 from engine.proof.record import ERASED, ERASURE, RESOLUTION, RESTARTED, TIME_SET, AuditRecord
+
+HOW_TO_ACCEPT: Final = "review them, and then run chronosctl audit resolve --accept-old-erasures"
 
 
 class Erasure(Value, frozen=True, kw_only=True):
@@ -25,6 +27,24 @@ class Erasure(Value, frozen=True, kw_only=True):
     value: str
     people: frozenset[str] | None = None
     records: frozenset[str] = frozenset()
+
+
+class Blank(Value, frozen=True, array_like=True):
+    """A blanked part of a record, `actor` or `contents`, and the pseudonym that it now shows."""
+
+    record: str
+    part: str
+    pseudonym: str
+
+
+class Resolution(Value, frozen=True):
+    """The detail of a resolution's record.
+
+    `accepted` lists everything that the earlier erasures without a list of their own have blanked.
+    """
+
+    value: str
+    accepted: frozenset[Blank] | None = None
 
 
 class _Result(Value, frozen=True):
@@ -47,13 +67,15 @@ class Amendments:
 
     Attributes:
         erased: the number of records with an erased part.
-        unproven: by each erasure that lists nothing, the records that it may have changed.
+        unproven: what erasures without a list may have blanked, and no resolution has accepted.
+        doubtful: by person, the records whose actor such an erasure shows as someone else.
         restarts: the records by which an administrator gave up earlier signatures.
     """
 
     def __init__(self) -> None:
         self.erased = 0
-        self.unproven: dict[str, list[str]] = {}
+        self.unproven: list[Blank] = []
+        self.doubtful: dict[str, list[str]] = {}
         self.restarts: list[str] = []
         self._faults: dict[str, None] = {}
         self._blanks: defaultdict[str, list[_Blank]] = defaultdict(list)
@@ -81,9 +103,20 @@ class Amendments:
             except msgspec.DecodeError:
                 self._faults[f"the details of record {record.id} are invalid"] = None
 
-    def faults(self) -> list[str]:
-        """What is wrong whatever records follow."""
-        return list(self._faults)
+    def faults(self, named_people: Collection[str]) -> list[str]:
+        """What is wrong whatever records follow.
+
+        Args:
+            named_people: the `person` of each record whose actor is intact. An erasure without a
+                list blanked every record of a name, so it did not erase any of these people.
+        """
+        forged = (
+            _not_erased(record)
+            for person, records in self.doubtful.items()
+            if person in named_people
+            for record in records
+        )
+        return list(self._faults | dict.fromkeys(forged))
 
     def unexplained(self) -> Iterator[str]:
         """The changes that no record so far accounts for."""
@@ -94,19 +127,32 @@ class Amendments:
 
     def _apply(self, record: AuditRecord) -> None:
         if record.action == ERASURE:
-            self._erase(record.id, msgspec.json.decode(record.detail, type=Erasure))
+            self._erase(msgspec.json.decode(record.detail, type=Erasure))
         elif record.action == TIME_SET:
             if isinstance(ahead_us := _result(record), int):
                 self._set_back(ahead_us, record.logged_us)
-        elif record.action == RESOLUTION and _result(record) == RESTARTED:
-            self.restarts.append(record.id)
+        elif record.action == RESOLUTION:
+            resolution = msgspec.json.decode(record.detail, type=Resolution)
+            if resolution.value == RESTARTED:
+                self.restarts.append(record.id)
+            if resolution.accepted is not None:
+                self._accept(resolution.accepted)
 
-    def _erase(self, identity: str, erasure: Erasure) -> None:
+    def _accept(self, accepted: frozenset[Blank]) -> None:
+        for blank in self.unproven:
+            if blank not in accepted:
+                self._faults[_not_erased(blank.record)] = None
+        self.unproven = []
+
+    def _erase(self, erasure: Erasure) -> None:
         for record, person, is_actor in self._blanks.pop(erasure.value, ()):
             if is_actor and person == erasure.value:
                 continue
             if erasure.people is None:
-                self.unproven.setdefault(identity, []).append(record)
+                part = "actor" if is_actor else "contents"
+                self.unproven.append(Blank(record, part, erasure.value))
+                if is_actor and person:  # a name may have had several pseudonyms
+                    self.doubtful.setdefault(person, []).append(record)
             elif person not in erasure.people if is_actor else record not in erasure.records:
                 self._faults[_not_erased(record)] = None
 

@@ -14,12 +14,21 @@ from typing import Final
 import msgspec
 
 from engine.core.value import Value
-from engine.proof.amendments import Amendments, restart_faults
+from engine.proof.amendments import HOW_TO_ACCEPT, Amendments, restart_faults
 from engine.proof.head import AuditHead, fingerprint
 from engine.proof.merkle import Frontier, root_of
-from engine.proof.record import BLOCK, AuditRecord, leaf_of, split_hashes
+from engine.proof.record import (
+    BLOCK,
+    ERASED,
+    AuditRecord,
+    count_records,
+    leaf_of,
+    record_range,
+    split_hashes,
+)
 
 FORMAT: Final = "chronos audit proof 1"
+ANONYMOUS_NAMED_MAX: Final = 20
 
 
 class Preface(Value, frozen=True, kw_only=True):
@@ -96,6 +105,8 @@ class Checker:
         self._boundary = known
         self._amendments = Amendments()
         self._hidden = self._anonymous = 0
+        self._first_anonymous: list[str] = []
+        self._named_people: set[str] = set()
 
     def take(self, line: bytes) -> None:
         """The next line.
@@ -119,8 +130,8 @@ class Checker:
         if self._head is not None:
             size = max(head.size for head in (self._head, *self._heads))
             self._fault(
-                f"{size - self.frontier.size} records are missing at the end, after {self._last}: "
-                f"{size} were signed"
+                f"the log ends {count_records(size - self.frontier.size)} early, after "
+                f"{self._last}: the signature covers {size}"
             )
         if self._earlier is not None and self.frontier.size < self._earlier.size:
             self._fault(f"{self._earlier.size} records were verified before: some are missing")
@@ -128,7 +139,10 @@ class Checker:
             self._fault("nothing is signed by any of the given keys")
         amendments = self._amendments
         self.erased = amendments.erased
-        self.faults += [*amendments.faults(), *restart_faults(amendments.restarts)]
+        self.faults += [
+            *amendments.faults(self._named_people),
+            *restart_faults(amendments.restarts),
+        ]
         if not self._hidden:
             self.faults += amendments.unexplained()
         self.unverified = list(self._unverified())
@@ -138,18 +152,23 @@ class Checker:
         if skipped:
             yield f"records 1 to {skipped} were verified earlier and were not read again"
         if (first := max(self.signed, skipped) + 1) <= size:
-            why = "match no signature" if self._is_broken else "are not signed yet"
-            yield f"records {first} to {size} {why}, so changes to them may go unnoticed"
+            why = "no signature matches" if self._is_broken else "no signature yet covers"
+            yield f"{why} {record_range(first, size)}, so changes there may go unnoticed"
         if self._hidden:
-            yield f"{self._hidden} records are hidden from the exporter: only their hashes are here"
+            yield f"the exporter may see only the hashes of {count_records(self._hidden)} (hidden)"
             for text in self._amendments.unexplained():
                 yield f"{text}, unless a hidden record accounts for it"
         if self._anonymous:
-            yield f"the proof does not cover the actor and address of {self._anonymous} records"
-        for erasure, records in self._amendments.unproven.items():
+            more = self._anonymous - len(self._first_anonymous)
             yield (
-                f"erasure {erasure} was made by an earlier release and does not list its records, "
-                f"so it cannot prove that it blanked these: {', '.join(dict.fromkeys(records))}"
+                "the proof does not cover the actor and address of "
+                f"{count_records(self._anonymous)} from an earlier release: "
+                f"{', '.join(self._first_anonymous)}" + (f" and {more:,} more" if more else "")
+            )
+        if records := dict.fromkeys(blank.record for blank in self._amendments.unproven):
+            yield (
+                "an erasure by an earlier release did not list its records, so it cannot prove "
+                f"that it blanked these: {', '.join(records)}; {HOW_TO_ACCEPT}"
             )
 
     # ---- heads -------------------------------------------------------------------------------
@@ -172,7 +191,9 @@ class Checker:
             if head.size < self.frontier.size:
                 continue
             if not head.is_good:
-                self._fault(f"the signature of the head over {head.size} records is not good")
+                self._fault(
+                    f"the signature of the head over {count_records(head.size)} is not good"
+                )
                 continue
             if head.key not in self.keys:
                 self.keys[head.key] = found = fingerprint(head.key)
@@ -193,8 +214,8 @@ class Checker:
             elif not self._is_broken:
                 self._is_broken = True  # no later one can agree
                 self._fault(
-                    f"records {self.signed + 1} to {head.size} are not those that were signed: "
-                    "some were changed, and their hashes with them"
+                    f"the signature does not match {record_range(self.signed + 1, head.size)}: "
+                    "the stored hashes were changed too"
                 )
             self._next_head()
 
@@ -202,7 +223,7 @@ class Checker:
 
     def _check(self, block: Block) -> None:
         if block.first != self.frontier.size:
-            self._fault(f"records {self.frontier.size + 1} to {block.first} are missing")
+            self._fault(f"the export lacks {record_range(self.frontier.size + 1, block.first)}")
             self._is_broken = True
         written = split_hashes(b64decode(block.hashes))
         self.faults += differences(block.records, written, block.first)
@@ -211,7 +232,12 @@ class Checker:
                 self._hidden += 1
                 continue
             self._last = f"record {record.id}"
-            self._anonymous += not record.who_salt
+            if not record.who_salt:
+                self._anonymous += 1
+                if self._anonymous <= ANONYMOUS_NAMED_MAX:
+                    self._first_anonymous.append(record.id)
+            elif not record.who_salt.startswith(ERASED):
+                self._named_people.add(record.person)
             self._amendments.take(record)
         self._grow(written)
 
@@ -252,8 +278,9 @@ def differences(
     """
     if None in records and len(records) != len(written):
         yield (
-            f"{len(records)} records are in the place of records {first + 1} to "
-            f"{first + len(written)}; verify as an administrator of all namespaces to see which"
+            f"found {count_records(len(records))} in place of "
+            f"{record_range(first + 1, first + len(written))}; "
+            "verify as an administrator of all namespaces to see which differ"
         )
         return
     leaves = [written[at] if one is None else leaf_of(one) for at, one in enumerate(records)]
@@ -278,7 +305,7 @@ def differences(
 
 def stray_faults(count: int) -> list[str]:
     """The fault for rows that have no position in the log, if there are any."""
-    return [f"{count} records without a position in the log were added"] if count else []
+    return [f"found {count_records(count)} without a position in the log"] if count else []
 
 
 def check(lines: Iterable[bytes], checker: Checker) -> Checker:

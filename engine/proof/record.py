@@ -21,6 +21,8 @@ ERASURE: Final = "erase_person"
 TIME_SET: Final = "set_time_back"
 SIGNING: Final = "sign_audit"
 RESOLUTION: Final = "resolve_audit_alarm"
+REDACTED_COPY: Final = "add_redacted_copy"
+"""Holds the contents of the blanked record `copy_of`, without the person who was erased."""
 RESTARTED: Final = "signing restarted"
 """The result of a resolution that gives up the earlier signatures."""
 BLOCK: Final = 256
@@ -68,6 +70,24 @@ def leaf_of(record: AuditRecord) -> bytes:
         *(record.person, who, what),
     )
     return leaf_hash(framed(*parts))
+
+
+def count_records(count: int) -> str:
+    """A number of records in words.
+
+    >>> count_records(1), count_records(2000)
+    ('1 record', '2,000 records')
+    """
+    return f"{count:,} record{'' if count == 1 else 's'}"
+
+
+def record_range(first: int, last: int) -> str:
+    """Records by their numbers, which start at 1.
+
+    >>> record_range(3, 3), record_range(3, 5)
+    ('record number 3', 'records 3 to 5')
+    """
+    return f"record number {first}" if first == last else f"records {first} to {last}"
 
 
 def split_hashes(data: bytes) -> list[bytes]:

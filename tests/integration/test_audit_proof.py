@@ -64,7 +64,7 @@ def test_an_untouched_audit_has_no_faults(history: History) -> None:
     again = check(rest, Checker(checker.remembered, [fingerprint(now.key)]))
     assert (again.faults, again.signed) == ([], SIZE + 300)
     other = Remembered(size=3 * BLOCK, parts=("00" * 32, "11" * 32))
-    assert "not those that were signed" in check(rest, Checker(other)).faults[0]
+    assert "signature does not match" in check(rest, Checker(other)).faults[0]
     assert "none of those given" in check(rest, Checker(checker.remembered, ["x"])).faults[0]
     # A whole export must still have what was checked before.
     whole = exported(history, tree, now)
@@ -109,7 +109,7 @@ def test_an_untouched_audit_has_no_faults(history: History) -> None:
         ),
         (
             "INSERT INTO audit SELECT * REPLACE (0 - 1 AS raft_index) FROM audit LIMIT 1",
-            ["1 records without a position in the log were added"],
+            ["found 1 record without a position in the log"],
         ),
         (
             "UPDATE audit SET recorded_at = recorded_at + INTERVAL 1 DAY, "
@@ -148,18 +148,17 @@ def test_hashes_that_were_changed_as_well_contradict_the_next_head(history: Hist
         db.execute("DELETE FROM audit_blocks")
     checker = check(exported(history, AuditTree(history), *heads), Checker())
     assert checker.faults == [
-        "records 201 to 400 are not those that were signed: some were changed, and their hashes "
-        "with them"
+        "the signature does not match records 201 to 400: the stored hashes were changed too"
     ]
-    assert checker.unverified[0].startswith(f"records 201 to {SIZE} match no signature")
+    assert checker.unverified[0].startswith(f"no signature matches records 201 to {SIZE}")
 
 
 def test_lines_of_a_file_that_were_changed_are_found(history: History) -> None:
     fill(history, SIZE)
     tree = AuditTree(history)
     lines = exported(history, tree, signed(tree, SIZE))
-    assert "are missing" in check([*lines[:2], *lines[3:]], Checker()).faults[0]
-    assert "are missing at the end" in check(lines[:-1], Checker()).faults[0]
+    assert "the export lacks records" in check([*lines[:2], *lines[3:]], Checker()).faults[0]
+    assert "records early, after" in check(lines[:-1], Checker()).faults[0]
     block = json.loads(lines[1])
     block["records"][3:5] = block["records"][4:2:-1]
     told = check([lines[0], json.dumps(block).encode(), *lines[2:]], Checker()).faults

@@ -7,9 +7,11 @@ import shutil
 from random import Random
 
 import pytest
+from msgspec.structs import astuple
 
-from engine.history.audit_leaves import WHAT
-from engine.state.messages.audit import ResolveAuditAlarm
+from engine.history.audit_leaves import WHAT, WHO
+from engine.history.erasure import plan
+from engine.state.messages.audit import ErasePerson, ResolveAuditAlarm
 from tests.kit.audited_nodes import AuditedNodes
 from tests.kit.tampering import KINDS, tampering
 
@@ -109,7 +111,7 @@ async def test_a_rewritten_log_is_signed_only_after_an_audited_restart(tmp_path)
         await nodes.look()
         with node.stopped() as db:
             db.execute(f"{EDIT}; DELETE FROM audit WHERE action = 'sign_audit'; {REHASH}")
-        assert "not those that were signed" in node.verify().faults[0]
+        assert "signature does not match" in node.verify().faults[0]
         nodes.record("ann")
         await nodes.look()
         nodes.apply(RESOLVE)
@@ -179,8 +181,8 @@ async def test_an_erasure_accounts_only_for_its_own_records(tmp_path, level):
         node.history.forget({pseudonym: "ann"})
         checker = node.verify()
         assert (checker.faults, checker.erased) == ([], 1)
-        assert any("erasure 5-0" in text for text in checker.unverified) == (level == 3)
-        assert node.keeper.status().verified is True
+        assert any("these: 4-0;" in text for text in checker.unverified) == (level == 3)
+        assert node.keeper.status().verified is (None if level == 3 else True)
         with node.history.cursor() as db:
             db.execute(
                 f"UPDATE audit SET what_salt = '=' || {WHAT}, target = ?, detail = '{{}}' "
@@ -190,6 +192,66 @@ async def test_an_erasure_accounts_only_for_its_own_records(tmp_path, level):
         checker = node.verify()
         assert [fault.split()[1] for fault in checker.faults] == ["3-0", "6-0"][level == 3 :]
         assert ("3-0" in str(checker.unverified)) == (level == 3)
+
+
+async def test_an_old_erasure_does_not_account_for_another_actor(tmp_path):
+    with AuditedNodes(tmp_path, 1, level=3) as nodes:
+        (node,) = nodes.nodes
+        nodes.record("ops")
+        nodes.record("ann")
+        pseudonym = nodes.erase("ann")
+        await nodes.look()
+        nodes.level = 4
+        assert node.keeper.status().verified is True
+        with node.stopped() as db:
+            db.execute(
+                f"UPDATE audit SET who_salt = '=' || {WHO}, actor = ?, ip_address = '' "
+                "WHERE actor = 'ops' AND raft_pos = 0",
+                [pseudonym],
+            )
+        await nodes.look()
+        assert node.verify().faults == ["record 3-0 was blanked, but no erasure covers it"]
+        (alarm,) = node.keeper.alarms()
+        assert "record 3-0" in alarm
+        assert "repair" in alarm
+
+
+async def test_an_old_erasure_verifies_once_its_records_are_accepted(tmp_path):
+    with AuditedNodes(tmp_path, 1, level=3) as nodes:
+        (node,) = nodes.nodes
+        nodes.record("ops", 1, target="other")
+        nodes.record("ops", 1, target="user//ann")
+        pseudonym = nodes.erase("ann")
+        await nodes.look()
+        nodes.level = 4
+        await nodes.look()
+        assert [*node.keeper.alarms()] == []
+        verified, reason = node.keeper.status()
+        assert (verified, reason[:27]) == (None, "1 record cannot be verified")
+        assert "of 1 record from an earlier release: 6-0" in str(node.verify().unverified)
+        accepted = tuple(map(astuple, node.keeper.unproven_blanks()))
+        nodes.apply(ResolveAuditAlarm(reason="reviewed", accepted=accepted))
+        await nodes.look()
+        node.history.forget({pseudonym: "ann"})
+        assert node.keeper.status().verified is True
+        with node.stopped() as db:
+            db.execute(
+                f"UPDATE audit SET what_salt = '=' || {WHAT}, target = ?, detail = '{{}}' "
+                "WHERE target = 'other'",
+                [pseudonym],
+            )
+        assert node.verify().faults == ["record 3-0 was blanked, but no erasure covers it"]
+        assert node.keeper.status().verified is False
+
+
+async def test_copies_that_were_made_before_another_erasure_are_refused(tmp_path):
+    with AuditedNodes(tmp_path, 1) as nodes:
+        (node,) = nodes.nodes
+        nodes.record("ops", 1, target="user//ann")
+        node.catch_up()
+        outdated = plan(node.history, "ann")
+        nodes.erase("bob")
+        assert nodes.apply(ErasePerson(name="ann", **outdated._asdict())).code == "CONFLICT"
 
 
 async def test_a_node_that_was_away_applies_an_erasure_from_a_peers_rows(tmp_path):

@@ -132,8 +132,9 @@ class AuditedNodes:
     def erase(self, name: str) -> str:
         """Erase a person, and return the pseudonym."""
         self.nodes[0].catch_up()
-        people, records = plan(self.nodes[0].history, name) if self.level >= 4 else ((), ())
-        result = self.apply(ErasePerson(name=name, people=people, records=records))
+        found = plan(self.nodes[0].history, name)._asdict() if self.level >= 4 else {}
+        previous = next(reversed([*self.nodes[0].view.erased()]), "")
+        result = self.apply(ErasePerson(name=name, previous=previous, **found))
         return str(result.value)  # type: ignore[union-attr]  # accepted
 
     async def look(self) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from functools import partial
 from typing import TYPE_CHECKING, Annotated, Final
 
 from fastapi import Depends, Query
@@ -36,18 +35,19 @@ from app.api.schemas.audit import (
     ResolveAuditAlarm,
 )
 from app.api.schemas.envelope import Envelope, documents, takes
+from app.audit.attempts import Noted
 from app.audit.forms import FORMS, Form, public
 from engine.core.clock import rfc3339
 from engine.core.errors import NotReady, Problem
 from engine.core.ids import part_of
-from engine.guard.caller import OF_KEYS, access_of
+from engine.guard.caller import OF_KEYS, access_of, address_of
 from engine.guard.sight import sight_of
 from engine.history.audit import Wanted, latest, pages
 from engine.history.audit_tree import Place
 from engine.model.job import Document
 from engine.model.kinds import KINDS
 from engine.proof.head import AuditHead, fingerprint
-from engine.proof.record import BLOCK
+from engine.proof.record import BLOCK, ERASURE, RESOLUTION
 
 if TYPE_CHECKING:
     from app.services import Services
@@ -60,6 +60,7 @@ router = ApiRouter(
 )
 PROOF: Final = "proof"
 REASON_MAX: Final = 2_000
+RESOLVE_FLAGS: Final = ("restart_signing", "accept_old_erasures")
 ERASURES_MAX: Final = 20
 """The most erasures that one request makes for one name."""
 PATIENCE_S: Final = 60.0
@@ -180,24 +181,35 @@ async def show_audit_status(
 async def resolve_audit_alarm(request: Request, key: Key) -> Response:
     """Close the alarms about an altered audit log, which verifies again only if it is repaired."""
     body = await read_object(request)
-    reason, restart = body.get("reason"), body.get("restart_signing", False)
+    reason = body.get("reason")
     if not isinstance(reason, str) or not reason.strip() or len(reason) > REASON_MAX:
         raise invalid("reason", f"must have 1 to {REASON_MAX:,} characters", "say what happened")
-    if not isinstance(restart, bool):
-        raise invalid("restart_signing", "is not a boolean", "true or false")
-    if unknown := next((one for one in body if one not in ("reason", "restart_signing")), None):
-        raise invalid(unknown, "is not a known field", "reason, restart_signing")
-    services = node_services(request)
+    for flag in RESOLVE_FLAGS:
+        if not isinstance(body.get(flag, False), bool):
+            raise invalid(flag, "is not a boolean", "true or false")
+    fields = ("reason", *RESOLVE_FLAGS)
+    if unknown := next((field for field in body if field not in fields), None):
+        raise invalid(unknown, "is not a known field", ", ".join(fields))
+    restart, accepts = (body.get(flag, False) for flag in RESOLVE_FLAGS)
+    services, actor = node_services(request), actor_of(request)
     await services.audit_keeper.look()
     is_repeated = services.view.answer_to(key) is not None
     if restart and not is_repeated and services.audit_keeper.can_continue_signing():
         why = "a node may still have the log that was signed"
         problem = Problem("restart_signing", why, "repair the other nodes from that one")
+        _note_conflict(services, actor, RESOLUTION)
         raise Refusal("CONFLICT", f"signing was not restarted: {why}", [problem])
+    blanks = await run_in_threadpool(services.audit_keeper.unproven_blanks) if accepts else []
+    accepted = tuple((blank.record, blank.part, blank.pseudonym) for blank in blanks)
     await services.gate.audit.resolve(
-        reason, restart_signing=restart, actor=actor_of(request), request_id=key
+        reason, accepted, restart_signing=restart, actor=actor, request_id=key
     )
-    return answer(await run_in_threadpool(_verdict, services, False))
+    return answer(await run_in_threadpool(_verdict, services, accepts))
+
+
+def _note_conflict(services: Services, actor: str, action: str, target: str = "") -> None:
+    """Record a refusal that does not reach the log as a rejected command."""
+    services.attempts.note(Noted(action, str(actor), address_of(actor), target, code="CONFLICT"))
 
 
 def _verdict(services: Services, is_thorough: bool) -> Document:
@@ -273,7 +285,7 @@ async def prove_consistency(
 @needs("admin:users")
 async def erase_person(request: Request, key: Key) -> Response:
     """Erase the name and addresses of a person who is no longer a user, and of their API keys."""
-    from engine.history.erasure import keys_of  # rarely used
+    from engine.history.erasure import count_mentions, keys_of  # rarely used
     from engine.model.erasure import REMAINS  # rarely used
 
     body = await read_object(request)
@@ -289,11 +301,17 @@ async def erase_person(request: Request, key: Key) -> Response:
     gone = [OF_KEYS + own for own in keys if services.view.resource(KINDS["key"].key(own)) is None]
     if hold := await run_in_threadpool(services.holds.hold_blocking_erasure, [name, *gone]):
         message = f"the legal hold {hold.name} keeps records that name {name}"
+        # With the account as its target, a later erasure covers this record too.
+        kind = "key" if name.startswith(OF_KEYS) else "user"
+        _note_conflict(services, actor, ERASURE, f"{kind}//{name.removeprefix(OF_KEYS)}")
         raise Refusal("CONFLICT", message, [Problem("person", message, "lift the hold first")])
+    matched = await run_in_threadpool(count_mentions, services.history, [name, *gone])
     person = await _erase(services, name, actor, key)
     for own in gone:  # a key that exists has a new owner
         await _erase(services, own, actor, part_of(key, own.removeprefix(OF_KEYS)))
-    return answer({"person": person, "remains": REMAINS})
+    return answer(
+        {"person": person, "matched_records": matched, "matched_keys": gone, "remains": REMAINS}
+    )
 
 
 async def _erase(services: Services, name: str, actor: str, request_id: str) -> str:
@@ -303,15 +321,18 @@ async def _erase(services: Services, name: str, actor: str, request_id: str) -> 
     """
     from engine.history.erasure import Plan, plan  # rarely used
 
-    erase = partial(services.gate.audit.erase, name, actor=actor)
-    first = await run_in_threadpool(plan, services.history, name)
-    person = await erase(*first, request_id=request_id)
-    for number in range(1, ERASURES_MAX):
+    person = ""
+    for number in range(ERASURES_MAX):
+        previous = next(reversed([*services.view.erased()]), "")
         await _written_down(services)
         rest = await run_in_threadpool(plan, services.history, name)
-        if rest == Plan():
+        if person and rest == Plan():
             return person
-        await erase(*rest, request_id=part_of(request_id, f"again {number}"))
+        part = part_of(request_id, f"again {number}") if number else request_id
+        pseudonym = await services.gate.audit.erase(
+            name, *rest, previous=previous, actor=actor, request_id=part
+        )
+        person = person or pseudonym
     raise Refusal("CONFLICT", "some audit records still have the name; erase it again")
 
 

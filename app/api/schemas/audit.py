@@ -95,6 +95,8 @@ class PersonErased(Shape):
     """The result of an erasure."""
 
     person: str = Field(description="The pseudonym that replaces the name.")
+    matched_records: int = Field(description="How many audit records had the name or a key's.")
+    matched_keys: list[str] = Field(description="The person's deleted API keys, erased too.")
     remains: list[str] = Field(description="Where the name may still be found.")
 
 
@@ -113,4 +115,8 @@ class ResolveAuditAlarm(Shape):
     restart_signing: bool = Field(
         default=False,
         description="Give up the earlier signatures. Only allowed if no node's log matches them.",
+    )
+    accept_old_erasures: bool = Field(
+        default=False,
+        description="Accept the records that erasures by an earlier release blanked as they are.",
     )

@@ -14,6 +14,7 @@ from app.cli.output import Form, Output, rows, show, write
 from app.cli.session import connected, refuse
 from app.client.errors import ApiError
 from engine.proof.check import Checker, Remembered, check
+from engine.proof.record import count_records
 
 app = typer.Typer(help="The audit: who did what, and its proof.", no_args_is_help=True)
 
@@ -210,7 +211,7 @@ def _report(checker: Checker) -> None:
     size = checker.frontier.size
     new = f", {size - checker.known.size:,} of them new" if checker.known else ""
     heads = f"{checker.heads} head{'s' if checker.heads != 1 else ''}"
-    write(f"{size:,} records{new}; {checker.signed:,} are signed, by {heads}")
+    write(f"{count_records(size)}{new}; {checker.signed:,} signed, by {heads}")
     if checker.erased:
         write(f"{checker.erased:,} had personal data that was erased since")
     for found in checker.keys.values():
@@ -233,10 +234,19 @@ def resolve(
             "--restart-signing", help="Give up the earlier signatures, if no node matches them."
         ),
     ] = False,
+    accept_old_erasures: Annotated[
+        bool,
+        typer.Option(
+            "--accept-old-erasures",
+            help="Accept the records that erasures by an earlier release blanked as they are now.",
+        ),
+    ] = False,
 ) -> None:
     """Close the alarms about an altered audit log. This is recorded in the log."""
     with connected(context) as client:
-        status = client.resolve_audit_alarm(reason, restart_signing=restart_signing)
+        status = client.resolve_audit_alarm(
+            reason, restart_signing=restart_signing, accept_old_erasures=accept_old_erasures
+        )
     write("resolved")
     write(status["reason"])
 
@@ -251,7 +261,7 @@ def head(context: typer.Context, output: Form = Output.YAML) -> None:
 
 def _lines(found: dict[str, Any]) -> Iterator[str]:
     signed = found["head"]
-    yield f"{found['size']:,} records"
+    yield count_records(found["size"])
     if signed:
         yield f"{signed['size']:,} signed at {signed['signed_at']} by {signed['fingerprint']}"
 
@@ -267,7 +277,15 @@ def erase(
         typer.confirm(f"Nobody can tell afterwards what {person} did. Erase?", abort=True)
     with connected(context, patience_s=600) as client:
         done = client.erase_person(person)
-    write(f"{person} was replaced with {done['person']}")
+    matched = done.get("matched_records")  # an earlier release does not report it
+    if matched == 0:
+        write(f"No audit record names {person}: check the spelling, or it was erased before.")
+        write(f"Any mention elsewhere, such as in a comment, is now {done['person']}")
+    else:
+        where = f" in {count_records(matched)} of the audit log" if matched else ""
+        write(f"{person} was replaced with {done['person']}{where}")
+    if keys := done.get("matched_keys"):
+        write(f"Also erased: {', '.join(keys)}")
     if remains := done.get("remains"):
         write("The name may remain in:")
         for place in remains:

@@ -70,7 +70,8 @@ def trouble(error: Exception) -> str:
         for one in error.details:
             field, reason, hint = (str(one.get(key) or "") for key in ("field", "reason", "hint"))
             if reason not in error.message or hint not in error.message:
-                said.append(f"{field}: {reason}" + (f" (do: {hint})" if hint else ""))
+                fault = f"{field}: {reason}" if field else reason
+                said.append(fault + (f" (do: {hint})" if hint else ""))
         if error.is_of_stranger:
             said.append(
                 "The person has to run `chronosctl login`, or to set CHRONOS_API_KEY; over HTTP, "

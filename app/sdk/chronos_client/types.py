@@ -4771,6 +4771,10 @@ class PersonErased(TypedDict):
 
     person: str
     """The pseudonym that replaces the name."""
+    matched_records: int
+    """How many audit records had the name or a key's."""
+    matched_keys: list[str]
+    """The person's deleted API keys, erased too."""
     remains: list[str]
     """Where the name may still be found."""
 
@@ -6336,6 +6340,8 @@ class ResolveAuditAlarm(TypedDict):
     """What happened and what was done; kept in the audit log."""
     restart_signing: NotRequired[bool]
     """Give up the earlier signatures. Only allowed if no node's log matches them."""
+    accept_old_erasures: NotRequired[bool]
+    """Accept the records that erasures by an earlier release blanked as they are."""
 
 
 class ResourceVersion(TypedDict):

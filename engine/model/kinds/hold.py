@@ -26,5 +26,5 @@ class HoldSpec(Spec):
     @model_validator(mode="after")
     def _holds_something(self) -> HoldSpec:
         if not (self.namespaces or self.jobs or self.people):
-            raise ValueError("holds nothing; name namespaces, jobs or people")
+            raise ValueError("the hold holds nothing; name namespaces, jobs or people")
         return self

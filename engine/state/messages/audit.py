@@ -11,6 +11,18 @@ from engine.state.messages import Command, Event
 
 CONTRADICTION: Final = "contradiction"
 """The finding that a node's hash tree does not extend the latest signed head."""
+PSEUDONYM: Final = "<erased>"
+"""Stands for the pseudonym in a `RedactedCopy`, which is made before the pseudonym is known."""
+
+
+class RedactedCopy(Value, frozen=True, kw_only=True):
+    """The contents of a blanked record without the person; `detail` and `changes` are JSON."""
+
+    namespace: str
+    target: str
+    detail: str
+    changes: str
+    salt: str
 
 
 class Attempt(Value, frozen=True, kw_only=True):
@@ -81,7 +93,10 @@ class ReportAuditCheck(Command, frozen=True, kw_only=True):
 
 
 class ResolveAuditAlarm(Command, frozen=True, kw_only=True):
-    """Close all audit alarms; `restart_signing` also gives up the signatures made so far."""
+    """Close all audit alarms; `restart_signing` also gives up the signatures made so far.
+
+    `accepted` has the fields of each `Blank` that is attributed to an earlier release's erasure.
+    """
 
     LEVEL = 4
     FEATURE = "resolving an audit alarm"
@@ -89,13 +104,15 @@ class ResolveAuditAlarm(Command, frozen=True, kw_only=True):
 
     reason: str
     restart_signing: bool = False
+    accepted: tuple[tuple[str, str, str], ...] = ()
 
 
 class ErasePerson(Command, frozen=True, kw_only=True):
     """Erase the name and addresses of a person who is no longer a user.
 
     From level 4 on, it changes only the audit records that it lists: it removes the actor from
-    the records of the pseudonyms in `people`, and the contents from the ids in `records`.
+    the records of the pseudonyms in `people`, and the contents from the ids in `records`. It
+    adds `copies` of those contents, which were made when `previous` was the latest pseudonym.
     """
 
     LEVEL = 3
@@ -105,6 +122,8 @@ class ErasePerson(Command, frozen=True, kw_only=True):
     name: str
     people: tuple[str, ...] = ()
     records: tuple[str, ...] = ()
+    copies: tuple[RedactedCopy, ...] = ()
+    previous: str = ""
 
     def needed(self) -> tuple[int, str]:
         """As in `Command`."""
@@ -138,6 +157,7 @@ class AuditAlarmResolved(Event, frozen=True, kw_only=True):
     checks: tuple[AuditCheck, ...]
     reason: str
     restart_signing: bool
+    accepted: tuple[tuple[str, str, str], ...] = ()
 
 
 class PersonErased(Event, frozen=True, kw_only=True):
@@ -150,3 +170,4 @@ class PersonErased(Event, frozen=True, kw_only=True):
     at: Instant
     people: tuple[str, ...] | None = None
     records: tuple[str, ...] = ()
+    copies: tuple[RedactedCopy, ...] = ()

@@ -129,10 +129,13 @@ def checked(state: State, event: AuditChecked) -> None:
 def resolve(state: State, command: ResolveAuditAlarm, context: Context) -> Decision:
     """Refused if there is nothing to resolve."""
     checks = tuple(check for check in state.audit_checks.values() if check.alarm)
-    if not checks and not command.restart_signing:
+    if not (checks or command.restart_signing or command.accepted):
         return Rejected(code="CONFLICT", message="there is no audit alarm to resolve")
     yield AuditAlarmResolved(
-        checks=checks, reason=command.reason, restart_signing=command.restart_signing
+        checks=checks,
+        reason=command.reason,
+        restart_signing=command.restart_signing,
+        accepted=command.accepted,
     )
     return Accepted(value=RESTARTED if command.restart_signing else "resolved")
 
@@ -159,11 +162,19 @@ def erase(state: State, command: ErasePerson, context: Context) -> Decision:
     for one in state.resources.values():
         if one.kind == HOLD and name in one.body.get("people", ()):
             return _conflict(f"the legal hold {one.name} keeps what {name} did", "lift it first")
+    if command.copies and next(reversed(state.erased), command.previous) != command.previous:
+        # The copies could bring back the name of that other person.
+        return _conflict("another erasure ran at the same time", "try again")
     # 0 is whoever asks for it, if they are new.
     person = state.people.get(name) or person_id(context.index, 1)
     people = command.people if context.level >= 4 else None
     yield PersonErased(
-        name=name, person=person, at=context.at, people=people, records=command.records
+        name=name,
+        person=person,
+        at=context.at,
+        people=people,
+        records=command.records,
+        copies=command.copies,
     )
     return Accepted(value=person)
 

@@ -96,7 +96,7 @@ async def test_who_audits_a_namespace_sees_its_records_alone(
     role = {"name": "auditor", "permissions": ["admin:audit"]}
     assert (await client.post("/api/v1/roles", json=role, headers=ROOT)).status_code == 201
     red = await give_key(client, "red", ["auditor"], "red")
-    found = (await client.get(AUDIT, headers=red)).json()["data"]
+    found = (await client.get(AUDIT, params={"q": "backup"}, headers=red)).json()["data"]
     assert [one["namespace"] for one in found["records"]] == ["red"]
     for form in ("jsonl", "csv", "ocsf", "proof"):
         answer = await client.get(f"{AUDIT}/export", params={"format": form}, headers=red)

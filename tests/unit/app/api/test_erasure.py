@@ -156,3 +156,58 @@ async def test_things_of_the_same_name_are_kept(node):
     assert await send("GET", f"jobs/{job['id']}") == job
     assert door.store.view.resources("namespace") == resources
     assert door.history.content_hash(index) == before
+
+
+async def test_holds_and_other_peoples_grants_remain_auditable(node):
+    door, client, send = node
+    documents = [
+        {"kind": "user", "name": NAME, "title": "Her Full Name"},
+        {"kind": "user", "name": "bob", "roles": ["viewer"]},
+        {"kind": "key", "name": "her-ci", "owner": NAME},
+        {"kind": "team", "name": "ops", "members": {NAME: "member", "bob": "admin"}},
+    ]
+    await send("POST", "apply", {"documents": documents})
+    await send("POST", "holds", {"name": "case", "people": [NAME]})
+    for path in ("teams/ops", "keys/her-ci", f"users/{NAME}", "users/bob"):
+        await send("DELETE", path)
+    await send("POST", "audit/erase", {"person": NAME}, status=409)
+    await door.attempts.flush()
+    (refusal,) = (await send("GET", "audit?action=erase_person"))["records"]
+    assert (refusal["user_id"], refusal["error"]) == ("root", "CONFLICT")
+    await send("DELETE", "holds/case")
+
+    async def changes(words):
+        records = (await send("GET", f"audit?q={words}"))["records"]
+        return [tuple(change.values()) for record in records for change in record["changes"]]
+
+    erased = await send("POST", "audit/erase", {"person": NAME})
+    assert (erased["matched_records"], erased["matched_keys"]) == (7, ["key:her-ci"])
+    person = erased["person"]
+    holds = [("hold case", "people", [person], None), ("hold case", "people", None, [person])]
+    assert await changes("case") == holds
+    assert ("team ops", "members.bob", None, "admin") in await changes("members.bob")
+
+    other = (await send("POST", "audit/erase", {"person": "bob"}))["person"]
+    assert await changes("case") == holds
+    assert ("team ops", f"members.{other}", None, "admin") in await changes("members")
+    proof = await client.get("/api/v1/audit/export?format=proof", headers=bearer(ADMIN))
+    assert [word for word in (NAME, "bob", "her-ci", "Full Name") if word in proof.text] == []
+    assert check(proof.content.splitlines(), Checker()).faults == []
+    assert (await send("POST", "audit/erase", {"person": "nobody"}))["matched_records"] == 0
+
+
+async def test_an_erasure_of_an_earlier_release_is_unknown_until_it_is_accepted(node):
+    door, _, send = node
+    await send("POST", "users", {"name": NAME})
+    await send("DELETE", f"users/{NAME}")
+    await send("POST", "audit/erase", {"person": NAME})
+    with door.history.cursor() as db:  # before the hashes are stored: as that release wrote it
+        db.execute(
+            "UPDATE audit SET detail = json_object('value', detail->>'value') "
+            "WHERE action = 'erase_person'"
+        )
+    await door.audit_keeper.look()
+    assert (await send("GET", "audit/status"))["verified"] is None
+    body = {"reason": "reviewed", "accept_old_erasures": True}
+    assert (await send("POST", "audit/resolve", body))["verified"] is True
+    await send("POST", "audit/resolve", body, status=409)

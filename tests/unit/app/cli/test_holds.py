@@ -20,3 +20,15 @@ def test_set_and_list_show_the_protected_runs(run, door):
     head, row = run("hold", "list").output.splitlines()
     assert head.split()[-3:] == ["STATE", "RUNS", "UNMATCHED"]
     assert row.split()[-3:-1] == ["active", "1"]
+
+
+def test_a_hold_without_entries_is_refused_without_an_empty_field_name(run):
+    refused = run("hold", "set", "case")
+    assert "holds nothing" in refused.output
+    assert not [line for line in refused.output.splitlines() if line.strip().startswith(":")]
+
+
+def test_an_erasure_reports_that_no_record_matched(run):
+    result = run("audit", "erase", "nosuchperson", "--yes")
+    assert result.exit_code == 0
+    assert result.output.startswith("No audit record names nosuchperson")
