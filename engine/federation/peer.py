@@ -148,6 +148,8 @@ class Peer:
         self._back_us: dict[str, int] = {}
         self._differs_us: int | None = None
         self._loads_us = 0
+        self._replaced: Ballot | None = None
+        """The ballot of a value that the other members have replaced by one without this region."""
         self._asks: dict[str, asyncio.Task[None]] = {}
         self.faults: dict[str, str] = {}
         """Why a region does not answer, or cannot be one of this federation."""
@@ -282,6 +284,8 @@ class Peer:
             if reply.value is not None:
                 await self.accept(reply.beat.ballot, reply.value)
             register = self.register
+            if reply.value is None and self._is_left_out_by(reply.beat):
+                self._replaced = register.accepted
             if reply.beat.ballot < register.accepted and register.value.member(name):
                 await self._others.accept(name, register.accepted, register.value)
         except ChronosError as error:
@@ -289,12 +293,20 @@ class Peer:
         except Exception as error:  # nothing awaits this task; the next beat starts another
             report_item_failure("region", name, error)
 
+    def _is_left_out_by(self, beat: Beat) -> bool:
+        """Whether a fellow member that sent no value has a newer one, which must lack this region.
+
+        That happens if regions join at the same time. This one then asks to be let in again.
+        """
+        is_member = self.register.value.member(beat.about.name) is not None
+        return is_member and beat.regions > 1 and beat.ballot > self.register.accepted
+
     def _beat(self) -> Beat:
-        now = self._clock_us()
+        now, register = self._clock_us(), self.register
         return Beat(
             about=self._about(),
-            ballot=self.register.accepted,
-            regions=len(self.register.value.members),
+            ballot=register.accepted,
+            regions=1 if self._replaced == register.accepted else len(register.value.members),
             hears={name: now - one.at_us for name, one in self._known.items()},
             knows=tuple(self._knows()),
         )
@@ -307,7 +319,8 @@ class Peer:
     async def _consider(self) -> None:
         """Propose what the regions should be, if that differs; those who are there take turns."""
         now, members = self._clock_us(), self.register.value.members
-        if self._wanted(members) == members and self.register.is_settled:
+        is_agreed = self.register.is_settled and not self._has_stray_member()
+        if is_agreed and self._wanted(members) == members:
             self._differs_us = None
             return
         if self._differs_us is None:
@@ -318,6 +331,21 @@ class Peer:
             self._differs_us = None
             with suppress(ChronosError):  # it is tried again at the next look
                 await self._propose()
+
+    def _has_stray_member(self) -> bool:
+        """Whether a member takes itself to be alone, under a ballot that this value cannot replace.
+
+        That happens if it proposed while the others were letting it in.
+        """
+        register = self.register
+        return any(
+            known.beat.regions < 2
+            and known.beat.ballot > register.accepted
+            and self.name in known.beat.knows
+            and register.value.member(name) is not None
+            and self._is_there(name)
+            for name, known in self._known.items()
+        )
 
     def _is_there(self, name: str) -> bool:
         return self.silence_us(name) < FRESH_US
@@ -384,7 +412,8 @@ class Peer:
         given = {name: one for name, one in promises.items() if one.is_given}
         if ballot.region not in given:
             return
-        newest = max(given.values(), key=lambda one: one.accepted)
+        # What a region accepted while it was alone never replaces the value of a federation.
+        newest = max(given.values(), key=lambda one: (len(one.value.members) > 1, one.accepted))
         members = newest.value.members or (_fresh(self._about()),)
         wanted = self._wanted(newest.value.members) or members
         is_leaving = len(wanted) == 1
