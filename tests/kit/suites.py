@@ -13,8 +13,11 @@ WAITING = ("tests/cluster/", "tests/contract/", "tests/integration/")
 """These tests spend much of their time waiting for fire times, elections and servers."""
 WAITING_DONE_AT = 0.7
 """After this share of the others, only unit tests remain, so that the workers finish together."""
-CHANGES_NETWORK = "test_torture.py"
-"""Adds network interfaces, which makes Chromium abort its requests. It runs after the browsers."""
+CHANGES_NETWORK = (
+    *("test_containers.py", "test_container_dispatch.py", "test_dispatchers.py"),
+    "test_torture.py",
+)
+"""These add network interfaces, which makes Chromium abort its requests, so they run later."""
 
 
 def pytest_addoption(parser):
@@ -53,7 +56,7 @@ def _interleave(items):
     positions = {}
     for waits, end in ((False, 1.0), (True, WAITING_DONE_AT)):
         paths = [path for path in modules if modules[path] == waits]
-        paths.sort(key=lambda path: path.name == CHANGES_NETWORK)
+        paths.sort(key=lambda path: path.name in CHANGES_NETWORK)
         positions |= {path: (end * index / len(paths), waits) for index, path in enumerate(paths)}
     items.sort(key=lambda item: positions[item.path])
 

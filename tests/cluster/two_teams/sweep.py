@@ -57,6 +57,7 @@ class Sweep:
 
     def send(self, request: Request) -> httpx.Response:
         is_expensive = any(part in f"/{request.path}" for part in EXPENSIVE)
+        is_expensive &= "/regions/" not in request.path  # those may be for another cluster
         response = self._user.send(*request, node=self._leader if is_expensive else None)
         self.check(request, response.content)
         if response.is_server_error:
