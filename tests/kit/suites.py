@@ -11,13 +11,16 @@ EXTENDED = EXTERNAL | {"slow"}
 """A test with one of these markers is in the extended suite. All others are in the quick suite."""
 WAITING = ("tests/cluster/", "tests/contract/", "tests/integration/")
 """These tests spend much of their time waiting for fire times, elections and servers."""
-WAITING_DONE_AT = 0.7
+WAITING_DONE_AT = 0.67
 """After this share of the others, only unit tests remain, so that the workers finish together."""
-CHANGES_NETWORK = (
-    *("test_containers.py", "test_container_dispatch.py", "test_dispatchers.py"),
-    "test_torture.py",
-)
-"""These add network interfaces, which makes Chromium abort its requests, so they run later."""
+CHANGES_NETWORK = {
+    "test_dispatchers.py": 1,
+    "test_torture.py": 2,
+    "test_containers.py": 3,
+    "test_container_dispatch.py": 4,
+}
+"""These add network interfaces, which makes Chromium abort its requests. They run after the
+browser tests, the longest first."""
 
 
 def pytest_addoption(parser):
@@ -56,7 +59,7 @@ def _interleave(items):
     positions = {}
     for waits, end in ((False, 1.0), (True, WAITING_DONE_AT)):
         paths = [path for path in modules if modules[path] == waits]
-        paths.sort(key=lambda path: path.name in CHANGES_NETWORK)
+        paths.sort(key=lambda path: CHANGES_NETWORK.get(path.name, 0))
         positions |= {path: (end * index / len(paths), waits) for index, path in enumerate(paths)}
     items.sort(key=lambda item: positions[item.path])
 
