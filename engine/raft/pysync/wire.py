@@ -279,6 +279,8 @@ class PeerTransport(TCPTransport):  # type: ignore[misc]  # untyped library
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         self.strangers: dict[str, float] = {}
+        self._answered_by: dict[Any, Any] = {}
+        """For each peer whose name is out of date, the member that was found at its address."""
         super().__init__(*args, **kwargs)
 
     def queued(self, node: Any) -> int:
@@ -297,7 +299,28 @@ class PeerTransport(TCPTransport):  # type: ignore[misc]  # untyped library
         connection = self._connections.get(node)
         if connection is not None and connection.unanswered():
             connection.disconnect()
+        if self._points_to_another_member(node):
+            return False
         return bool(super()._connectIfNecessarySingle(node))
+
+    def _points_to_another_member(self, node: Any) -> bool:
+        """Whether the peer's name still resolves to the member that answered in its place.
+
+        A member keeps one connection per caller. Dialing it under a second name would replace the
+        good connection on every retry, and the two could never elect a leader.
+        """
+        other = self._answered_by.get(node)
+        if other is None:
+            return False
+        last_attempt = self._lastConnectAttempt.get(node, 0.0)
+        attempt = pysyncobj.transport.monotonicTime()
+        if attempt - last_attempt < self._syncObj.conf.connectionRetryTime:
+            return True
+        if node.ip == other.ip:
+            self._lastConnectAttempt[node] = attempt
+            return True
+        del self._answered_by[node]
+        return False
 
     def _onIncomingMessageReceived(self, conn: Any, message: Any) -> None:  # noqa: N802  # the library's name
         if self._syncObj.encryptor and not conn.sendRandKey:
@@ -351,8 +374,12 @@ class PeerTransport(TCPTransport):  # type: ignore[misc]  # untyped library
             if connection is not None:
                 connection.disconnect()
             return
-        if message.pop("from", node.id) != node.id:  # older releases do not say it
+        sender = message.pop("from", node.id)  # older releases do not send it
+        if sender != node.id:
             log.warning("another node answers at the address of %s: link dropped", node)
+            if isinstance(sender, str) and (other := self._nodeAddrToNode.get(sender)):
+                self._answered_by[node] = other
+                self._answered_by.pop(other, None)
             if connection is not None:
                 connection.disconnect()
             return

@@ -61,8 +61,8 @@ def test_a_dial_that_nobody_answers_does_not_hold_the_link(
         stop([member, second])
 
 
-def test_who_answers_at_the_address_of_another_is_not_taken_for_it(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+def test_a_name_that_points_to_another_member_does_not_disturb_that_member(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     known = {"a.test": "127.0.0.2", "b.test": "127.0.0.2", "c.test": "127.0.0.3"}
     dials: Counter[str] = Counter()
@@ -80,9 +80,17 @@ def test_who_answers_at_the_address_of_another_is_not_taken_for_it(
     members = [Member(tmp_path / a, a, (b, c), secret=SECRET)]
     members.append(Member(tmp_path / c, c, (a, b), secret=SECRET))
     last = members[1].node  # dials both others, and finds a.test at either address
-    until(lambda: dials["b.test"] > 5, "who stands at the address of b.test is found out")
+    until(lambda: "another node answers" in caplog.text)
     leader(members)
     until(lambda: [peer.connected for peer in last.status().peers] == [True, False])
+
+    lookups, dropped = dials["b.test"], caplog.text.count("another node answers")
+    until(lambda: dials["b.test"] > lookups + 3)
+    assert caplog.text.count("another node answers") == dropped
+
+    known["b.test"] = "127.0.0.4"
+    members.append(Member(tmp_path / b, b, (a, c), secret=SECRET))
+    until(lambda: [peer.connected for peer in last.status().peers] == [True, True])
     stop(members)
 
 
