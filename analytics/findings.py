@@ -1,4 +1,8 @@
-"""From judged runs to findings: near flags become one episode, a lone slight one becomes none."""
+"""Turns flagged runs into anomalies.
+
+Flagged runs that are close together form one episode. An isolated run that is only slightly unusual
+is ignored.
+"""
 
 from __future__ import annotations
 
@@ -16,22 +20,24 @@ from engine.core.ids import JobId, finding_id
 from engine.model.finding import Finding, FindingState
 
 NEAR = 10
-"""Two flagged runs with fewer runs between them belong to one episode."""
+"""Flagged runs with fewer than this many runs between them belong to the same episode."""
 
 OVER = 20
-"""So many usual runs after the last flagged one end an episode."""
+"""Number of normal runs after the last flagged run that ends an anomaly episode."""
 
 LONE_SCORE_MIN = 1.5
-"""A single flagged run must be so far out; nearer the edge a second one must confirm it."""
+"""Minimum score for a single flagged run to be an anomaly. A lower score needs a second run."""
 
 FAR_SCORE: Final = 3.0
-"""So far out, a single run counts however often the job runs."""
+"""Score at which a single run is an anomaly, no matter how often the job runs."""
 BEYOND: Final = 1.25
-"""A duration must be so much farther out than the second farthest of the runs before it: what
-comes again and again is how the job is."""
+"""Factor by which a duration's score must exceed the second-highest score of the earlier runs.
+
+Outliers that keep recurring are normal for the job.
+"""
 BEFORE: Final = 400
 FREQUENT_MIN: Final = 5
-"""Runs too close together are worth a word when there are so many."""
+"""Minimum number of too-frequent runs needed to report an anomaly."""
 
 ANALYST = "analyst"
 DAY_US: Final = 86_400_000_000
@@ -40,42 +46,42 @@ DAY_US: Final = 86_400_000_000
 def findings(
     job_id: JobId, name: str, detector: type[Detector], runs: Runs, judged: Judgement
 ) -> Iterator[Finding]:
-    """The episodes of one job that are worth a word, oldest first.
+    """Yield the anomaly episodes of one job that are worth reporting, oldest first.
 
     Args:
-        job_id: whose runs they are.
-        name: the detector's name in its registry.
-        detector: it.
-        runs: oldest first.
-        judged: what the detector said of them.
+        job_id: the job that the runs belong to.
+        name: the detector's registered name.
+        detector: the detector class.
+        runs: the job's runs, oldest first.
+        judged: the detector's result for these runs.
     """
     if judged.lasting is not None:
         for lasting in judged.lasting:
             yield _of_lasting(job_id, name, detector, runs, judged, lasting)
         return
-    for places in episodes(judged.flagged):
-        if not _is_worth_a_word(detector, runs, judged, places):
+    for indexes in episodes(judged.flagged):
+        if not _is_worth_a_word(detector, runs, judged, indexes):
             continue
-        worst = int(places[np.argmax(judged.score[places])])
-        over = len(runs) - 1 - int(places[-1]) >= OVER
+        worst = int(indexes[np.argmax(judged.score[indexes])])
+        over = len(runs) - 1 - int(indexes[-1]) >= OVER
         yield Finding(
-            id=finding_id(job_id, name, str(runs.ids[places[0]])),
+            id=finding_id(job_id, name, str(runs.ids[indexes[0]])),
             job_id=job_id,
             detector=name,
             signal=detector.signal.value,
-            first_us=int(runs.at_us[places[0]]),
-            last_us=int(runs.at_us[places[-1]]),
-            runs=len(places),
+            first_us=int(runs.at_us[indexes[0]]),
+            last_us=int(runs.at_us[indexes[-1]]),
+            runs=len(indexes),
             score=_score(judged, worst),
             value=_number(judged.value[worst]),
             low=_number(judged.low[worst]),
             high=_number(judged.high[worst]),
             unit=judged.unit,
             execution_id=str(runs.ids[worst]),
-            evidence=evidence(judged, worst, len(places)),
+            evidence=evidence(judged, worst, len(indexes)),
             state=FindingState.RESOLVED if over else FindingState.OPEN,
             by=ANALYST if over else "",
-            note=f"{OVER} usual runs since" if over else "",
+            note=f"followed by {OVER} normal runs" if over else "",
         )
 
 
@@ -105,60 +111,63 @@ def _of_lasting(
         evidence=lasting.words,
         state=FindingState.RESOLVED if lasting.is_over else FindingState.OPEN,
         by=ANALYST if lasting.is_over else "",
-        note="as before again" if lasting.is_over else "",
+        note="back to normal" if lasting.is_over else "",
     )
 
 
 def episodes(flagged: NDArray[np.bool_]) -> list[NDArray[np.int64]]:
-    """Places of flagged runs, those near each other together.
+    """Group the indexes of flagged runs into episodes of runs that are close together.
 
     >>> [list(map(int, e)) for e in episodes(np.array([1, 0, 1] + [0] * 10 + [1], dtype=bool))]
     [[0, 2], [13]]
     """
-    places = np.flatnonzero(flagged)
-    if not len(places):
+    indexes = np.flatnonzero(flagged)
+    if not len(indexes):
         return []
-    return np.split(places, np.flatnonzero(np.diff(places) > NEAR) + 1)
+    return np.split(indexes, np.flatnonzero(np.diff(indexes) > NEAR) + 1)
 
 
 def _is_worth_a_word(
-    detector: type[Detector], runs: Runs, judged: Judgement, places: NDArray[np.int64]
+    detector: type[Detector], runs: Runs, judged: Judgement, indexes: NDArray[np.int64]
 ) -> bool:
-    """Whether the episode says more than that a value now and then is off."""
-    farthest = float(judged.score[places].max())
-    if len(places) == 1 and farthest < LONE_SCORE_MIN:
+    """Return whether an episode of flagged runs is more than an occasional outlier."""
+    farthest = float(judged.score[indexes].max())
+    if len(indexes) == 1 and farthest < LONE_SCORE_MIN:
         return False
     if detector.signal is Signal.CADENCE:
-        is_wide = bool((judged.value[places] > judged.high[places]).any())
-        return is_wide or len(places) >= FREQUENT_MIN
+        is_wide = bool((judged.value[indexes] > judged.high[indexes]).any())
+        return is_wide or len(indexes) >= FREQUENT_MIN
     if detector.signal is not Signal.DURATION:
         return True
-    if len(places) < _confirming(runs) and farthest < FAR_SCORE:
+    if len(indexes) < _confirming(runs) and farthest < FAR_SCORE:
         return False
-    before = np.sort(np.nan_to_num(judged.score[max(0, places[0] - BEFORE) : places[0]]))
+    before = np.sort(np.nan_to_num(judged.score[max(0, indexes[0] - BEFORE) : indexes[0]]))
     return len(before) < 2 or farthest >= BEYOND * before[-2]
 
 
 def _confirming(runs: Runs) -> int:
-    """How many runs must agree: one of a daily job, and one more for each tenfold of runs a day."""
+    """Return how many flagged runs are needed to confirm a duration anomaly.
+
+    A daily job needs one, and each tenfold increase in runs per day adds one more.
+    """
     gap_us = max(1.0, float(np.median(np.diff(runs.at_us)))) if len(runs) > 1 else DAY_US
     return 1 + round(math.log10(max(1.0, DAY_US / gap_us)))
 
 
-def evidence(judged: Judgement, place: int, runs: int) -> str:
-    """The worst run in words: what it was, what is usual, how many left the band."""
+def evidence(judged: Judgement, index: int, runs: int) -> str:
+    """Describe an anomaly: its worst value, the expected range and its number of runs."""
     value, low, high = (
-        in_words(float(side[place]), judged.unit)
+        in_words(float(side[index]), judged.unit)
         for side in (judged.value, judged.low, judged.high)
     )
-    more = f"; {runs} runs left the band" if runs > 1 else ""
-    return f"{value}, usual is {low} to {high}{more}"
+    suffix = f"; {runs} runs were outside the expected range" if runs > 1 else ""
+    return f"{value}, usual is {low} to {high}{suffix}"
 
 
-def _score(judged: Judgement, place: int) -> float:
-    return round(min(float(judged.score[place]), 1e6), 3)
+def _score(judged: Judgement, index: int) -> float:
+    return round(min(float(judged.score[index]), 1e6), 3)
 
 
 def _number(value: float) -> float:
-    """A number that JSON can carry."""
+    """Round a number for JSON, replacing NaN and infinity with 0."""
     return round(float(value), 6) if math.isfinite(value) else 0.0

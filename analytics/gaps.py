@@ -1,4 +1,4 @@
-"""A scheduler that stood still: one finding in place of one for each job that missed its runs."""
+"""Reports a scheduler outage as one anomaly instead of one per job that missed runs."""
 
 from __future__ import annotations
 
@@ -13,85 +13,94 @@ from engine.core.ids import Instant, JobId, finding_id
 from engine.model.finding import Finding, FindingState
 
 NAME: Final = "shared_gap"
-TITLE: Final = "Gap of the scheduler"
+TITLE: Final = "Scheduler gap"
 EXPLANATION: Final = "Several jobs missed their runs at the same time."
 NAMED_MAX: Final = 5
 
 
 def shared_gaps(
-    alone: Sequence[Finding], known: Sequence[Finding], names: Mapping[JobId, str]
+    job_findings: Sequence[Finding], known: Sequence[Finding], names: Mapping[JobId, str]
 ) -> Iterator[Finding]:
-    """What is told of these findings: those of jobs that paused together become one.
+    """Yield the anomalies to report, merging the gaps of jobs that paused at the same time.
 
     Args:
-        alone: of single jobs, on any signal; others than gaps are passed on as they are.
-        known: what was told before, as people left it.
-        names: of the jobs.
+        job_findings: the anomalies of individual jobs, for any signal. Those that are not gaps pass
+            through unchanged.
+        known: the anomalies reported earlier, including users' changes to them.
+        names: job names by ID.
     """
-    news = [one for one in alone if _is_gap(one)]
-    yield from (one for one in alone if not _is_gap(one))
-    if not news:
+    new_gaps = [finding for finding in job_findings if _is_gap(finding)]
+    yield from (finding for finding in job_findings if not _is_gap(finding))
+    if not new_gaps:
         return
-    seen = {one.id for one in news}
-    since_us = min(_begin(one) for one in news)
-    gaps = news + [
-        one for one in known if _is_gap(one) and one.id not in seen and one.last_us >= since_us
+    new_ids = {gap.id for gap in new_gaps}
+    since_us = min(_begin(gap) for gap in new_gaps)
+    gaps = new_gaps + [
+        finding
+        for finding in known
+        if _is_gap(finding) and finding.id not in new_ids and finding.last_us >= since_us
     ]
     for group in _groups(gaps):
-        jobs = {one.job_id for one in group}
-        told = [one for one in group if one.id in seen]
+        jobs = {gap.job_id for gap in group}
+        new_in_group = [gap for gap in group if gap.id in new_ids]
         if len(jobs) == 1:
-            yield from told
-        elif told:
+            yield from new_in_group
+        elif new_in_group:
             yield _finding(group, known, names)
             still_open = {
-                one.id for one in known if _is_gap(one) and one.state is not FindingState.RESOLVED
+                finding.id
+                for finding in known
+                if _is_gap(finding) and finding.state is not FindingState.RESOLVED
             }
-            for one in group:
-                if one.id in still_open:
-                    note = "told as a gap of the scheduler"
-                    yield replace(one, state=FindingState.RESOLVED, by=ANALYST, note=note)
+            for gap in group:
+                if gap.id in still_open:
+                    note = "merged into a scheduler gap"
+                    yield replace(gap, state=FindingState.RESOLVED, by=ANALYST, note=note)
 
 
-def _is_gap(one: Finding) -> bool:
-    return one.signal == Signal.CADENCE and one.detector != NAME and one.value > one.high
+def _is_gap(finding: Finding) -> bool:
+    return (
+        finding.signal == Signal.CADENCE
+        and finding.detector != NAME
+        and finding.value > finding.high
+    )
 
 
-def _begin(one: Finding) -> Instant:
-    """When the job ran last before the gap."""
-    return one.first_us - int(one.value * 1e6)
+def _begin(gap: Finding) -> Instant:
+    """Return the time of the job's last run before a gap."""
+    return gap.first_us - int(gap.value * 1e6)
 
 
 def _groups(gaps: Sequence[Finding]) -> Iterator[list[Finding]]:
-    """Gaps that share a stretch of time, the shortest first: it knows best when that was."""
-    left = sorted(gaps, key=lambda one: (one.value, one.id))
-    while left:
-        shortest = left[0]
+    """Group gaps that overlap in time, starting with the shortest, which is the most precise."""
+    remaining = sorted(gaps, key=lambda gap: (gap.value, gap.id))
+    while remaining:
+        shortest = remaining[0]
         group = [
-            one
-            for one in left
-            if _begin(one) < shortest.first_us and _begin(shortest) < one.first_us
+            gap
+            for gap in remaining
+            if _begin(gap) < shortest.first_us and _begin(shortest) < gap.first_us
         ]
         yield group
-        left = [one for one in left if one not in group]
+        remaining = [gap for gap in remaining if gap not in group]
 
 
 def _finding(
     group: Sequence[Finding], known: Sequence[Finding], names: Mapping[JobId, str]
 ) -> Finding:
-    """One finding of the group, filed as it was before where it is known already."""
+    """Merge a group of gaps into one anomaly, keeping its ID if it was reported before."""
     first = group[0]
-    begin_us, end_us = max(map(_begin, group)), min(one.first_us for one in group)
+    begin_us, end_us = max(map(_begin, group)), min(gap.first_us for gap in group)
     before = [
-        one
-        for one in known
-        if one.detector == NAME and one.first_us <= end_us and begin_us <= one.last_us
+        finding
+        for finding in known
+        if finding.detector == NAME and finding.first_us <= end_us and begin_us <= finding.last_us
     ]
-    jobs = sorted({names.get(one.job_id) or one.job_name or one.job_id for one in group})
+    jobs = sorted({names.get(gap.job_id) or gap.job_name or gap.job_id for gap in group})
     named = ", ".join(jobs[:NAMED_MAX])
     named += f" and {len(jobs) - NAMED_MAX} more" if len(jobs) > NAMED_MAX else ""
     lasted = in_words((end_us - begin_us) / 1e6, "s")
-    over = all(one.state is FindingState.RESOLVED for one in group)
+    over = all(gap.state is FindingState.RESOLVED for gap in group)
     return Finding(
         id=before[0].id if before else finding_id("", NAME, str(begin_us)),
         job_id=before[0].job_id if before else first.job_id,
@@ -100,7 +109,7 @@ def _finding(
         first_us=begin_us,
         last_us=end_us,
         runs=len(group),
-        score=max(one.score for one in group),
+        score=max(gap.score for gap in group),
         value=float(len(jobs)),
         low=0.0,
         high=1.0,
@@ -109,7 +118,7 @@ def _finding(
         evidence=f"{len(jobs)} jobs missed their runs for {lasted}: {named}",
         state=FindingState.RESOLVED if over else FindingState.OPEN,
         by=ANALYST if over else "",
-        note="all run again" if over else "",
+        note="all jobs are running again" if over else "",
         job_name=first.job_name,
         namespace=first.namespace,
     )

@@ -1,4 +1,4 @@
-"""What an HTML file that is handed on may run, as its Content-Security-Policy says it."""
+"""Content-Security-Policy helpers for exported HTML files."""
 
 from __future__ import annotations
 
@@ -7,5 +7,5 @@ import hashlib
 
 
 def digest(text: str) -> str:
-    """The source that allows this one script or style."""
+    """Return the Content-Security-Policy hash source that allows one inline script or style."""
     return f"'sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}'"

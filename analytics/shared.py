@@ -1,4 +1,4 @@
-"""Several jobs that fail together beyond chance: one finding that names what they share."""
+"""Detects jobs that fail together more often than chance, and names their common cause."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ from engine.model.finding import Finding, FindingState
 NAME: Final = "shared_failure"
 TITLE: Final = "Shared failure"
 EXPLANATION: Final = (
-    "Several jobs with one target or one dependency failed in the same quarters of an hour, far "
-    "more often than chance would have it."
+    "Several jobs that share a target or a dependency failed in the same 15-minute "
+    "intervals, far more often than chance would explain."
 )
 LOOKED_BACK_US: Final = 30 * 86_400_000_000
 BIN_US: Final = 900_000_000
 QUIET_BINS: Final = 2
-"""So many quarters of an hour without a failure in common end an episode."""
+"""Number of 15-minute intervals without a shared failure after which an episode ends."""
 
 CHANCE_MAX: Final = 1e-9
 RATE_MIN: Final = 0.005
-"""A job that has hardly ever failed is taken to fail once in two hundred runs."""
+"""Minimum assumed failure rate of a job: one in 200 runs."""
 
 _WORD: Final = re.compile(r"[a-z][a-z_]{4,}")
 _HOST: Final = re.compile(r"[a-z0-9][a-z0-9-]*(?:\.[a-z0-9-]+)*\.[a-z][a-z0-9-]+")
@@ -42,7 +42,7 @@ _SAYS_NOTHING: Final = frozenset(
 
 
 class Failure(NamedTuple):
-    """A scheduled run that failed; `host` is its job's target, empty where it has none."""
+    """A scheduled run that failed. `host` is its job's target host, or empty if it has none."""
 
     job_id: JobId
     execution_id: ExecutionId
@@ -74,63 +74,76 @@ def shared_failures(
     names: Mapping[JobId, str],
     now_us: Instant,
 ) -> Iterator[tuple[Finding, frozenset[JobId]]]:
-    """One finding for each episode, with the jobs that it is about.
+    """Yield one anomaly for each episode of shared failures, with the affected jobs.
 
     Args:
-        failures: of the last thirty days.
-        rates: the share of each job's runs that fail at all.
-        names: of the jobs; others are passed over.
-        now_us: an episode is over an hour after its last failure.
+        failures: the failed runs of the last 30 days.
+        rates: each job's overall failure rate.
+        names: job names by ID. Jobs that are not listed are ignored.
+        now_us: the current time. An episode is over one hour after its last failure.
     """
     groups: dict[str, list[Failure]] = defaultdict(list)
-    for failure in sorted(failures, key=lambda one: (one.at_us, one.job_id)):
+    for failure in sorted(failures, key=lambda item: (item.at_us, item.job_id)):
         if failure.job_id in names:
             for key in _keys(failure):
                 groups[key].append(failure)
-    found = [one for key, some in groups.items() for one in _episodes(key, some, rates)]
-    # What names the fewest jobs explains the most: a word in two errors before a host of all.
-    found.sort(key=lambda one: (one.group, one.log_chance, one.key))
-    told: list[_Episode] = []
-    for one in found:
-        if not any(_same(one, other) for other in told):
-            told.append(one)
-            yield _finding(one, names, now_us), one.jobs
+    episodes = [
+        episode for key, members in groups.items() for episode in _episodes(key, members, rates)
+    ]
+    # Prefer the most specific key: a word in two jobs' errors explains more than a host that all
+    # use.
+    episodes.sort(key=lambda item: (item.group, item.log_chance, item.key))
+    reported: list[_Episode] = []
+    for episode in episodes:
+        if not any(_same(episode, other) for other in reported):
+            reported.append(episode)
+            yield _finding(episode, names, now_us), episode.jobs
 
 
 def _keys(failure: Failure) -> set[str]:
-    words = set(_WORD.findall(failure.error.lower())) - _SAYS_NOTHING
-    return words | ({failure.host} if failure.host else set())
+    keywords = set(_WORD.findall(failure.error.lower())) - _SAYS_NOTHING
+    return keywords | ({failure.host} if failure.host else set())
 
 
 def _episodes(
     key: str, failures: Sequence[Failure], rates: Mapping[JobId, float]
 ) -> Iterator[_Episode]:
-    group = len({one.job_id for one in failures})
+    group = len({failure.job_id for failure in failures})
     bins: dict[int, list[Failure]] = defaultdict(list)
-    for one in failures:
-        bins[one.at_us // BIN_US].append(one)
-    together = [place for place, some in bins.items() if len({one.job_id for one in some}) > 1]
+    for failure in failures:
+        bins[failure.at_us // BIN_US].append(failure)
+    together = [
+        index for index, in_bin in bins.items() if len({failure.job_id for failure in in_bin}) > 1
+    ]
     start = 0
     for end in range(1, len(together) + 1):
         if end < len(together) and together[end] - together[end - 1] <= QUIET_BINS:
             continue
-        some = [bins[place] for place in together[start:end]]
+        episode_bins = [bins[index] for index in together[start:end]]
         start = end
-        chance = sum(_log_chance({one.job_id for one in each}, group, rates) for each in some)
+        chance = sum(
+            _log_chance({failure.job_id for failure in in_bin}, group, rates)
+            for in_bin in episode_bins
+        )
         if chance <= math.log(CHANCE_MAX):
-            flat = tuple(one for each in some for one in each)
-            yield _Episode(key, group, frozenset(one.job_id for one in flat), flat, chance)
+            flat = tuple(failure for in_bin in episode_bins for failure in in_bin)
+            yield _Episode(key, group, frozenset(failure.job_id for failure in flat), flat, chance)
 
 
 def _log_chance(jobs: set[JobId], group: int, rates: Mapping[JobId, float]) -> float:
-    """Of any so many jobs of the group failing in one bin, by themselves; the union bound."""
+    """Return the log probability that this many of a group's jobs fail in one interval.
+
+    Failures are assumed to be independent, and the result is a union bound.
+    """
     alone = sum(math.log(max(RATE_MIN, rates.get(job, 1.0))) for job in jobs)
     return min(0.0, alone + math.log(math.comb(group, len(jobs))))
 
 
-def _same(one: _Episode, other: _Episode) -> bool:
-    overlaps = one.first_us <= other.last_us + BIN_US and other.first_us <= one.last_us + BIN_US
-    return overlaps and bool(one.jobs & other.jobs)
+def _same(episode: _Episode, other: _Episode) -> bool:
+    overlaps = (
+        episode.first_us <= other.last_us + BIN_US and other.first_us <= episode.last_us + BIN_US
+    )
+    return overlaps and bool(episode.jobs & other.jobs)
 
 
 def _finding(episode: _Episode, names: Mapping[JobId, str], now_us: Instant) -> Finding:
@@ -157,14 +170,14 @@ def _finding(episode: _Episode, names: Mapping[JobId, str], now_us: Instant) -> 
         evidence=f"{_dependency(episode)}: {named} failed together, {runs} runs in {lasted}",
         state=FindingState.RESOLVED if over else FindingState.OPEN,
         by="analyst" if over else "",
-        note="no failure in common for an hour" if over else "",
+        note="no shared failures for an hour" if over else "",
     )
 
 
 def _dependency(episode: _Episode) -> str:
-    """What they share, by the host that an error names where one does."""
-    for one in episode.failures:
-        for host in _HOST.findall(one.error.lower()):
+    """Return the dependency that failing jobs share, as a host name if an error has one."""
+    for failure in episode.failures:
+        for host in _HOST.findall(failure.error.lower()):
             if episode.key in host:
                 return str(host)
     return episode.key

@@ -1,4 +1,4 @@
-"""Everything that is unusual about one job right now: its detectors, chosen and asked."""
+"""Finds a job's current anomalies by selecting and running its detectors."""
 
 from __future__ import annotations
 
@@ -20,23 +20,23 @@ from engine.history.imported import ImportedName
 from engine.model.finding import Finding, FindingState
 
 RUNS_MAX = 500
-"""So many of the latest runs a chart shows where nobody asks for more."""
+"""Default number of recent runs shown in an anomaly chart."""
 
 RECENT_US = 7 * 86_400_000_000
-"""Episodes that ended longer ago are not reported: whoever looks back asks for the chart."""
+"""Anomalies that ended longer ago than this are not reported. They remain visible in charts."""
 
 _LOG: Final = logging.getLogger(__name__)
 CHANGE: Final = "lasting_change"
 LEVEL_RUNS: Final = 16
 ACCEPTED_US: Final = 14 * 86_400_000_000
-"""A new level that somebody accepted is known by its last two weeks."""
+"""After a user accepts a new duration level, this much of its history is the new baseline."""
 LIKE_THE_LEVEL: Final = 1.5
 LONG: Final = 8
-"""Durations of up to so many times the new level, or so many of them, are that change."""
+"""Outliers up to `LIKE_THE_LEVEL` times a new level, or this many, are part of it."""
 
 
 def runs_needed() -> int:
-    """How many of the latest runs the detectors look at that go by single runs."""
+    """Return how many recent runs are needed by the detectors that score individual runs."""
     return max([RUNS, *(runs_of(name) for name in detectors.names() if name not in LASTING)])
 
 
@@ -49,20 +49,23 @@ def watch(
     *,
     is_hourly: bool = True,
 ) -> list[Finding]:
-    """The findings of the last seven days, of every detector that suits the job.
+    """Return a job's anomalies of the last seven days, from all detectors that suit it.
 
     Args:
-        job_id: whose runs they are.
-        runs: the latest, `runs_needed` of them where there are so many.
-        now_us: the present.
-        hours: one value for each hour in which it ran, far further back; else the runs are taken.
-        known: what was told of the job before, as people left it.
-        is_hourly: whether what lasts is looked for, too: once an hour is enough.
+        job_id: the job that the runs belong to.
+        runs: the most recent runs, `runs_needed` of them if there are that many.
+        now_us: the current time.
+        hours: one value for each hour in which the job ran, reaching much further back. Defaults to
+            `runs`.
+        known: the job's previously reported anomalies, including users' changes to them.
+        is_hourly: whether to also look for persistent anomalies, which is only needed once an hour.
     """
     hours = _since_accepted(runs if hours is None else hours, known)
-    still_open = [one for one in known if _is_open(one)]
+    still_open = [finding for finding in known if _is_open(finding)]
     names = dict.fromkeys(detectors_for(runs, seed_of(job_id)))
-    names |= dict.fromkeys(one.detector for one in still_open if one.detector in detectors.names())
+    names |= dict.fromkeys(
+        finding.detector for finding in still_open if finding.detector in detectors.names()
+    )
     if not is_hourly:
         names = {name: None for name in names if name not in LASTING}
     reports: list[Finding] = []
@@ -74,113 +77,124 @@ def watch(
             if not detectors.is_added(name):
                 raise
             _LOG.exception("the detector %s cannot judge the runs of %s", name, job_id)
-    reports = [one for one in reports if one.last_us >= now_us - RECENT_US]
-    changes = [one for one in [*reports, *still_open] if one.detector == CHANGE]
-    told = [
-        one
-        for one in reports
-        if not any(_is_part(one, change) for change in changes)
-        and (one.detector not in LASTING or _is_open(one) or _is_known(one, still_open))
+    reports = [finding for finding in reports if finding.last_us >= now_us - RECENT_US]
+    changes = [finding for finding in [*reports, *still_open] if finding.detector == CHANGE]
+    reported = [
+        finding
+        for finding in reports
+        if not any(_is_part(finding, change) for change in changes)
+        and (finding.detector not in LASTING or _is_open(finding) or _is_known(finding, still_open))
     ]
-    asked = [one for one in still_open if one.detector in names]
-    return told + list(_ended(asked, told, runs, hours))
+    rechecked = [finding for finding in still_open if finding.detector in names]
+    return reported + list(_ended(rechecked, reported, runs, hours))
 
 
 def _found(job_id: JobId, name: str, runs: Runs) -> list[Finding]:
-    """What one detector finds."""
+    """Return the anomalies that one detector finds in a job's runs."""
     detector = detectors.get(name)
     if len(runs) < detector.least:
         return []
     return [*findings(job_id, name, detector, runs, judge(name, runs))]
 
 
-def _is_open(one: Finding) -> bool:
-    return one.state is not FindingState.RESOLVED
+def _is_open(finding: Finding) -> bool:
+    return finding.state is not FindingState.RESOLVED
 
 
-def _is_known(one: Finding, others: Sequence[Finding]) -> bool:
-    """Whether one of the others is of the same episode."""
+def _is_known(finding: Finding, others: Sequence[Finding]) -> bool:
+    """Return whether any of `others` overlaps an anomaly and has the same detector."""
     return any(
-        other.detector == one.detector
-        and other.first_us <= one.last_us
-        and one.first_us <= other.last_us
+        other.detector == finding.detector
+        and other.first_us <= finding.last_us
+        and finding.first_us <= other.last_us
         for other in others
     )
 
 
 def _since_accepted(hours: Runs, known: Sequence[Finding]) -> Runs:
-    """The hours since the last new level that somebody accepted: it is the usual one from then."""
+    """Return the history since a user last accepted a new level, which is now the baseline."""
     accepted = [
-        one
-        for one in known
-        if one.detector == CHANGE and one.state is FindingState.RESOLVED and one.by != ANALYST
+        finding
+        for finding in known
+        if finding.detector == CHANGE
+        and finding.state is FindingState.RESOLVED
+        and finding.by != ANALYST
     ]
     if not accepted:
         return hours
-    last = max(accepted, key=lambda one: one.last_us)
+    last = max(accepted, key=lambda finding: finding.last_us)
     return hours.only(hours.at_us >= max(last.first_us, last.last_us - ACCEPTED_US))
 
 
-def _is_part(one: Finding, change: Finding) -> bool:
-    """Whether a finding on durations only says that the new level is there."""
+def _is_part(finding: Finding, change: Finding) -> bool:
+    """Return whether a duration anomaly only reflects a level change that is already known."""
     return (
-        one.detector != CHANGE
-        and one.signal == Signal.DURATION
-        and one.first_us <= change.last_us
-        and change.first_us <= one.last_us
-        and (one.value <= LIKE_THE_LEVEL * change.value or one.runs >= LONG)
+        finding.detector != CHANGE
+        and finding.signal == Signal.DURATION
+        and finding.first_us <= change.last_us
+        and change.first_us <= finding.last_us
+        and (finding.value <= LIKE_THE_LEVEL * change.value or finding.runs >= LONG)
     )
 
 
 def _ended(
-    still_open: Sequence[Finding], told: Sequence[Finding], runs: Runs, hours: Runs
+    still_open: Sequence[Finding], reported: Sequence[Finding], runs: Runs, hours: Runs
 ) -> Iterator[Finding]:
-    """What was open and is no longer seen, though the job has run often enough since."""
-    for one in still_open:
-        if _is_known(one, told):
+    """Resolve the open anomalies that are no longer detected, once enough runs followed."""
+    for finding in still_open:
+        if _is_known(finding, reported):
             continue
-        if one.detector == CHANGE:
-            # What was usual before it may lie further back than anybody looks.
+        if finding.detector == CHANGE:
+            # The earlier baseline may be older than the history that the detector examines.
             latest = hours.duration_ms[hours.succeeded][-LEVEL_RUNS:]
-            is_over = len(latest) > 0 and one.low <= float(np.median(latest)) <= one.high
+            is_over = len(latest) > 0 and finding.low <= float(np.median(latest)) <= finding.high
         else:
-            is_over = int((runs.at_us > one.last_us).sum()) >= OVER
+            is_over = int((runs.at_us > finding.last_us).sum()) >= OVER
         if is_over:
-            note = "as before again" if one.detector == CHANGE else f"{OVER} usual runs since"
-            yield replace(one, state=FindingState.RESOLVED, by=ANALYST, note=note)
+            note = (
+                "back to normal"
+                if finding.detector == CHANGE
+                else (f"followed by {OVER} normal runs")
+            )
+            yield replace(finding, state=FindingState.RESOLVED, by=ANALYST, note=note)
 
 
 def look_back(
     job: ImportedName, runs: Runs, hours: Runs | None = None, known: Sequence[Finding] = ()
 ) -> list[Finding]:
-    """The findings of a history that came as a whole: nobody has seen any of it, so all are open.
+    """Return the anomalies in an imported history, all open because no user has seen them.
 
     Args:
-        job: as its imported executions name it.
-        runs: the latest of them, however long ago; a new import may add to them.
-        hours: as `watch` takes them.
-        known: likewise; only what people resolved counts.
+        job: the job as its imported runs name it.
+        runs: the latest imported runs, however old. A later import may add more.
+        hours: hourly values, as in `watch`.
+        known: previously reported anomalies, as in `watch`. Only resolved ones are considered.
     """
     if not len(runs):
         return []
-    resolved = [one for one in known if one.state is FindingState.RESOLVED]
+    resolved = [finding for finding in known if finding.state is FindingState.RESOLVED]
     return [
         replace(
-            one, job_name=job.name, namespace=job.namespace, state=FindingState.OPEN, by="", note=""
+            finding,
+            job_name=job.name,
+            namespace=job.namespace,
+            state=FindingState.OPEN,
+            by="",
+            note="",
         )
-        for one in watch(job.id, runs, 0, hours, resolved)
+        for finding in watch(job.id, runs, 0, hours, resolved)
     ]
 
 
 def words_of(detector: str) -> tuple[str, str]:
-    """The title and the explanation of what a finding was found by."""
+    """Return the title and explanation of the detector that found an anomaly."""
     for several in (shared, gaps):
         if detector == several.NAME:
             return several.TITLE, several.EXPLANATION
-    found = detectors.get(detector)
-    return found.title, found.explanation
+    detector_class = detectors.get(detector)
+    return detector_class.title, detector_class.explanation
 
 
 def seed_of(job_id: JobId) -> int:
-    """The seed of whatever is drawn for a job, the same on every node."""
+    """Return a job's random seed, which is the same on every node."""
     return crc32(job_id.encode())

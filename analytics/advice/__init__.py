@@ -1,1 +1,1 @@
-"""What the past of jobs advises: better hours, retries, and a day without herds. Pure."""
+"""Pure functions that recommend schedules, retries and load balancing from run history."""

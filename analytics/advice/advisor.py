@@ -1,4 +1,4 @@
-"""All that the past of one job advises."""
+"""Combines the schedule and retry recommendations for one job."""
 
 from __future__ import annotations
 
@@ -21,19 +21,19 @@ _NO_LOAD: Final = (0.0,) * 24
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Advice:
-    """What is advised about a job.
+    """Schedule and retry recommendations for one job.
 
     Attributes:
-        runs: that were looked at.
-        enough: whether there are `LEAST`; otherwise nothing is advised.
-        slots: hours with enough runs, the best first.
-        schedule: suggested only where the back-test held.
-        backtest: of the schedule; None where nothing was to be tested.
-        retry: attempts and waits.
-        insights: sentences.
-        confidence: 0 to 1: of 100 resamples of whole days, the share that comes to the same:
-            with a suggested schedule, that it beats today's on runs it was not learned from;
-            without one, that the same hour comes first. 0 where no hour stands out.
+        runs: the number of runs analyzed.
+        enough: whether there are at least `LEAST` runs. Nothing is recommended otherwise.
+        slots: the hours of the day that have enough runs, best first.
+        schedule: the schedule recommendation. A change is only suggested if it passed the backtest.
+        backtest: the result of the schedule backtest, or None if there was nothing to test.
+        retry: the recommended number of attempts and retry intervals.
+        insights: observations about the job, as sentences.
+        confidence: the fraction of 100 resamples of whole days that reach the same conclusion. If a
+            schedule is suggested, the conclusion is that it beats the current one on held-out runs.
+            Otherwise it is that the same hour ranks first. 0 if no hour stands out.
     """
 
     runs: int
@@ -54,35 +54,35 @@ def advise(
     load: Sequence[float] = _NO_LOAD,
     seed: int = 0,
 ) -> Advice:
-    """What the runs of one job, oldest first, advise about its schedule and its retries.
+    """Recommend a schedule and a retry policy for a job, based on its past runs.
 
     Args:
-        runs: all of the same job.
-        timing: today's.
-        policy: today's.
-        load: starts a minute of the whole cluster, for each hour of the day in the job's zone.
-        seed: of the resamples.
+        runs: the job's runs, oldest first.
+        timing: the job's current schedule.
+        policy: the job's current retry policy.
+        load: cluster-wide starts per minute for each hour of the day, in the job's time zone.
+        seed: the random seed for resampling.
     """
     if len(runs) < LEAST:
-        why = f"not enough data: {len(runs)} runs, and {LEAST} are needed"
+        reason = f"not enough data: {len(runs)} runs, and {LEAST} are needed"
         return Advice(
             runs=len(runs),
             enough=False,
             slots=tuple(score_slots(runs, load)),
-            schedule=ScheduleAdvice(why=why),
+            schedule=ScheduleAdvice(why=reason),
             backtest=None,
-            retry=RetryAdvice(policy=None, cures=(), why=why),
-            insights=(why[0].upper() + why[1:] + ".",),
+            retry=RetryAdvice(policy=None, cures=(), why=reason),
+            insights=(reason[0].upper() + reason[1:] + ".",),
             confidence=0.0,
         )
     slots = score_slots(runs, load)
-    found, test = tested_schedule(runs, load, timing, seed)
+    schedule_advice, test = tested_schedule(runs, load, timing, seed)
     if test is not None and not test.holds:
-        why = "what the earlier runs suggested did not hold on the later ones"
-        found = replace(found, schedule=None, moved={}, dropped=(), why=why)
+        reason = "the schedule suggested by the earlier runs did not hold up on the later runs"
+        schedule_advice = replace(schedule_advice, schedule=None, moved={}, dropped=(), why=reason)
     retry = suggest_retry(runs, policy)
     insights = hour_insights(runs, slots)
-    if found.schedule and test:
+    if schedule_advice.schedule and test:
         confidence = test.agreement
     elif insights != [NOTHING]:
         confidence = agreement_on_best(runs, slots[0].hour, seed)
@@ -95,7 +95,7 @@ def advise(
         runs=len(runs),
         enough=True,
         slots=tuple(slots),
-        schedule=found,
+        schedule=schedule_advice,
         backtest=test,
         retry=retry,
         insights=tuple(insights),

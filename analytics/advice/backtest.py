@@ -1,4 +1,4 @@
-"""Would the advice have held? Learned on the first part of the past, judged on the rest."""
+"""Backtests schedule advice by deriving it from earlier runs and testing on later ones."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ from engine.timing.parse import Timing
 from engine.timing.shift import hours_of
 
 LEARNED: Final = 0.7
-"""The share of the past that is learned from."""
+"""Fraction of the run history that is used for training."""
 LEAST: Final = 60
-"""Runs below which nothing is advised."""
+"""Minimum number of runs needed to make any recommendation."""
 _CHANCE_MAX: Final = 0.01
 _RESAMPLES: Final = 100
 _DAY_US: Final = 86_400_000_000
@@ -26,14 +26,16 @@ _DAY_US: Final = 86_400_000_000
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BackTest:
-    """How advice on the schedule did on runs that it had not seen.
+    """How a schedule recommendation performed on held-out runs.
 
     Attributes:
-        learned, judged: runs of either part.
-        holds: the hours that it leaves were worse than the others in the second part, too.
-        time_saved: share of the mean turnaround that the suggested hours save; may be negative.
-        failures_saved: share of runs that no longer fail, as a difference; may be negative.
-        agreement: share of resamples of whole days in which the suggestion beat today's hours.
+        learned, judged: the number of runs in the training set and in the test set.
+        holds: whether the hours that the recommendation avoids were also worse in the test set.
+        time_saved: the fraction of the mean turnaround time that the suggested hours save. May be
+            negative.
+        failures_saved: the absolute reduction in the failure rate. May be negative.
+        agreement: the fraction of resamples of whole days in which the suggested hours beat the
+            current ones.
     """
 
     learned: int
@@ -45,7 +47,7 @@ class BackTest:
 
 
 def split(runs: Runs) -> tuple[Runs, Runs]:
-    """The first part of the past and the rest, cut between two runs."""
+    """Split runs chronologically into a training set and a test set."""
     first = np.arange(len(runs)) < int(len(runs) * LEARNED)
     return runs.only(first), runs.only(~first)
 
@@ -53,7 +55,10 @@ def split(runs: Runs) -> tuple[Runs, Runs]:
 def tested_schedule(
     runs: Runs, load: Sequence[float], timing: Timing, seed: int
 ) -> tuple[ScheduleAdvice, BackTest | None]:
-    """The advice of the first part, and how it did on the rest; no test where none was given."""
+    """Suggest a schedule from the earlier runs and backtest it on the later ones.
+
+    The backtest result is None if no schedule change is suggested.
+    """
     learned, judged = split(runs)
     advice = suggest_schedule(learned, score_slots(learned, load), timing)
     if advice.schedule is None:
@@ -65,9 +70,9 @@ def _judge(
     advice: ScheduleAdvice, timing: Timing, learned: Runs, judged: Runs, seed: int
 ) -> BackTest:
     hours = hours_of_day(judged)
-    left = [*advice.moved, *advice.dropped]
+    avoided_hours = [*advice.moved, *advice.dropped]
     pairs = [(hour, hours == to) for hour, to in advice.moved.items()]
-    pairs += [(hour, ~np.isin(hours, left)) for hour in advice.dropped]
+    pairs += [(hour, ~np.isin(hours, avoided_hours)) for hour in advice.dropped]
     holds = all(
         compare(judged, hours == hour, others, _CHANCE_MAX).is_worse for hour, others in pairs
     )
@@ -102,11 +107,11 @@ def _gain(
     after: NDArray[np.bool_],
     weight: NDArray[np.float64] | None = None,
 ) -> tuple[float, float]:
-    """Time saved, as a share of the mean turnaround, and failures saved, as a difference."""
+    """Return the relative drop in mean turnaround and the absolute drop in failure rate."""
     weight = np.ones(len(runs)) if weight is None else weight
     took = turnaround_ms(runs)
-    known = np.isfinite(took)
-    times = [_mean(took, weight, mask & known) for mask in (today, after)]
+    has_turnaround = np.isfinite(took)
+    times = [_mean(took, weight, mask & has_turnaround) for mask in (today, after)]
     failures = [_mean(runs.failed.astype(float), weight, mask) for mask in (today, after)]
     saved = 1 - times[1] / times[0] if times[0] > 0 and np.isfinite(times[1]) else 0.0
     fewer = failures[0] - failures[1]
@@ -121,15 +126,15 @@ def _mean(
 
 
 def agreement_on_best(runs: Runs, best: int, seed: int) -> float:
-    """Share of resamples of whole days in which the same hour comes first."""
+    """Return the fraction of resamples of whole days in which the hour `best` ranks first."""
     random = np.random.default_rng(seed)
     days = runs.at_us // _DAY_US
-    names, places = np.unique(days, return_inverse=True)
-    order = [np.flatnonzero(places == place) for place in range(len(names))]
+    names, day_indexes = np.unique(days, return_inverse=True)
+    order = [np.flatnonzero(day_indexes == day) for day in range(len(names))]
     same = 0
     for _ in range(_RESAMPLES):
         drawn = random.integers(0, len(names), len(names))
-        rows = np.concatenate([order[place] for place in drawn])
+        rows = np.concatenate([order[day] for day in drawn])
         slots = score_slots(runs.only(rows))
         same += bool(slots) and slots[0].hour == best
     return same / _RESAMPLES

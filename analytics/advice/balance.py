@@ -1,7 +1,8 @@
-"""A day without herds: jobs whose owners gave a window start a little later, and none leaves it.
+"""Spreads out job starts by delaying jobs within their allowed start windows.
 
-A herd is many jobs that start in the same minute. Jobs that fire at least once a minute are in
-every minute alike; no move changes that, so they are counted apart, as the steady part.
+A herd is a group of jobs that start in the same minute. Jobs that fire at least once a minute add
+the same load to every minute and moving them does not help, so they are counted separately as
+steady load.
 """
 
 from __future__ import annotations
@@ -18,18 +19,21 @@ from engine.timing.parse import Timing, schedule_of
 from engine.timing.shift import MINUTE_US, keeps_window, shifted
 
 HERD_LEAST: Final = 3
-"""Starts in one minute that make a herd; smaller crowds are left alone."""
+"""Minimum number of starts in one minute that counts as a herd worth spreading out."""
 MINUTES: Final = 7 * 1440
-"""A week is looked at."""
+"""Length of the period that the balancer analyzes: one week."""
 _STEP_MAX: Final = 120
-"""Places that are tried for one job; of a longer window, evenly spread ones."""
+"""Maximum number of delays tried per job. Longer windows are sampled at even intervals."""
 
 Counts = NDArray[np.int64]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Planned:
-    """A job as the balancer sees it; `usual_us` is what a run usually takes, 0 where unknown."""
+    """A job as input to the start time balancer.
+
+    `usual_us` is the typical run duration, or 0 if it is unknown.
+    """
 
     id: JobId
     name: str
@@ -41,7 +45,10 @@ class Planned:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Move:
-    """A job that starts `minutes` later; its window shrinks by them, so its end stays."""
+    """A proposal to start a job `minutes` later.
+
+    The job's start window shrinks by the same amount, so it still ends at the same time.
+    """
 
     job: Planned
     minutes: int
@@ -49,22 +56,22 @@ class Move:
 
     @property
     def window_us(self) -> int:
-        """What is left of the window."""
+        """Length of the start window that remains after the delay."""
         return self.job.window_us - self.minutes * MINUTE_US
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Balance:
-    """A week, minute by minute, before and after the moves.
+    """Per-minute load over one week, before and after the proposed moves.
 
     Attributes:
-        start_us: its first minute.
-        before, after: starts in each minute, without the steady part.
-        load_before, load_after: jobs under way in each minute, likewise.
-        steady: starts a minute of the jobs that fire at least once a minute.
-        moves: which lower the herds; by the job's name.
-        windows: jobs that have one.
-        jobs: that were looked at.
+        start_us: the first minute of the week.
+        before, after: starts in each minute, excluding the steady load.
+        load_before, load_after: running jobs in each minute, excluding the steady load.
+        steady: starts per minute of the jobs that fire at least once a minute.
+        moves: the moves that reduce the herds, sorted by job name.
+        windows: the number of jobs that have a start window.
+        jobs: the number of jobs analyzed.
     """
 
     start_us: Instant
@@ -79,17 +86,17 @@ class Balance:
 
     @property
     def peak_before(self) -> int:
-        """Most starts in one minute, today."""
+        """Highest number of starts in one minute with the current schedules."""
         return int(self.before.max(initial=0))
 
     @property
     def peak_after(self) -> int:
-        """Most starts in one minute, after the moves."""
+        """Highest number of starts in one minute after the proposed moves."""
         return int(self.after.max(initial=0))
 
 
 class _Week:
-    """Starts and load of a week, which jobs are taken out of and put into."""
+    """Per-minute counts of starts and running jobs, updated as jobs are added and removed."""
 
     def __init__(self) -> None:
         self.starts = np.zeros(MINUTES, dtype=np.int64)
@@ -102,26 +109,25 @@ class _Week:
 
 
 def balance(jobs: Iterable[Planned], start_us: Instant) -> Balance:
-    """The moves that lower the herds of the week from `start_us` on, job by job.
+    """Propose delays that spread out job starts in the week that begins at `start_us`.
 
-    Each move keeps every fire in its window, and makes the fullest minute that the job starts in
-    less full; no minute comes to be fuller than the fullest was, and none carries more than the
-    most loaded did.
+    Each move keeps every fire time inside its window and reduces the busiest minute in which the
+    job starts. No minute ends up with more starts or more running jobs than the previous peak.
     """
     everyone = list(jobs)
     week, steady, fires = _Week(), 0.0, dict[JobId, Counts]()
     for job in everyone:
-        found = _minutes(job, start_us)
-        if isinstance(found, float):
-            steady += found
-        elif len(found):
-            fires[job.id] = found
-            week.add(found, _length(job), 1)
+        start_minutes = _minutes(job, start_us)
+        if isinstance(start_minutes, float):
+            steady += start_minutes
+        elif len(start_minutes):
+            fires[job.id] = start_minutes
+            week.add(start_minutes, _length(job), 1)
     before, load_before = week.starts.copy(), week.load.copy()
     movable = [job for job in everyone if job.window_us >= MINUTE_US and job.id in fires]
     moves = []
-    # The narrowest windows first: they have the fewest places to go.
-    for job in sorted(movable, key=lambda one: (one.window_us, one.name, one.id)):
+    # Move the jobs with the narrowest windows first, because they have the fewest options.
+    for job in sorted(movable, key=lambda job: (job.window_us, job.name, job.id)):
         move = _best(job, fires[job.id], week, int(load_before.max(initial=0)), start_us)
         if move is not None:
             moves.append(move)
@@ -139,7 +145,10 @@ def balance(jobs: Iterable[Planned], start_us: Instant) -> Balance:
 
 
 def _minutes(job: Planned, start_us: Instant) -> Counts | float:
-    """The minutes of the week in which it starts; of a frequent job, its starts a minute."""
+    """Return the minutes of the week in which a job starts.
+
+    For a job that fires at least once a minute, return its starts per minute instead.
+    """
     schedule = schedule_of(job.timing, job.id)
     end_us = start_us + MINUTES * MINUTE_US
     count = schedule.count(start_us - 1, end_us - 1)
@@ -150,14 +159,14 @@ def _minutes(job: Planned, start_us: Instant) -> Counts | float:
 
 
 def _length(job: Planned) -> int:
-    """Minutes that a run touches, one at the least and a day at the most."""
+    """Return how many minutes a typical run spans, limited to between one minute and a day."""
     return int(min(1440, max(1, -(-job.usual_us // MINUTE_US))))
 
 
 def _best(
     job: Planned, minutes: Counts, week: _Week, load_most: int, start_us: Instant
 ) -> Move | None:
-    """The best place within the window; the job is in it when this returns."""
+    """Find the best delay within a job's window, and update `week` to include that move."""
     crowd = int(week.starts[minutes].max())
     if crowd < HERD_LEAST:
         return None
@@ -165,13 +174,13 @@ def _best(
     week.add(minutes, length, -1)
     chosen: tuple[int, Timing, Counts] | None = None
     for later in _places(job.window_us):
-        place = (minutes + later) % MINUTES
-        fuller = int(week.starts[place].max()) + 1
-        if fuller >= crowd or _load_there(week, place, length) + 1 > load_most:
+        delayed_minutes = (minutes + later) % MINUTES
+        fuller = int(week.starts[delayed_minutes].max()) + 1
+        if fuller >= crowd or _load_there(week, delayed_minutes, length) + 1 > load_most:
             continue
         moved = shifted(job.timing, later)
         if moved and keeps_window(job.timing, moved, job.id, job.window_us, start_us):
-            chosen, crowd = (later, moved, place), fuller
+            chosen, crowd = (later, moved, delayed_minutes), fuller
             if fuller == 1:
                 break
     week.add(chosen[2] if chosen else minutes, length, 1)
@@ -185,5 +194,5 @@ def _places(window_us: int) -> Sequence[int]:
     return range(1, most + 1, max(1, step))
 
 
-def _load_there(week: _Week, place: Counts, length: int) -> int:
-    return max(int(week.load[(place + offset) % MINUTES].max()) for offset in range(length))
+def _load_there(week: _Week, start_minutes: Counts, length: int) -> int:
+    return max(int(week.load[(start_minutes + offset) % MINUTES].max()) for offset in range(length))

@@ -1,4 +1,4 @@
-"""What a failure says of its cause, by its status code or its words."""
+"""Classifies the cause of a failure by its status code or error message."""
 
 from __future__ import annotations
 
@@ -8,7 +8,10 @@ from typing import Final, NamedTuple
 
 
 class Cause(NamedTuple):
-    """Why attempts fail, and what helps; known by a status code, else by words of the error."""
+    """A cause of failed attempts and how to fix it.
+
+    It is recognized by status code or, failing that, by the error message.
+    """
 
     category: str
     title: str
@@ -20,64 +23,66 @@ class Cause(NamedTuple):
 CAUSES: Final = (
     Cause(
         "credentials",
-        "Renew how it logs in",
-        "The target does not let it in. Look at the secret or the connection that it names: is it "
-        "expired, or may it no longer do this?",
+        "Renew the credentials",
+        "The target rejected the job's credentials. Check whether the secret or "
+        "connection that the job uses has expired or lost its permissions.",
         frozenset({401, 403, 407}),
         r"unauthori[sz]ed|forbidden|access denied|permission denied|authentication",
     ),
     Cause(
         "address",
         "Correct the address",
-        "There is nothing at its address. Was it renamed, or moved to another host?",
+        "Nothing was found at the job's target address. Check whether the target was "
+        "renamed or moved to another host.",
         frozenset({404, 405, 410}),
         r"resolve host|no such host|name or service not known|no such file|command not found",
     ),
     Cause(
         "load",
         "Call less often, or at a quieter time",
-        "The target takes no more calls. A window spreads the starts, and a semaphore bounds how "
-        "many jobs call it at once.",
+        "The target is rate limiting requests. Use a start window to spread out the "
+        "starts, or a semaphore to limit how many jobs call it at once.",
         frozenset({429}),
         r"too many|rate limit|quota",
     ),
     Cause(
         "request",
-        "Correct what is sent",
-        "The target does not accept the request: compare its body and headers with what it wants.",
+        "Correct the request",
+        "The target rejected the request. Check that the body and headers match what it expects.",
         frozenset({400, 406, 409, 411, 413, 415, 422}),
         r"invalid|malformed|bad request",
     ),
     Cause(
         "time",
-        "Find out why it does not answer in time",
-        "Its time ran out.",
+        "Find out why the target does not respond in time",
+        "The attempt timed out.",
         frozenset({408, 504}),
         r"within [\d.]+ s|time-?out|timed out|deadline",
     ),
     Cause(
         "certificate",
         "Renew the certificate, or trust its authority",
-        "The connection cannot be trusted: a certificate is expired, for another name, or of an "
-        "authority that the node does not know.",
+        "The connection is not trusted: a certificate has expired, was issued for "
+        "another name, or was signed by an authority that the node does not know.",
         words=r"certificate|\btls\b|\bssl\b",
     ),
     Cause(
         "network",
-        "See whether the target listens",
-        "Nobody takes the connection: the target is down, or a firewall stands between.",
+        "Check that the target is listening",
+        "The connection could not be established: the target is down, or a firewall is "
+        "blocking it.",
         words=r"refused|unreachable|reset|broken pipe|closed the connection|no route",
     ),
     Cause(
         "command",
-        "Read its output",
-        "The program itself ended with an error.",
+        "Read the command's output",
+        "The command exited with an error.",
         words=r"exit(?:ed)? |exit code|signal|killed|out of memory",
     ),
     Cause(
         "target",
-        "Look at the target",
-        "It answers with an error of its own, which its log explains.",
+        "Check the target's logs",
+        "The target returned a server error. Its own logs should explain why.",
         frozenset(range(500, 600)),
         r"internal server error|unavailable|bad gateway",
     ),
@@ -85,20 +90,20 @@ CAUSES: Final = (
 
 
 def cause_of(status_code: int, error: str) -> Cause | None:
-    """The cause that a failure points to; None where it says nothing known.
+    """Return the likely cause of a failure, or None if it matches no known cause.
 
     >>> cause_of(401, "").category, cause_of(0, "no answer within 30.0 s").category
     ('credentials', 'time')
     """
-    by_code = (one for one in CAUSES if status_code in one.codes)
-    by_words = (one for one in CAUSES if re.search(one.words, error, re.IGNORECASE))
+    by_code = (cause for cause in CAUSES if status_code in cause.codes)
+    by_words = (cause for cause in CAUSES if re.search(cause.words, error, re.IGNORECASE))
     return next(by_code, None) or next(by_words, None)
 
 
 def counted(failures: Iterable[tuple[int, str]]) -> list[tuple[Cause, int]]:
-    """The causes of failures, given by status code and error, with how many are of each."""
-    found: dict[Cause, int] = {}
+    """Count (status code, error) pairs by their likely cause, most frequent first."""
+    counts: dict[Cause, int] = {}
     for code, error in failures:
         if cause := cause_of(code, error):
-            found[cause] = found.get(cause, 0) + 1
-    return sorted(found.items(), key=lambda one: -one[1])
+            counts[cause] = counts.get(cause, 0) + 1
+    return sorted(counts.items(), key=lambda item: -item[1])

@@ -1,4 +1,4 @@
-"""What was found about a job's hours and days; each sentence says only what its test bears out."""
+"""Describes statistically significant differences between a job's hours and weekdays."""
 
 from __future__ import annotations
 
@@ -14,78 +14,84 @@ from analytics.models.words import day_of
 from analytics.stats.hours import hours_of_week
 from analytics.stats.onset import onset
 
-NOTHING = "No hour is better or worse than the others beyond what chance explains."
+NOTHING = "No hour is significantly better or worse than the others."
 _SHOWN = 3
 _DAY_US = 86_400_000_000
 _LATE_DAYS = 42
-"""What an hour is like is said of so many days; what it was like before, as of the past."""
+"""Days that count as recent. Older differences between hours are reported in the past tense."""
 _BY_TIME = 0.1
-"""On the log scale: with less of a difference in time, the failures date it."""
+"""Below this log ratio of turnaround times, a change is dated by failures instead of by time."""
 _WORKING_HOURS = 5 * 24
 
 
 def hour_insights(runs: Runs, slots: Sequence[Slot]) -> list[str]:
-    """Hours that stand out from the others, the best first; or that none does.
+    """Describe the hours of the day that differ from the rest, best first, or say none do.
 
-    What holds of late is told with the day since when; what held before and does not now, with the
-    day until when.
+    A current difference is reported with the day it began, and a past difference with the day it
+    ended.
     """
     hours = hours_of_day(runs)
     late = runs.at_us > runs.at_us.max(initial=0) - _LATE_DAYS * _DAY_US
     good, bad, over = [], [], []
     for slot in slots:
-        here = hours == slot.hour
-        has_both = min((here & late).sum(), (here & ~late).sum()) >= LEAST
+        in_hour = hours == slot.hour
+        has_both = min((in_hour & late).sum(), (in_hour & ~late).sum()) >= LEAST
         of_late = late if has_both else np.ones(len(runs), dtype=np.bool_)
-        if compare(runs, ~here & of_late, here & of_late).is_worse:
-            good.append(_sentence("is better", slot, runs, here, of_late))
-        elif compare(runs, here & of_late, ~here & of_late).is_worse:
-            bad.append(_sentence("is worse", slot, runs, here, of_late))
-        elif has_both and compare(runs, here & ~late, ~here & ~late).is_worse:
-            over.append(_sentence("was worse", slot, runs, here, ~late))
-    found = good[:_SHOWN] + bad[::-1][:_SHOWN] + over[::-1][:_SHOWN]
-    return found or [NOTHING]
+        if compare(runs, ~in_hour & of_late, in_hour & of_late).is_worse:
+            good.append(_sentence("is better", slot, runs, in_hour, of_late))
+        elif compare(runs, in_hour & of_late, ~in_hour & of_late).is_worse:
+            bad.append(_sentence("is worse", slot, runs, in_hour, of_late))
+        elif has_both and compare(runs, in_hour & ~late, ~in_hour & ~late).is_worse:
+            over.append(_sentence("was worse", slot, runs, in_hour, ~late))
+    insights = good[:_SHOWN] + bad[::-1][:_SHOWN] + over[::-1][:_SHOWN]
+    return insights or [NOTHING]
 
 
 def weekend_insights(runs: Runs) -> list[str]:
-    """That Saturdays and Sundays are unlike the working days, at the hours that both have."""
-    at = hours_of_week(runs.at_us, runs.timezone)
-    is_weekend = at >= _WORKING_HOURS
-    shared = np.intersect1d(at[is_weekend] % 24, at[~is_weekend] % 24)
-    is_shared = np.isin(at % 24, shared)
+    """Describe how weekend runs differ from weekday runs, comparing the same hours."""
+    week_hours = hours_of_week(runs.at_us, runs.timezone)
+    is_weekend = week_hours >= _WORKING_HOURS
+    shared = np.intersect1d(week_hours[is_weekend] % 24, week_hours[~is_weekend] % 24)
+    is_shared = np.isin(week_hours % 24, shared)
     weekend, working = is_weekend & is_shared, ~is_weekend & is_shared
     if min(weekend.sum(), working.sum()) < LEAST:
         return []
     beside = compare(runs, weekend, working)
     if not (beside.is_worse or compare(runs, working, weekend).is_worse):
         return []
-    told = _differences(beside, "on working days")
-    return [f"On Saturdays and Sundays {told} ({int(weekend.sum())} runs)."]
+    differences = _differences(beside, "on working days")
+    return [f"On Saturdays and Sundays {differences} ({int(weekend.sum())} runs)."]
 
 
 def _sentence(
-    kind: str, slot: Slot, runs: Runs, here: NDArray[np.bool_], when: NDArray[np.bool_]
+    kind: str, slot: Slot, runs: Runs, in_hour: NDArray[np.bool_], in_period: NDArray[np.bool_]
 ) -> str:
-    told = _differences(compare(runs, here & when, ~here & when), "at other hours")
-    day = _day(runs, here, when, is_over=kind == "was worse")
-    count = int((here & when).sum())
-    return f"{slot.hour:02}:00 {kind} than the other hours {day}: {told} ({count} runs)."
+    differences = _differences(
+        compare(runs, in_hour & in_period, ~in_hour & in_period), "at other hours"
+    )
+    day = _day(runs, in_hour, in_period, is_over=kind == "was worse")
+    count = int((in_hour & in_period).sum())
+    return f"{slot.hour:02}:00 {kind} than the other hours {day}: {differences} ({count} runs)."
 
 
-def _day(runs: Runs, here: NDArray[np.bool_], when: NDArray[np.bool_], *, is_over: bool) -> str:
-    """Since when, or until when, the hour is not like the others."""
+def _day(
+    runs: Runs, in_hour: NDArray[np.bool_], in_period: NDArray[np.bool_], *, is_over: bool
+) -> str:
+    """Return "since <day>" or "until <day>" for the period in which an hour differs."""
     took = np.log1p(turnaround_ms(runs))
-    slower = compare(runs, here & when, ~here & when).slower
+    slower = compare(runs, in_hour & in_period, ~in_hour & in_period).slower
     by_time = np.isfinite(slower) and abs(np.log(max(slower, 1e-9))) > _BY_TIME
     values = took if by_time else runs.failed.astype(np.float64)
-    known = np.flatnonzero(here & np.isfinite(values))
-    usual = float(np.nanmedian(took[~here]) if by_time else runs.failed[~here].mean())
+    rows = np.flatnonzero(in_hour & np.isfinite(values))
+    usual = float(np.nanmedian(took[~in_hour]) if by_time else runs.failed[~in_hour].mean())
     if is_over:
-        known = known[::-1]
-    days = np.abs(runs.at_us[known] - runs.at_us[known[0]]) / _DAY_US
-    place = known[onset(days, values[known], usual)]
-    word = "until" if is_over else "since"
-    return f"{word} {day_of(int(runs.at_us[place]), runs.timezone, int(runs.at_us.max()))}"
+        rows = rows[::-1]
+    days = np.abs(runs.at_us[rows] - runs.at_us[rows[0]]) / _DAY_US
+    onset_row = rows[onset(days, values[rows], usual)]
+    preposition = "until" if is_over else "since"
+    return (
+        f"{preposition} {day_of(int(runs.at_us[onset_row]), runs.timezone, int(runs.at_us.max()))}"
+    )
 
 
 def _differences(beside: Comparison, than: str) -> str:
@@ -93,6 +99,6 @@ def _differences(beside: Comparison, than: str) -> str:
     if np.isfinite(beside.slower) and abs(beside.slower - 1) >= 0.1:
         parts.append(f"a run takes {beside.slower:.2g} times as long as {than}")
     if abs(beside.failing) >= 0.01:
-        more = "more" if beside.failing > 0 else "fewer"
-        parts.append(f"{abs(beside.failing):.0%} {more} of its runs fail")
+        direction = "more" if beside.failing > 0 else "fewer"
+        parts.append(f"{abs(beside.failing):.0%} {direction} of its runs fail")
     return " and ".join(parts) or "its runs differ"

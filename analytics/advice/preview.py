@@ -1,4 +1,4 @@
-"""What if: the last days with another schedule. Which fires move, what load, what risk."""
+"""Previews how a different schedule would have changed fire times, load and failures."""
 
 from __future__ import annotations
 
@@ -21,13 +21,16 @@ FIRES_MAX: Final = 5_000
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Outlook:
-    """What a schedule would have meant; nan where nothing is known of its hours.
+    """The estimated results of one schedule over the preview period.
+
+    An estimate is NaN if the job has no runs at the schedule's hours.
 
     Attributes:
-        fires: how many there would have been.
-        failing: expected share of failures.
-        turnaround_ms: expected, from fire time to end; the mean of the hours' medians.
-        by_hour: fires at each hour of the day in the job's zone.
+        fires: the number of fire times.
+        failing: the expected failure rate.
+        turnaround_ms: the expected time from fire time to finish, as the mean of the hourly
+            medians.
+        by_hour: the number of fire times in each hour of the day, in the job's time zone.
     """
 
     fires: int
@@ -38,12 +41,12 @@ class Outlook:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WhatIf:
-    """Two schedules over the same days.
+    """A comparison of the current and a proposed schedule over the same period.
 
     Attributes:
-        since_us, until_us: the days, microseconds UTC.
-        today, after: what either means.
-        gone, added: fires of one that the other has not, ascending.
+        since_us, until_us: the period, in microseconds UTC.
+        today, after: the estimates for the current and the proposed schedule.
+        gone, added: the fire times that the proposed schedule removes and adds, in ascending order.
     """
 
     since_us: Instant
@@ -55,7 +58,7 @@ class WhatIf:
 
 
 def what_if(runs: Runs, today: Timing, after: Timing, key: str, until_us: Instant) -> WhatIf:
-    """Both timings over the `DAYS` days before `until_us`."""
+    """Compare the current and a proposed schedule over the `DAYS` days before `until_us`."""
     since_us = until_us - DAYS * DAY_US
     first, second = (
         schedule_of(timing, key).between(since_us, until_us, FIRES_MAX) for timing in (today, after)
@@ -71,10 +74,10 @@ def what_if(runs: Runs, today: Timing, after: Timing, key: str, until_us: Instan
 
 
 def _outlook(fires: list[Instant], runs: Runs) -> Outlook:
-    known, took = hours_of_day(runs), turnaround_ms(runs)
+    run_hours, took = hours_of_day(runs), turnaround_ms(runs)
     hours = hours_of_week(np.array(fires, dtype=np.int64), runs.timezone) % 24
     by_hour = np.bincount(hours, minlength=24)
-    weights = [(int(by_hour[hour]), known == hour) for hour in range(24) if by_hour[hour]]
+    weights = [(int(by_hour[hour]), run_hours == hour) for hour in range(24) if by_hour[hour]]
     failing = [(count, runs.failed[mask]) for count, mask in weights if mask.any()]
     times = [(count, took[mask & np.isfinite(took)]) for count, mask in weights]
     return Outlook(

@@ -1,4 +1,4 @@
-"""What would mend a job that fails, each with the runs that speak for it."""
+"""Suggests fixes for a failing job, each with evidence from its runs."""
 
 from __future__ import annotations
 
@@ -20,24 +20,24 @@ from engine.model.job import JobSpec, RetryPolicy
 
 MINUTE_US: Final = 60_000_000
 SPANS_US: Final = (MINUTE_US, 5 * MINUTE_US, 15 * MINUTE_US, 60 * MINUTE_US)
-"""Over so long retries may be spread."""
+"""Candidate periods over which retries can be spread."""
 ATTEMPTS: Final = 5
 STEPS: Final = 15
-"""Waits of 1, 2, 4 and 8 parts, between five attempts."""
+"""Sum of the relative waits (1, 2, 4 and 8) between five attempts."""
 COMMON: Final = 0.2
-"""A repair is worth a word where it surely helps in more than every fifth failure."""
+"""A fix is only suggested if it reliably helps with more than this fraction of failures."""
 LEAST: Final = 3
 ENOUGH: Final = 0.9
 CHANCE_MAX: Final = 0.001
 NEAR_ITS_LIMIT: Final = 0.6
-"""Good runs that take so much of the time-out show that slower ones are cut off."""
+"""If successful runs use this fraction of the timeout, slower runs are being cut off by it."""
 
 
 class Repair(NamedTuple):
-    """Something that would help in `seen` of `of` failures.
+    """A suggested fix that would help with `seen` out of `of` failures.
 
-    `change` is a merge patch for the job, and `version` one to roll back to; neither where a person
-    has to look at something else.
+    `change` is a merge patch for the job and `version` is a version to roll back to. Neither is set
+    if the user has to investigate something outside the job.
     """
 
     title: str
@@ -52,7 +52,7 @@ class Repair(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Case:
-    """A job that fails: its spec, its scheduled runs, and its latest failures, the newest first."""
+    """A failing job's spec, its scheduled runs and its latest failures, newest first."""
 
     spec: JobSpec
     runs: Runs
@@ -60,52 +60,69 @@ class Case:
 
 
 def repairs(case: Case) -> list[Repair]:
-    """What would mend it, what helps most first."""
-    found = [one for rule in _RULES for one in rule(case)] if case.failures else []
-    return sorted(found, key=lambda one: (_PRIORITIES.index(one.priority), -one.seen))
+    """Return suggested fixes for a failing job, most helpful first."""
+    suggestions = [repair for rule in _RULES for repair in rule(case)] if case.failures else []
+    return sorted(
+        suggestions, key=lambda repair: (_PRIORITIES.index(repair.priority), -repair.seen)
+    )
 
 
 def _since_version(case: Case) -> Iterator[Repair]:
-    """A version with which the failures began."""
-    runs, found = case.runs, list[tuple[float, int, int]]()
+    """Suggest a rollback if the failures began with a particular job version."""
+    runs, candidates = case.runs, list[tuple[float, int, int]]()
     versions = np.unique(runs.version[runs.version > 0])
     for before, first in pairwise(versions):
         late = runs.version >= first
         failed, old = int(runs.failed[late].sum()), int(runs.failed[~late].sum())
         if failed * 2 > late.sum():
             chance = chance_of_more(failed, int(late.sum()), old, int((~late).sum()))
-            found.append((chance, int(first), int(before)))
-    if not found or min(found)[0] > CHANCE_MAX:
+            candidates.append((chance, int(first), int(before)))
+    if not candidates or min(candidates)[0] > CHANCE_MAX:
         return
-    _, first, before = min(found)
+    _, first, before = min(candidates)
     late = runs.version >= first
     failed, old = int(runs.failed[late].sum()), int(runs.failed[~late].sum())
-    words = f"{failed} of {late.sum()} runs failed since, and {old} of {(~late).sum()} before."
-    title = f"Go back to version {before}"
-    yield Repair(title, words, "change", "high", failed, int(late.sum()), version=before)
+    description = (
+        f"{failed} of {late.sum()} runs failed after that version was replaced, compared with "
+        f"{old} of {(~late).sum()} before."
+    )
+    title = f"Roll back to version {before}"
+    yield Repair(title, description, "change", "high", failed, int(late.sum()), version=before)
 
 
 def _other_retries(case: Case) -> Iterator[Repair]:
-    """What later attempts did; else failures that were over before the next run was due."""
-    known = suggest_retry(case.runs, case.spec.retry_policy)
-    if known.policy is not None:
-        tried, cured = known.cures[0].tried, sum(one.cured for one in known.cures)
-        words = f"Of {tried} runs that were tried again, {cured} went well: {known.why}."
-        change = {"retry_policy": _document(known.policy)}
-        yield Repair("Try again otherwise", words, "retries", "medium", cured, tried, change)
+    """Suggest a different retry policy, based on how past retries turned out.
+
+    If they suggest no change, look for failures that cleared up before the next run was due.
+    """
+    advice = suggest_retry(case.runs, case.spec.retry_policy)
+    if advice.policy is not None:
+        tried, cured = advice.cures[0].tried, sum(cure.cured for cure in advice.cures)
+        description = f"Of {tried} runs that were retried, {cured} succeeded: {advice.why}."
+        change = {"retry_policy": _document(advice.policy)}
+        yield Repair(
+            "Change the retry policy", description, "retries", "medium", cured, tried, change
+        )
         return
-    of, usual_us = len(case.failures), _usual_gap(case.runs)
-    gaps = [one.good_us - one.ended_us for one in case.failures if one.good_us is not None]
+    failure_count, usual_us = len(case.failures), _usual_gap(case.runs)
+    gaps = [
+        failure.good_us - failure.ended_us
+        for failure in case.failures
+        if failure.good_us is not None
+    ]
     saved = {span: sum(gap <= span for gap in gaps) for span in SPANS_US if span < usual_us}
     if not saved:
-        return  # the next run comes as soon as another attempt would
-    span = next(one for one in saved if saved[one] >= ENOUGH * max(saved.values()))
-    is_common = saved[span] >= LEAST and wilson(saved[span], of)[0] > COMMON
+        return  # the next run starts as soon as a retry would
+    span = next(
+        candidate for candidate in saved if saved[candidate] >= ENOUGH * max(saved.values())
+    )
+    is_common = saved[span] >= LEAST and wilson(saved[span], failure_count)[0] > COMMON
     if not is_common or span <= _span(case.spec.retry_policy):
         return
-    words = (
-        f"Retries over {format_duration(span)} would have saved {saved[span]} of {of} failures: "
-        "so soon its target did well again, and the job at its next run."
+    description = (
+        f"Retries over {format_duration(span)} would have saved {saved[span]} of {failure_count} "
+        "failures: the target recovered within that time, and the job's next run "
+        "succeeded."
     )
     policy = RetryPolicy(
         max_attempts=max(ATTEMPTS, case.spec.retry_policy.max_attempts),
@@ -113,11 +130,13 @@ def _other_retries(case: Case) -> Iterator[Repair]:
         max_interval_us=8 * span // STEPS,
     )
     change = {"retry_policy": _document(policy)}
-    yield Repair("Try again for longer", words, "retries", "high", saved[span], of, change)
+    yield Repair(
+        "Retry for longer", description, "retries", "high", saved[span], failure_count, change
+    )
 
 
 def _usual_gap(runs: Runs) -> float:
-    """Between two fire times; of a job that fired once, any."""
+    """Return the median time between fire times, or infinity if the job fired only once."""
     return float(np.median(np.diff(runs.at_us))) if len(runs) > 1 else math.inf
 
 
@@ -131,7 +150,7 @@ def _document(policy: RetryPolicy) -> dict[str, Any]:
 
 
 def _span(policy: RetryPolicy) -> float:
-    """How long after the first attempt the last one begins, by the waits alone."""
+    """Return the total wait between a retry policy's first and last attempt."""
     waits = (
         min(policy.initial_interval_us * policy.multiplier**number, policy.max_interval_us)
         for number in range(policy.max_attempts - 1)
@@ -140,20 +159,23 @@ def _span(policy: RetryPolicy) -> float:
 
 
 def _more_time(case: Case) -> Iterator[Repair]:
-    """Runs that are cut off while others nearly are."""
-    slow = [one for one in case.failures if _is_late(one)]
+    """Suggest a longer timeout if some runs time out and successful runs come close to it."""
+    slow = [failure for failure in case.failures if _is_late(failure)]
     took = case.runs.duration_ms[case.runs.succeeded & (case.runs.attempts == 1)]
     if not slow or not len(took):
         return
     longest_us, limit_us = float(np.quantile(took, 0.99)) * 1e3, case.spec.timeout_us
     if longest_us < NEAR_ITS_LIMIT * limit_us:
         return
-    words = (
-        f"{len(slow)} of {len(case.failures)} failures ended at the time-out of "
-        f"{format_duration(limit_us)}, and good runs take up to {longest_us / 1e6:.1f} s."
+    description = (
+        f"{len(slow)} of {len(case.failures)} failures reached the timeout of "
+        f"{format_duration(limit_us)}, and successful runs take up to "
+        f"{longest_us / 1e6:.1f} s."
     )
     change = {"timeout": format_duration(2 * limit_us)}
-    yield Repair("Give it more time", words, "time", "high", len(slow), len(case.failures), change)
+    yield Repair(
+        "Increase the timeout", description, "time", "high", len(slow), len(case.failures), change
+    )
 
 
 def _is_late(failure: Failed) -> bool:
@@ -162,12 +184,14 @@ def _is_late(failure: Failed) -> bool:
 
 
 def _by_cause(case: Case) -> Iterator[Repair]:
-    """What the failures say themselves."""
-    of = len(case.failures)
-    for cause, seen in counted((one.status_code, one.error) for one in case.failures):
-        words = f"{cause.description} {seen} of {of} failures say so."
-        priority = "medium" if 2 * seen >= of else "low"
-        yield Repair(cause.title, words, cause.category, priority, seen, of)
+    """Suggest fixes based on the status codes and error messages of the failures."""
+    failure_count = len(case.failures)
+    for cause, count in counted((failure.status_code, failure.error) for failure in case.failures):
+        description = (
+            f"{cause.description} {count} of {failure_count} failures point to this cause."
+        )
+        priority = "medium" if 2 * count >= failure_count else "low"
+        yield Repair(cause.title, description, cause.category, priority, count, failure_count)
 
 
 _PRIORITIES: Final = ("high", "medium", "low")

@@ -1,4 +1,4 @@
-"""How often a job should be tried again, from how its failures were cured."""
+"""Recommends a retry policy for a job, based on which attempts succeeded in the past."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from analytics.stats.compare import wilson
 from engine.model.job import RetryPolicy
 
 LEAST: Final = 30
-"""Failed first attempts that are needed before anything is said."""
+"""Minimum number of failed first attempts needed to recommend a retry policy."""
 _RARE: Final = 0.05
-"""A cure rarer than this, by the upper end of its interval, is not worth waiting for."""
+"""A retry is not worthwhile if the upper confidence bound of its success rate is below this."""
 _COMMON: Final = 0.2
 _LEFT_LEAST: Final = 10
 _ATTEMPTS_MAX: Final = 10
@@ -24,7 +24,7 @@ _LONGER: Final = 4
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Cure:
-    """What one attempt did for the runs that came to it."""
+    """How many runs reached a given attempt number, and how many of them succeeded on it."""
 
     attempt: int
     tried: int
@@ -33,12 +33,12 @@ class Cure:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RetryAdvice:
-    """Another retry policy, or why none.
+    """A recommended retry policy, or the reason why no change is recommended.
 
     Attributes:
-        policy: suggested; None where today's is kept.
-        cures: by attempt, from the second on.
-        why: in words.
+        policy: the recommended policy, or None to keep the current one.
+        cures: the success counts for each attempt, starting with the second.
+        why: a human-readable explanation.
     """
 
     policy: RetryPolicy | None
@@ -47,19 +47,19 @@ class RetryAdvice:
 
 
 def suggest_retry(runs: Runs, policy: RetryPolicy) -> RetryAdvice:
-    """A policy that both parts of the past, looked at alone, would have suggested.
+    """Recommend a retry policy if the earlier and the later runs independently agree on it.
 
-    Failures that were given up before the policy's last attempt tell nothing of it, and are left
-    out: they ran under another policy, or elsewhere.
+    Runs that failed before the policy's last attempt are ignored. They ran under another policy or
+    in another system, so they are no evidence about this one.
     """
     cures = tuple(_cures(runs, policy.max_attempts))
-    whole, why = _verdict(runs, policy)
-    if whole is None:
-        return RetryAdvice(policy=None, cures=cures, why=why)
-    if any(_verdict(one, policy, LEAST // 3)[0] != whole for one in split(runs)):
-        why = "the earlier and the later part of the past do not suggest the same"
-        return RetryAdvice(policy=None, cures=cures, why=why)
-    return RetryAdvice(policy=whole, cures=cures, why=why)
+    suggested, reason = _verdict(runs, policy)
+    if suggested is None:
+        return RetryAdvice(policy=None, cures=cures, why=reason)
+    if any(_verdict(part, policy, LEAST // 3)[0] != suggested for part in split(runs)):
+        reason = "the earlier and the later runs suggest different retry policies"
+        return RetryAdvice(policy=None, cures=cures, why=reason)
+    return RetryAdvice(policy=suggested, cures=cures, why=reason)
 
 
 def _cures(runs: Runs, most: int) -> list[Cure]:
@@ -78,40 +78,49 @@ def _verdict(runs: Runs, policy: RetryPolicy, least: int = LEAST) -> tuple[Retry
     most = policy.max_attempts
     cures = _cures(runs, most)
     if not cures:
-        return None, "failed runs are not tried again, so nothing is known of a second attempt"
+        return None, "failed runs are not retried, so there is no data on second attempts"
     tried = cures[0].tried
     if tried < least:
-        return None, f"only {tried} runs came to a second attempt; {LEAST} are needed"
-    useless = [one.attempt for one in cures if _is_rare(cures, one.attempt, least)]
+        return None, f"only {tried} runs reached a second attempt; {LEAST} are needed"
+    useless = [cure.attempt for cure in cures if _is_rare(cures, cure.attempt, least)]
     if useless and useless[0] <= most:
-        kept = useless[0] - 1
-        words = "hardly ever cured" if np.sum([one.cured for one in cures]) else "never cured"
-        why = f"failures are {words} from attempt {useless[0]} on: they are permanent"
-        return _with(policy, attempts=kept), why
+        useful_attempts = useless[0] - 1
+        outcome = "rarely cured" if np.sum([cure.cured for cure in cures]) else "never cured"
+        reason = (
+            f"failures are {outcome} by retries from attempt {useless[0]} on: they are permanent"
+        )
+        return _with(policy, attempts=useful_attempts), reason
     first, last = cures[0], cures[-1]
-    later = sum(one.cured for one in cures[1:])
+    later = sum(cure.cured for cure in cures[1:])
     if first is not last and wilson(first.cured, first.tried)[1] < _COMMON:
         if wilson(later, cures[1].tried)[0] > _COMMON:
-            why = "the second attempt comes too early: most cures are by later ones"
-            return _with(policy, wait=_LONGER), why
-        return None, "few failures are cured, and by no attempt more than by another"
-    left = last.tried - last.cured
-    if left >= _LEFT_LEAST and wilson(last.cured, last.tried)[0] > _COMMON and most < _ATTEMPTS_MAX:
-        why = f"the last attempt still cures {last.cured} of {last.tried}: failures are transient"
-        return _with(policy, attempts=min(_ATTEMPTS_MAX, most + 2)), why
-    return None, "today's policy cures what retries can cure"
+            reason = "the second attempt comes too early: most recoveries happen on later attempts"
+            return _with(policy, wait=_LONGER), reason
+        return None, "few retries succeed, and no attempt does better than the others"
+    still_failing = last.tried - last.cured
+    if (
+        still_failing >= _LEFT_LEAST
+        and wilson(last.cured, last.tried)[0] > _COMMON
+        and most < _ATTEMPTS_MAX
+    ):
+        reason = (
+            f"the last attempt still succeeds for {last.cured} of {last.tried} runs: the "
+            "failures are transient"
+        )
+        return _with(policy, attempts=min(_ATTEMPTS_MAX, most + 2)), reason
+    return None, "the current policy already recovers the failures that retries can fix"
 
 
 def _is_rare(cures: list[Cure], attempt: int, least: int) -> bool:
-    """Whether attempts from this one on cure next to nothing."""
-    beyond = [one for one in cures if one.attempt >= attempt]
-    share = sum(one.cured for one in beyond)
+    """Return whether retries from the given attempt number on almost never succeed."""
+    beyond = [cure for cure in cures if cure.attempt >= attempt]
+    share = sum(cure.cured for cure in beyond)
     tried = beyond[0].tried
     return tried >= least and wilson(share, tried)[1] < max(_RARE, _upper_of_none(tried))
 
 
 def _upper_of_none(tried: int) -> float:
-    """What the interval of no cure at all reaches to, and a little more."""
+    """Return just above the upper confidence bound for zero successes in `tried` tries."""
     return wilson(0, tried)[1] + 1e-9
 
 

@@ -1,4 +1,4 @@
-"""Which hours a job had better leave, and for which; nothing where chance would explain it."""
+"""Suggests moving a job away from hours in which it performs significantly worse."""
 
 from __future__ import annotations
 
@@ -16,23 +16,24 @@ from engine.timing.parse import Timing
 from engine.timing.shift import hours_of, with_hours
 
 CHANCE_MAX: Final = 0.001 / 48
-"""Two questions about each of 24 hours: one false alarm in a thousand jobs at most."""
+"""P-value threshold. Two tests for each of 24 hours give at most one false alarm per 1,000 jobs."""
 SLOWER_LEAST: Final = 1.25
-"""An hour must be so many times as slow to be worth a change."""
+"""Minimum slowdown factor for an hour to justify a schedule change."""
 FAILING_LEAST: Final = 0.05
-"""Or fail so much more of its runs."""
+"""Minimum increase in the failure rate for an hour to justify a schedule change."""
 _DENSE: Final = 12
-"""A job that runs at this many hours of the day or more may leave out one that is bad."""
+"""A job that runs in at least this many hours of the day may skip a bad hour."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Comparison:
-    """An hour beside others.
+    """How the runs in one hour of the day compare with runs in other hours.
 
     Attributes:
-        slower: its median turnaround over theirs; nan where unknown.
-        failing: its share of failures less theirs.
-        is_worse: slower or failing more, by more than chance and by enough to matter.
+        slower: the ratio of the median turnaround times, or NaN if it is unknown.
+        failing: the hour's failure rate minus that of the other hours.
+        is_worse: whether the hour is slower or fails more, both significantly and by enough to
+            matter.
     """
 
     slower: float
@@ -42,13 +43,13 @@ class Comparison:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScheduleAdvice:
-    """A schedule, or why none is suggested.
+    """A recommended schedule, or the reason why no change is recommended.
 
     Attributes:
-        schedule: suggested; None where today's is kept.
-        moved: hours to leave, and for which.
-        dropped: hours to leave out, of a job that runs at most hours of the day.
-        why: in words.
+        schedule: the recommended schedule, or None to keep the current one.
+        moved: maps each hour to avoid to its replacement.
+        dropped: the hours to skip, for a job that runs in most hours of the day.
+        why: a human-readable explanation.
     """
 
     schedule: str | None = None
@@ -60,16 +61,16 @@ class ScheduleAdvice:
 def compare(
     runs: Runs, chosen: NDArray[np.bool_], others: NDArray[np.bool_], chance_max: float = CHANCE_MAX
 ) -> Comparison:
-    """The chosen runs beside the others."""
+    """Compare the turnaround time and failure rate of two groups of runs."""
     took = turnaround_ms(runs)
-    mine, theirs = (took[mask & np.isfinite(took)] for mask in (chosen, others))
+    chosen_times, other_times = (took[mask & np.isfinite(took)] for mask in (chosen, others))
     counts = [int(mask.sum()) for mask in (chosen, others)]
     failures = [int(runs.failed[mask].sum()) for mask in (chosen, others)]
-    known = len(mine) > 0 and len(theirs) > 0
-    base = float(np.median(theirs)) if known else 0.0
-    slower = float(np.median(mine)) / base if base > 0 else float("nan")
+    has_both = len(chosen_times) > 0 and len(other_times) > 0
+    base = float(np.median(other_times)) if has_both else 0.0
+    slower = float(np.median(chosen_times)) / base if base > 0 else float("nan")
     failing = failures[0] / max(1, counts[0]) - failures[1] / max(1, counts[1])
-    is_slow = slower >= SLOWER_LEAST and chance_of_larger(mine, theirs) <= chance_max
+    is_slow = slower >= SLOWER_LEAST and chance_of_larger(chosen_times, other_times) <= chance_max
     is_failing = (
         failing >= FAILING_LEAST
         and chance_of_more(failures[0], counts[0], failures[1], counts[1]) <= chance_max
@@ -78,24 +79,24 @@ def compare(
 
 
 def suggest_schedule(runs: Runs, slots: Sequence[Slot], timing: Timing) -> ScheduleAdvice:
-    """The schedule that leaves the hours which are worse than the others.
+    """Suggest a schedule that avoids the hours in which a job performs worse.
 
-    A bad hour goes to the best hour that the job is known at and does not use; a job that runs at
-    twelve hours or more leaves it out. What is not known is not suggested.
+    A bad hour moves to the best unused hour for which the job has history. A job that runs in
+    twelve or more hours skips the bad hour instead. Hours without history are never suggested.
     """
     today = hours_of(timing)
     if today is None:
-        return ScheduleAdvice(why="the schedule has no hours of its own that could be changed")
+        return ScheduleAdvice(why="the schedule does not specify hours that could be changed")
     hours = hours_of_day(runs)
-    known = {slot.hour for slot in slots}
-    bad = [hour for hour in today if hour in known and _is_bad(runs, hours, hour)]
+    scored_hours = {slot.hour for slot in slots}
+    bad = [hour for hour in today if hour in scored_hours and _is_bad(runs, hours, hour)]
     if not bad:
-        why = (
-            f"no hour of today's schedule has {LEAST} runs"
-            if not known.intersection(today)
-            else "no hour is worse than the others beyond what chance explains"
+        reason = (
+            f"no hour in the current schedule has at least {LEAST} runs"
+            if not scored_hours.intersection(today)
+            else "no hour is significantly worse than the others"
         )
-        return ScheduleAdvice(why=why)
+        return ScheduleAdvice(why=reason)
     if len(today) >= _DENSE:
         return _without(timing, today, bad[: len(today) // 4])
     free = [slot.hour for slot in slots if slot.hour not in today]
@@ -107,11 +108,11 @@ def suggest_schedule(runs: Runs, slots: Sequence[Slot], timing: Timing) -> Sched
             free.remove(better[0])
     if not moved:
         names = _clock(bad)
-        why = f"{names} is worse than the others, but no free hour is known to be better"
-        return ScheduleAdvice(why=why)
+        reason = f"{names} is worse than the others, but no free hour is known to be better"
+        return ScheduleAdvice(why=reason)
     after = sorted(moved.get(hour, hour) for hour in today)
-    why = ", ".join(f"{_clock([old])} moves to {_clock([new])}" for old, new in moved.items())
-    return ScheduleAdvice(schedule=with_hours(timing, after).text, moved=moved, why=why)
+    reason = ", ".join(f"{_clock([old])} moves to {_clock([new])}" for old, new in moved.items())
+    return ScheduleAdvice(schedule=with_hours(timing, after).text, moved=moved, why=reason)
 
 
 def _is_bad(runs: Runs, hours: NDArray[np.int64], hour: int) -> bool:
@@ -119,9 +120,13 @@ def _is_bad(runs: Runs, hours: NDArray[np.int64], hour: int) -> bool:
 
 
 def _without(timing: Timing, today: list[int], bad: list[int]) -> ScheduleAdvice:
-    kept = [hour for hour in today if hour not in bad]
-    why = f"{_clock(bad)} is left out; the job would run at {len(kept)} hours, not {len(today)}"
-    return ScheduleAdvice(schedule=with_hours(timing, kept).text, dropped=tuple(bad), why=why)
+    remaining = [hour for hour in today if hour not in bad]
+    reason = (
+        f"{_clock(bad)} is left out; the job would run at {len(remaining)} hours, not {len(today)}"
+    )
+    return ScheduleAdvice(
+        schedule=with_hours(timing, remaining).text, dropped=tuple(bad), why=reason
+    )
 
 
 def _clock(hours: Sequence[int]) -> str:

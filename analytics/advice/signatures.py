@@ -1,7 +1,7 @@
-"""Why the signature of a webhook is refused: the mistakes that people make are tried one by one.
+"""Diagnoses why a webhook signature is rejected, by trying common mistakes one by one.
 
-The signature that a request bears is sought among those that each usual mistake would give, and so
-is the one that somebody's own program made. What fits is the cause.
+The request's signature, and the one that the user's own program computed, are compared with the
+signature that each mistake would produce. The mistake that matches is the cause.
 """
 
 from __future__ import annotations
@@ -19,13 +19,13 @@ from engine.core.ids import Instant
 from engine.model.signatures import AGE_S_MAX, SCHEMES, Hook, Said, Scheme, equal, is_fresh
 
 TRIED_BYTES_MAX: Final = 1 << 20
-"""Of a longer body no other forms are tried."""
+"""Largest body for which alternative encodings are tried when diagnosing a signature."""
 MILLISECONDS: Final = 13
-"""So many digits has a time in them."""
+"""Number of digits in a Unix timestamp in milliseconds."""
 
 
 class Reason(NamedTuple):
-    """One thing that is wrong: its kind for programs, what it is, and what helps."""
+    """One problem with a webhook signature: a machine-readable cause, a description and a fix."""
 
     cause: str
     what: str
@@ -33,9 +33,9 @@ class Reason(NamedTuple):
 
 
 class Diagnosis(NamedTuple):
-    """Whether a request is signed, and else why not.
+    """Whether a webhook request is validly signed and, if not, why.
 
-    `expected` is the signature that it should bear; `age_s` is how old it was.
+    `expected` is the signature that the request should carry, and `age_s` is the request's age.
     """
 
     is_signed: bool
@@ -45,7 +45,7 @@ class Diagnosis(NamedTuple):
 
 
 class Guess(NamedTuple):
-    """A mistake in the secret or in the body: what is used then, and how it is told."""
+    """The key or body that a common signing mistake would use, with a description and a fix."""
 
     value: bytes
     what: str = ""
@@ -53,79 +53,93 @@ class Guess(NamedTuple):
 
 
 def diagnose(sender: str, secret: str, hook: Hook, now: Instant, computed: str = "") -> Diagnosis:
-    """Say whether a request is signed as its sender does it, and else why not.
+    """Check a webhook request's signature and explain why it is invalid, if it is.
 
     Args:
-        sender: one of `SCHEMES`.
-        secret: by which it should be signed.
+        sender: the signature scheme, one of `SCHEMES`.
+        secret: the signing secret.
         hook: the request.
-        now: when it is checked, or when it came.
-        computed: the signature that somebody's own program made of it.
+        now: the time at which the request is checked or was received.
+        computed: the signature that the user's own program computed for the request.
     """
     scheme = SCHEMES[sender]
-    said = scheme.said(hook)
-    reasons = [*_headers(sender, scheme, hook, said)]
-    age_s = now // SECOND_US - int(said.at) if _is_time(said.at) else None
+    signature = scheme.said(hook)
+    reasons = [*_headers(sender, scheme, hook, signature)]
+    age_s = now // SECOND_US - int(signature.at) if _is_time(signature.at) else None
     try:
         key = scheme.key(secret)
     except ValueError:
-        remedy = "copy it whole from where the sender shows it; it begins with whsec_"
-        reasons.append(Reason("secret", "the secret is no key in base64", remedy))
+        remedy = "copy the whole secret from the sender's settings; it begins with whsec_"
+        reasons.append(Reason("secret", "the secret is not a base64-encoded key", remedy))
         key = b""
-    expected = scheme.digest(key, scheme.message(said, hook.body)) if key else ""
-    is_right = any(equal(one, expected) for one in said.digests) and bool(expected)
-    if said.digests and not is_right:
-        found = _explained(scheme, secret, hook, said, said.digests)
-        reasons.append(found or _unknown(hook))
-    if age_s is not None and not is_fresh(said.at, now):
+    expected = scheme.digest(key, scheme.message(signature, hook.body)) if key else ""
+    is_right = any(equal(digest, expected) for digest in signature.digests) and bool(expected)
+    if signature.digests and not is_right:
+        mistake = _explained(scheme, secret, hook, signature, signature.digests)
+        reasons.append(mistake or _unknown(hook))
+    if age_s is not None and not is_fresh(signature.at, now):
         reasons.append(_clock(age_s))
     if computed:
-        reasons += _own(scheme, secret, hook, said, computed.strip(), expected)
+        reasons += _own(scheme, secret, hook, signature, computed.strip(), expected)
     written = f"{scheme.prefix}{expected}" if expected else ""
-    is_signed = is_right and (not scheme.at or is_fresh(said.at, now))
+    is_signed = is_right and (not scheme.at or is_fresh(signature.at, now))
     return Diagnosis(is_signed, tuple(reasons), written, age_s)
 
 
 def senders_of(hook: Hook) -> list[str]:
-    """Who may have signed a request, by its headers."""
+    """Return the senders whose signature headers are present in a webhook request."""
     return [name for name, scheme in SCHEMES.items() if scheme.said(hook).digests]
 
 
 # ---- headers -------------------------------------------------------------------------------------
 
 
-def _headers(sender: str, scheme: Scheme, hook: Hook, said: Said) -> Iterator[Reason]:
-    """What is wrong with the headers alone."""
+def _headers(sender: str, scheme: Scheme, hook: Hook, signature: Said) -> Iterator[Reason]:
+    """Yield the signature problems that can be found from the request headers alone."""
     text = hook.said(scheme.header.lower())
-    others = [SCHEMES[name].title for name in senders_of(hook) if name != sender]
+    other_senders = [SCHEMES[name].title for name in senders_of(hook) if name != sender]
     if not text:
-        if others:
-            what = f"it has no {scheme.header}, but is signed as {others[0]} does it"
-            yield Reason("header", what, f"check it as one of {others[0]}")
+        if other_senders:
+            problem = (
+                f"the request has no {scheme.header} header, but it has a {other_senders[0]} "
+                "signature"
+            )
+            yield Reason("header", problem, f"verify it as a {other_senders[0]} webhook")
         elif sender == "github" and hook.said("x-hub-signature"):
-            what = "it has only the older X-Hub-Signature, which is made with SHA-1"
-            yield Reason("header", what, "let X-Hub-Signature-256 through, and check that")
+            problem = "the request has only the older X-Hub-Signature header, which uses SHA-1"
+            yield Reason(
+                "header", problem, "let the X-Hub-Signature-256 header through, and verify that one"
+            )
         else:
             remedy = (
-                f"set the secret at {scheme.title}, too; if it is set, look for a proxy on the way "
-                "that drops headers"
+                f"set the secret in {scheme.title} too; if it is already set, check "
+                "whether a proxy drops headers"
             )
-            yield Reason("header", f"it has no header {scheme.header}", remedy)
-    elif not said.digests:
-        what = f"{scheme.header} has no part that begins with {scheme.prefix}"
+            yield Reason("header", f"the request has no {scheme.header} header", remedy)
+    elif not signature.digests:
+        problem = f"{scheme.header} has no part that begins with {scheme.prefix}"
         if scheme.separator == " " and "v1a," in text:
-            what = "it is signed with a private key (v1a), which no secret can check"
-            yield Reason("header", what, "check it with the public key, whpk_...")
+            problem = (
+                "the request is signed with a private key (v1a), so a shared secret cannot "
+                "verify it"
+            )
+            yield Reason("header", problem, "verify it with the public key (whpk_...)")
         else:
-            yield Reason("header", what, "have the header arrive as it was sent, whole")
+            yield Reason(
+                "header", problem, "make sure that the header arrives complete and unmodified"
+            )
     for name in filter(None, (scheme.at if scheme.at != "t" else "", scheme.identity)):
         if text and not hook.said(name.lower()):
-            what = f"it has no header {name}, which is signed, too"
-            yield Reason("header", what, "have all headers of the sender arrive")
-    if scheme.at and said.at and not _is_time(said.at):
-        what = f"its time {said.at[:40]!r} is not in seconds since 1970"
-        is_fine = said.at.isdecimal() and len(said.at) == MILLISECONDS
-        yield Reason("clock", what + (", but in milliseconds" if is_fine else ""), "send seconds")
+            problem = f"the request has no {name} header, which is part of the signed content"
+            yield Reason(
+                "header", problem, "make sure that all of the sender's headers are forwarded"
+            )
+    if scheme.at and signature.at and not _is_time(signature.at):
+        problem = f"the timestamp {signature.at[:40]!r} is not in seconds since 1970"
+        is_fine = signature.at.isdecimal() and len(signature.at) == MILLISECONDS
+        yield Reason(
+            "clock", problem + (", but in milliseconds" if is_fine else ""), "send seconds"
+        )
 
 
 def _is_time(text: str) -> bool:
@@ -134,73 +148,90 @@ def _is_time(text: str) -> bool:
 
 def _clock(age_s: int) -> Reason:
     if age_s < 0:
-        what = f"it was signed {-age_s:,} s in the future of the clock here"
-        return Reason("clock", what, "set the clocks of both machines by NTP")
-    what = f"it was signed {age_s:,} s before it was checked, and is good for {AGE_S_MAX} s"
-    remedy = "check it when it comes, with a clock set by NTP; one sent again is signed anew"
-    return Reason("clock", what, remedy)
+        problem = (
+            f"the request's timestamp is {-age_s:,} s in the future, according to this "
+            "machine's clock"
+        )
+        return Reason("clock", problem, "synchronize the clocks of both machines with NTP")
+    problem = (
+        f"the request was signed {age_s:,} s before it was checked, but a signature is only "
+        f"valid for {AGE_S_MAX} s"
+    )
+    remedy = (
+        "verify requests on arrival, with a clock synchronized by NTP; a redelivered request "
+        "gets a new signature"
+    )
+    return Reason("clock", problem, remedy)
 
 
-# ---- the mistakes --------------------------------------------------------------------------------
+# ---- common mistakes -----------------------------------------------------------------------------
 
 
 def _explained(
-    scheme: Scheme, secret: str, hook: Hook, said: Said, digests: tuple[str, ...]
+    scheme: Scheme, secret: str, hook: Hook, signature: Said, digests: tuple[str, ...]
 ) -> Reason | None:
-    """The mistake that gives one of these digests; two together are tried after each alone."""
+    """Return the signing mistake that produces one of `digests`, or None.
+
+    Single mistakes are tried before combinations of a key mistake and a body mistake.
+    """
     keys = [*_keys(scheme, secret)]
     bodies = [*_bodies(hook)] if len(hook.body) <= TRIED_BYTES_MAX else [Guess(hook.body)]
     pairs = sorted(
         ((key, body) for key in keys for body in bodies),
         key=lambda pair: bool(pair[0].what) + bool(pair[1].what),
     )
-    wanted = {_plain(one) for one in digests}
+    bare_digests = {_plain(digest) for digest in digests}
     for key, body in pairs:
-        message = scheme.message(said, body.value)
-        made = hmac.digest(key.value, message, "sha256")
-        if {made.hex(), b64encode(made).decode()} & wanted:
+        message = scheme.message(signature, body.value)
+        mac = hmac.digest(key.value, message, "sha256")
+        if {mac.hex(), b64encode(mac).decode()} & bare_digests:
             cause = "secret" if key.what else "body"
             both = filter(None, (key, body))
-            words = [one for one in both if one.what]
-            if not words:
+            mistakes = [guess for guess in both if guess.what]
+            if not mistakes:
                 forms = ("hexadecimal", "base64")[:: -1 if scheme.is_base64 else 1]
-                what = f"the digest is right, but written in {forms[1]}, not in {forms[0]}"
-                return Reason("header", what, f"write it as {scheme.title} does")
-            what = ", and ".join(one.what for one in words)
-            return Reason(cause, what, "; ".join(one.remedy for one in words))
+                problem = f"the digest is correct, but written in {forms[1]} instead of {forms[0]}"
+                return Reason("header", problem, f"encode the digest the way {scheme.title} does")
+            problem = ", and ".join(mistake.what for mistake in mistakes)
+            return Reason(cause, problem, "; ".join(mistake.remedy for mistake in mistakes))
     return None
 
 
 def _plain(digest: str) -> str:
-    """A digest without what people leave before it."""
+    """Remove any signature scheme prefix from a digest."""
     for scheme in SCHEMES.values():
         digest = digest.removeprefix(scheme.prefix) if scheme.prefix else digest
     return digest
 
 
 def _keys(scheme: Scheme, secret: str) -> Iterator[Guess]:
-    """The keys that a secret may have been taken for."""
-    whole = "use the secret exactly as the sender shows it"
+    """Yield the correct signing key, then the keys that common mistakes would derive."""
+    exact_copy_remedy = "use the secret exactly as the sender shows it"
     with suppress(ValueError):
         yield Guess(scheme.key(secret))
     trimmed = secret.strip().strip("\"'")
     if trimmed != secret:
-        what = (
-            "the secret here has spaces, a line break or quotes around it that the sender's lacks"
+        problem = (
+            "this secret has spaces, a line break or quotes around it that the sender's "
+            "secret does not have"
         )
-        yield Guess(trimmed.encode(), what, whole)
-    yield Guess(f"{secret}\n".encode(), "the signer's secret ends in a line break", whole)
+        yield Guess(trimmed.encode(), problem, exact_copy_remedy)
+    yield Guess(
+        f"{secret}\n".encode(), "the signer's secret ends in a line break", exact_copy_remedy
+    )
     bare = trimmed.removeprefix("whsec_")
     if scheme.is_packed:
-        what = "the text of the secret was taken as the key"
-        remedy = "decode what follows whsec_ from base64: those bytes are the key"
-        yield Guess(trimmed.encode(), what, remedy)
-        yield Guess(bare.encode(), f"{what}, without whsec_", remedy)
+        problem = "the text of the secret was used as the key"
+        remedy = "base64-decode the part after whsec_ and use those bytes as the key"
+        yield Guess(trimmed.encode(), problem, remedy)
+        yield Guess(bare.encode(), f"{problem}, without whsec_", remedy)
         return
     if bare != trimmed:
-        what = "the secret was used without whsec_"
-        yield Guess(bare.encode(), what, f"{scheme.title} signs with the whole text, whsec_ too")
-    remedy = f"{scheme.title} signs with the text of the secret as it is"
+        problem = "the secret was used without whsec_"
+        yield Guess(
+            bare.encode(), problem, f"{scheme.title} signs with the whole secret, including whsec_"
+        )
+    remedy = f"{scheme.title} signs with the text of the secret, without decoding it"
     for name, decode in _DECODERS.items():
         try:
             yield Guess(decode(bare), f"the secret was decoded from {name} first", remedy)
@@ -212,97 +243,109 @@ _DECODERS: Final[Mapping[str, Callable[[str], bytes]]] = {
     "base64": lambda text: b64decode(text + "=" * (-len(text) % 4), validate=True),
     "hexadecimal": bytes.fromhex,
 }
-_ANEW: Final = "sign and check the bytes as they travel, before anything reads or writes them anew"
+_ANEW: Final = "sign and verify the raw bytes of the body, before anything parses or rewrites them"
 _DUMPS: Final[Mapping[str, Mapping[str, Any]]] = {
     "without spaces": {"separators": (",", ":"), "ensure_ascii": False},
     "without spaces, and with \\u escapes": {"separators": (",", ":")},
     "with spaces": {"ensure_ascii": False},
     "with spaces, and with \\u escapes": {},
-    "in lines, indented by 2": {"indent": 2, "ensure_ascii": False},
-    "in lines, indented by 4": {"indent": 4, "ensure_ascii": False},
+    "on multiple lines, indented by 2": {"indent": 2, "ensure_ascii": False},
+    "on multiple lines, indented by 4": {"indent": 4, "ensure_ascii": False},
     "with sorted keys, without spaces": {"separators": (",", ":"), "sort_keys": True},
     "with sorted keys and spaces": {"sort_keys": True},
 }
-"""How the libraries of many languages write JSON."""
+"""JSON formatting styles used by the libraries of common languages."""
 
 
 def _bodies(hook: Hook) -> Iterator[Guess]:
-    """The forms in which a body may have been signed."""
+    """Yield the request body, then the variants of it that may have been signed by mistake."""
     body = hook.body
     yield Guess(body)
     if not body:
         return
-    read = "the body was read before, and nothing was left of it"
-    yield Guess(b"", f"an empty body was signed: {read}", "keep the bytes that are read first")
-    for what, form in (
-        ("without the line break at its end", body.rstrip(b"\r\n")),
-        ("with a line break at its end", body + b"\n"),
-        ("with line ends of Unix", body.replace(b"\r\n", b"\n")),
-        ("with line ends of Windows", body.replace(b"\r\n", b"\n").replace(b"\n", b"\r\n")),
+    read = "the body had already been read, so nothing was left of it"
+    yield Guess(
+        b"",
+        f"an empty body was signed: {read}",
+        "save the bytes when the body is first read, and reuse them",
+    )
+    for variant, form in (
+        ("without its trailing line break", body.rstrip(b"\r\n")),
+        ("with an added trailing line break", body + b"\n"),
+        ("with Unix line endings", body.replace(b"\r\n", b"\n")),
+        ("with Windows line endings", body.replace(b"\r\n", b"\n").replace(b"\n", b"\r\n")),
         ("in base64", b64encode(body)),
-        ("as text of another encoding", body.decode("latin-1").encode()),
-        ("with characters lost that were no UTF-8", body.decode(errors="replace").encode()),
+        ("after being decoded with the wrong character encoding", body.decode("latin-1").encode()),
+        ("after its invalid UTF-8 bytes were replaced", body.decode(errors="replace").encode()),
     ):
         if form != body:
-            yield Guess(form, f"the body was signed {what}", _ANEW)
+            yield Guess(form, f"the body was signed {variant}", _ANEW)
     if "urlencoded" in hook.said("content-type"):
         yield from _forms(body.decode(errors="replace"))
     try:
         value = json.loads(body)
     except (ValueError, RecursionError):
         return
-    for style, how in _DUMPS.items():
-        text = json.dumps(value, **how)
-        what = f"the body was signed after its JSON was read and written anew, {style}"
-        yield Guess(text.encode(errors="replace"), what, _ANEW)
+    for style, options in _DUMPS.items():
+        text = json.dumps(value, **options)
+        variant = f"the body was signed after its JSON was parsed and reserialized, {style}"
+        yield Guess(text.encode(errors="replace"), variant, _ANEW)
 
 
 def _forms(text: str) -> Iterator[Guess]:
-    """A form that was read, and what was made of it."""
+    """Yield the variants of a URL-encoded form body that parsing it may have produced."""
     inner = parse_qs(text).get("payload", [""])[0]
-    for what, form in (
-        ("its payload alone was", inner),
+    for variant, form in (
+        ("only its payload field was", inner),
         ("it was decoded before it was", unquote_plus(text)),
-        ("it was read and written anew before it was", urlencode(parse_qsl(text))),
+        ("it was parsed and re-encoded before it was", urlencode(parse_qsl(text))),
     ):
         if form != text:
-            yield Guess(form.encode(), f"the body is a form, and {what} signed", _ANEW)
+            yield Guess(form.encode(), f"the body is a form, and {variant} signed", _ANEW)
 
 
 def _unknown(hook: Hook) -> Reason:
-    """No usual mistake gives this signature."""
+    """Return the likely reason for a signature mismatch that no common mistake explains."""
     length = hook.said("content-length")
     if length.isdecimal() and int(length) != len(hook.body):
-        what = f"the body has {len(hook.body):,} bytes, and {int(length):,} were sent"
-        return Reason("body", what, _ANEW)
-    what = "it is signed with another secret, or the body was changed on the way"
+        problem = f"the body has {len(hook.body):,} bytes, but {int(length):,} were sent"
+        return Reason("body", problem, _ANEW)
+    problem = "the request is signed with another secret, or its body was modified in transit"
     remedy = (
-        "compare the secret with the one that the sender shows for this very address: each address "
-        "has its own, and so have test and live mode"
+        "compare the secret with the one that the sender shows for this endpoint: each "
+        "endpoint has its own secret, and so do test mode and live mode"
     )
-    return Reason("secret", what, remedy)
+    return Reason("secret", problem, remedy)
 
 
 def _own(
-    scheme: Scheme, secret: str, hook: Hook, said: Said, computed: str, expected: str
+    scheme: Scheme, secret: str, hook: Hook, signature: Said, computed: str, expected: str
 ) -> Iterator[Reason]:
-    """How somebody's own program came to its signature."""
+    """Yield the mistakes that explain the signature computed by the user's own program."""
     if expected and equal(_plain(computed), expected):
         if computed != f"{scheme.prefix}{expected}":
-            what = f"your program computes the right digest, but {scheme.header} writes it "
-            yield Reason("program", f"{what}as {scheme.prefix}...", "compare like with like")
+            problem = f"your program computes the correct digest, but {scheme.header} writes it "
+            yield Reason(
+                "program",
+                f"{problem}as {scheme.prefix}...",
+                "compare both values in the same format",
+            )
         return
-    found = _explained(scheme, secret, hook, said, (computed,))
-    if found is None and scheme.before:
+    mistake = _explained(scheme, secret, hook, signature, (computed,))
+    if mistake is None and scheme.before:
         alone = scheme._replace(before="")
-        found = _explained(alone, secret, hook, said, (computed,))
-        made = alone.digest(scheme.key(secret), hook.body) if expected else ""
-        if found or equal(_plain(computed), made):
-            what = "it signs the body alone" + (f", and {found.what}" if found else "")
+        mistake = _explained(alone, secret, hook, signature, (computed,))
+        body_digest = alone.digest(scheme.key(secret), hook.body) if expected else ""
+        if mistake or equal(_plain(computed), body_digest):
+            problem = "only the body is signed" + (f", and {mistake.what}" if mistake else "")
             before = scheme.before.format(at="TIME", identity="ID")
-            found = Reason("program", what, f"sign {before}BODY")
-    if found is None:
-        what = "your program's signature fits neither this body nor this secret"
-        yield Reason("program", what, "have it print the length of the body and of the secret")
+            mistake = Reason("program", problem, f"sign {before}BODY")
+    if mistake is None:
+        problem = "your program's signature matches neither this body nor this secret"
+        yield Reason(
+            "program",
+            problem,
+            "make your program print the lengths of the body and the secret that it uses",
+        )
     else:
-        yield Reason("program", f"in your program, {found.what}", found.remedy)
+        yield Reason("program", f"in your program, {mistake.what}", mistake.remedy)

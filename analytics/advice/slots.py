@@ -1,4 +1,4 @@
-"""How a job fares at each hour of the day in its own zone; of late more than long ago."""
+"""Scores each hour of the day for a job, in its time zone, favoring recent runs."""
 
 from __future__ import annotations
 
@@ -14,30 +14,32 @@ from analytics.stats.compare import wilson
 from analytics.stats.hours import hours_of_week
 
 LEAST: Final = 8
-"""Runs that an hour needs before anything is said of it."""
+"""Minimum number of runs that an hour of the day needs in order to be scored."""
 _SPEED: Final = 0.4
-"""Of a score: the share that goes by how long a run takes; the rest asks only for success."""
+"""Fraction of an hour's score that depends on run time. The rest depends only on success."""
 _QUIET: Final = 0.05
-"""Of a score: what the busiest hour of the cluster takes away."""
+"""Fraction of the score that is deducted in the cluster's busiest hour."""
 HALF_DAYS: Final = 30.0
-"""A run counts half as much as one that came so many days later."""
+"""Half-life of a run's weight when hours are scored, in days."""
 _DAY_US: Final = 86_400_000_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Slot:
-    """An hour of the day.
+    """A job's run statistics and score for one hour of the day.
 
     Attributes:
-        hour: 0 to 23, on the clock of the job's zone.
-        runs, failures: counts.
-        success_rate: share of successes; here and below a run of a month ago counts half.
-        success_low: the lower end of its 95 % interval (Wilson), so that few runs boast of little.
-        duration_ms: median, of runs that started; nan where none did.
-        lateness_ms: median, likewise.
-        load: starts a minute of the whole cluster at that hour.
-        score: 0 to 1; `success_low`, less up to 40 % for being slower than the fastest hour from
-            fire time to end, less up to 5 % for the load.
+        hour: 0 to 23, in the job's time zone.
+        runs, failures: the number of runs and of failed runs.
+        success_rate: the fraction of successful runs. In this and the following statistics, a
+            month-old run has half the weight of a new one.
+        success_low: the lower bound of the 95% Wilson interval of the success rate, so that an hour
+            with few runs cannot score highly.
+        duration_ms: the median duration of the runs that started, or NaN if none did.
+        lateness_ms: the median start delay of the runs that started, or NaN if none did.
+        load: cluster-wide starts per minute in this hour.
+        score: 0 to 1. It is `success_low`, reduced by up to 40% for a longer turnaround than in the
+            fastest hour, and by up to 5% for the load.
     """
 
     hour: int
@@ -52,33 +54,37 @@ class Slot:
 
 
 def hours_of_day(runs: Runs) -> NDArray[np.int64]:
-    """The hour of the day of each run's fire time, in the job's zone."""
+    """Return the hour of the day of each run's fire time, in the job's time zone."""
     return hours_of_week(runs.at_us, runs.timezone) % 24
 
 
 def turnaround_ms(runs: Runs) -> NDArray[np.float64]:
-    """From fire time to end, milliseconds; nan for a run that never started."""
+    """Return each run's milliseconds from fire time to finish, or NaN if it never started."""
     return runs.lateness_ms + runs.duration_ms
 
 
 def score_slots(runs: Runs, load: Sequence[float] = (0.0,) * 24) -> list[Slot]:
-    """The hours with at least `LEAST` runs, the best first.
+    """Score the hours of the day that have at least `LEAST` runs, and return the best first.
 
     Args:
-        runs: of one job.
-        load: starts a minute of the whole cluster, for each hour of the day in the job's zone.
+        runs: the runs of one job.
+        load: cluster-wide starts per minute for each hour of the day, in the job's time zone.
     """
     hours, took, weight = hours_of_day(runs), turnaround_ms(runs), _weights(runs)
     groups = [(hour, hours == hour) for hour in range(24)]
     groups = [(hour, chosen) for hour, chosen in groups if chosen.sum() >= LEAST]
     medians = {hour: _median(took[chosen], weight[chosen]) for hour, chosen in groups}
-    known = [value for value in medians.values() if np.isfinite(value)]
-    fastest, busiest = min(known, default=0.0), max(load, default=0.0)
+    finite_medians = [value for value in medians.values() if np.isfinite(value)]
+    fastest, busiest = min(finite_medians, default=0.0), max(load, default=0.0)
     slots = []
     for hour, chosen in groups:
-        count, failures, mine = int(chosen.sum()), int(runs.failed[chosen].sum()), weight[chosen]
-        rate = 1 - float(mine[runs.failed[chosen]].sum() / mine.sum())
-        worth = float(mine.sum() ** 2 / (mine**2).sum())
+        count, failures, hour_weights = (
+            int(chosen.sum()),
+            int(runs.failed[chosen].sum()),
+            weight[chosen],
+        )
+        rate = 1 - float(hour_weights[runs.failed[chosen]].sum() / hour_weights.sum())
+        worth = float(hour_weights.sum() ** 2 / (hour_weights**2).sum())
         low, _ = wilson(rate * worth, worth)
         speed = fastest / medians[hour] if medians[hour] > 0 else 1.0
         speed = speed if np.isfinite(speed) else 0.0
@@ -91,8 +97,8 @@ def score_slots(runs: Runs, load: Sequence[float] = (0.0,) * 24) -> list[Slot]:
                 failures=failures,
                 success_rate=rate,
                 success_low=low,
-                duration_ms=_median(runs.duration_ms[chosen], mine),
-                lateness_ms=_median(runs.lateness_ms[chosen], mine),
+                duration_ms=_median(runs.duration_ms[chosen], hour_weights),
+                lateness_ms=_median(runs.lateness_ms[chosen], hour_weights),
                 load=load[hour],
                 score=score,
             )
@@ -101,15 +107,15 @@ def score_slots(runs: Runs, load: Sequence[float] = (0.0,) * 24) -> list[Slot]:
 
 
 def _weights(runs: Runs) -> NDArray[np.float64]:
-    """What each run counts: 1 for the newest."""
+    """Return each run's weight, which is 1 for the newest run and decays with age."""
     age_days = (runs.at_us.max(initial=0) - runs.at_us) / _DAY_US
     return np.asarray(0.5 ** (age_days / HALF_DAYS), dtype=np.float64)
 
 
 def _median(values: NDArray[np.float64], weight: NDArray[np.float64]) -> float:
-    """The value with half of the weight on either side; nan where there is none."""
-    known = np.isfinite(values)
-    values, weight = values[known], weight[known]
+    """Return the weighted median of the finite values, or NaN if there are none."""
+    is_finite = np.isfinite(values)
+    values, weight = values[is_finite], weight[is_finite]
     if not len(values):
         return float("nan")
     order = np.argsort(values)

@@ -1,8 +1,8 @@
-"""Moments on a clock, in words and on the time axis of a figure. Pure.
+"""Pure functions that format timestamps for chart labels and time axes.
 
-Plotly draws the times that it is given as they are, in no zone. So it gets those of the zone's own
-clock. In a night in which that clock is changed, an hour would come twice or not at all: a chart of
-such a night stands on the clock as it was before, and says so.
+Plotly ignores time zones, so it is given local times. Across a daylight saving change, one local
+hour would appear twice or not at all. A chart of such a night therefore keeps the UTC offset from
+before the change and says so in its axis title.
 """
 
 from __future__ import annotations
@@ -14,55 +14,61 @@ from typing import Final
 from zoneinfo import ZoneInfo
 
 NIGHT: Final = timedelta(days=2)
-"""On a longer axis nobody sees an hour."""
+"""Longest time axis that keeps a fixed UTC offset. On longer axes, one hour is not noticeable."""
 
 
 def moment(text: str | None) -> datetime | None:
-    """The aware datetime of RFC 3339 text."""
+    """Parse an RFC 3339 timestamp into an aware datetime, or return None if it is empty."""
     return datetime.fromisoformat(text) if text else None
 
 
 def zoned(text: str | None, zone: str) -> str:
-    """A moment in a zone, which it names: only that tells the two hours of autumn apart.
+    """Format a timestamp in a time zone, followed by the zone's abbreviation.
+
+    Only the abbreviation distinguishes the two repeated hours when daylight saving time ends.
 
     >>> [zoned(f"2026-10-25T0{hour}:30:00Z", "Europe/Berlin") for hour in (0, 1)]
     ['2026-10-25 02:30:00 CEST', '2026-10-25 02:30:00 CET']
     """
-    at = moment(text)
-    return at.astimezone(ZoneInfo(zone)).strftime("%Y-%m-%d %H:%M:%S %Z") if at else "–"
+    parsed = moment(text)
+    return parsed.astimezone(ZoneInfo(zone)).strftime("%Y-%m-%d %H:%M:%S %Z") if parsed else "–"
 
 
 @dataclass(frozen=True, slots=True)
 class ChartClock:
-    """Places on an axis, and their words; `title` is what the axis has to say of itself."""
+    """Converts timestamps to positions and labels on a chart's time axis.
+
+    `title` is a note to show as the axis title, if one is needed.
+    """
 
     zone: str
     shown: tzinfo
     title: str = ""
 
     def place(self, text: str) -> str:
-        """Where a moment stands, as Plotly takes it."""
-        at = moment(text)
-        assert at is not None
-        return at.astimezone(self.shown).strftime("%Y-%m-%d %H:%M:%S.%f")
+        """Return a timestamp's position on the time axis, in the format that Plotly expects."""
+        parsed = moment(text)
+        assert parsed is not None
+        return parsed.astimezone(self.shown).strftime("%Y-%m-%d %H:%M:%S.%f")
 
     def words(self, text: str) -> str:
-        """The moment on the zone's clock, which it names."""
+        """Format a timestamp in the chart's time zone, followed by the zone's abbreviation."""
         return zoned(text, self.zone)
 
 
 def clock_of(moments: Iterable[str], zone: str) -> ChartClock:
-    """The clock for a chart of some moments.
+    """Return the time axis converter for a chart that shows the given timestamps.
 
     >>> clock_of(["2026-11-01T05:30:00Z", "2026-11-01T06:30:00Z"], "America/New_York").title
-    'as on the clock before it changed, EDT'
+    'times in EDT, as before the clock change'
     """
     tz = ZoneInfo(zone)
-    found = [at for at in map(moment, moments) if at]
-    if not found:
+    times = [parsed for parsed in map(moment, moments) if parsed]
+    if not times:
         return ChartClock(zone, tz)
-    first, last = min(found), max(found)  # in UTC: a zone's own times of that hour compare as equal
+    # compare in UTC: local times in the repeated hour compare as equal
+    first, last = min(times), max(times)
     before, offset = first.astimezone(tz), first.astimezone(tz).utcoffset()
     if offset is None or last.astimezone(tz).utcoffset() == offset or last - first > NIGHT:
         return ChartClock(zone, tz)
-    return ChartClock(zone, timezone(offset), f"as on the clock before it changed, {before:%Z}")
+    return ChartClock(zone, timezone(offset), f"times in {before:%Z}, as before the clock change")

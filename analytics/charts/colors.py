@@ -1,4 +1,4 @@
-"""The colours of charts: mid tones, legible on light and on dark."""
+"""Chart colors: mid tones that are legible on both light and dark backgrounds."""
 
 from __future__ import annotations
 
@@ -20,4 +20,4 @@ BAND: Final = "rgba(124, 135, 148, 0.18)"
 ACCENT: Final = "#6366F1"
 AHEAD: Final = "rgba(99, 102, 241, 0.2)"
 TONES: Final = {"calm": ACCENT, "bad": STATUS_COLOR["failed"], "good": STATUS_COLOR["success"]}
-"""By the words in which a report says what a series means."""
+"""Series colors, keyed by the tone that a report assigns to each series."""

@@ -1,4 +1,4 @@
-"""What figures are made of: traces and layouts, as Plotly takes them. Pure."""
+"""Pure building blocks for Plotly figures: traces, axes and layouts."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ Json = Mapping[str, Any]
 
 CONFIG: Final[Figure] = {
     "displaylogo": False,
-    "showSendToCloud": False,  # a button of plotly.js that uploads the chart
+    "showSendToCloud": False,  # a plotly.js button that uploads the chart
     "plotlyServerURL": "",
     "modeBarButtonsToRemove": ["lasso2d", "autoScale2d"],
     "toImageButtonOptions": {"format": "png", "scale": 2, "filename": "chronos"},
 }
-"""How every figure behaves."""
+"""Plotly configuration shared by all figures."""
 LEGEND: Final = {
     "orientation": "h",
     "y": 1.02,
@@ -30,18 +30,18 @@ LEGEND: Final = {
 }
 DAY_MS: Final = 86_400_000
 DAYS_MARKED: Final = 5
-"""A span of so many days has a mark for each; Plotly finds the right ones for longer spans."""
+"""Time spans of up to this many days get one tick per day. Plotly picks ticks for longer spans."""
 _QUIET: Final = ("success", "usual")
-"""They step back, so that the eye lands on the others."""
+"""Series that are drawn semi-transparent, so that the others stand out."""
 
 
 def inert(text: str) -> str:
-    """Text of others, as itself: Plotly would take the tags and links in it for its own."""
+    """Escape user-supplied text so that Plotly does not interpret tags and links in it."""
     return escape(text, quote=False)
 
 
 def layout(height: int) -> Figure:
-    """The layout of every figure; the page gives fonts and the colour of words."""
+    """Return the base layout for all figures. Fonts and text color come from the page."""
     axis: Figure = {"gridcolor": GRID, "zeroline": False, "automargin": True}
     return {
         "height": height,
@@ -54,18 +54,18 @@ def layout(height: int) -> Figure:
     }
 
 
-def over_time(traces: list[Figure], at: ChartClock, unit: str, *, height: int) -> Figure:
-    """A figure of traces that stand on a clock."""
+def over_time(traces: list[Figure], clock: ChartClock, unit: str, *, height: int) -> Figure:
+    """Build a figure whose x-axis is time."""
     frame = layout(height)
     frame["xaxis"]["type"] = "date"
-    for axis, title in (("xaxis", at.title), ("yaxis", unit)):
-        if title:  # an empty one takes room all the same
+    for axis, title in (("xaxis", clock.title), ("yaxis", unit)):
+        if title:  # even an empty title takes up space
             frame[axis]["title"] = {"text": title}
     return {"data": traces, "layout": frame}
 
 
 def over_labels(traces: list[Figure], *, height: int) -> Figure:
-    """A figure of traces over words, such as the hours of a day; one label is told at once."""
+    """Build a figure with a categorical x-axis and one combined tooltip per category."""
     frame = layout(height) | {"hovermode": "x unified", "bargap": 0.3}
     frame["xaxis"] |= {"type": "category", "showgrid": False, "showspikes": False}
     frame["yaxis"]["rangemode"] = "tozero"
@@ -73,13 +73,13 @@ def over_labels(traces: list[Figure], *, height: int) -> Figure:
 
 
 def day_axis(first: date, last: date) -> Figure:
-    """An axis of whole days: between a few, Plotly would mark hours."""
+    """Return axis settings for whole days. Over a few days, Plotly would otherwise mark hours."""
     axis: Figure = {"type": "date", "hoverformat": "%a %-d %b %Y"}
     return axis | ({"dtick": DAY_MS} if (last - first).days < DAYS_MARKED else {})
 
 
 def count_axis(most: float) -> Figure:
-    """What an axis of whole numbers needs: no half of a run is marked."""
+    """Return axis settings for counts, which prevent fractional ticks."""
     return {"tickformat": ",d"} | ({"dtick": 1} if most < 5 else {})
 
 
@@ -93,7 +93,7 @@ def dots(
     words: list[str],
     size: int = 6,
 ) -> Figure:
-    """Runs to choose from: each carries the id of its execution."""
+    """Build a scatter trace of selectable runs. Each marker carries its execution ID."""
     return {
         "type": "scatter",
         "mode": "markers",
@@ -101,14 +101,14 @@ def dots(
         "x": x,
         "y": y,
         "marker": {"color": color, "size": size, "opacity": 0.55 if name in _QUIET else 1},
-        "customdata": [[one] for one in ids],
+        "customdata": [[execution_id] for execution_id in ids],
         "text": words,
         "hovertemplate": "%{text}<extra></extra>",
     }
 
 
 def curve(x: Iterable[str], y: Iterable[float | None], color: str) -> Figure:
-    """A line that says nothing of itself."""
+    """Build a line trace without a tooltip or legend entry."""
     line = {"color": color, "width": 1.5}
     shape = {"type": "scatter", "mode": "lines", "x": list(x), "y": list(y), "line": line}
     return shape | {"hoverinfo": "skip", "showlegend": False}
@@ -117,7 +117,7 @@ def curve(x: Iterable[str], y: Iterable[float | None], color: str) -> Figure:
 def band(
     x: Sequence[str], low: Sequence[float | None], high: Sequence[float | None], color: str
 ) -> list[Figure]:
-    """Two lines that are not seen, and what lies between them."""
+    """Build a shaded band from two invisible lines and the area between them."""
     edge = curve(x, (), color) | {"line": {"width": 0}}
     return [
         edge | {"y": list(low)},
@@ -126,7 +126,7 @@ def band(
 
 
 def rule(*, x: str | None = None, y: float | None = None, color: str) -> Figure:
-    """A dashed line across the chart, at a moment or at a value."""
+    """Build a dashed line across a chart: vertical at time `x`, or horizontal at value `y`."""
     line: Figure = {"type": "line", "line": {"color": color, "width": 1, "dash": "dash"}}
     if x is not None:
         return line | {"x0": x, "x1": x, "yref": "paper", "y0": 0, "y1": 1}

@@ -1,10 +1,10 @@
-"""Durations as people read them, in words and on an axis. Pure."""
+"""Pure functions that format durations and dollar amounts for text and chart axes."""
 
 from __future__ import annotations
 
 
 def unit_of(longest_ms: float) -> tuple[int, str]:
-    """The unit for an axis of durations, and its size in ms.
+    """Choose a unit for a duration axis, and return its size in milliseconds and its name.
 
     >>> unit_of(1_900), unit_of(90_000), unit_of(400_000), unit_of(9_000_000)
     ((1, 'ms'), (1000, 's'), (60000, 'min'), (3600000, 'h'))
@@ -14,7 +14,7 @@ def unit_of(longest_ms: float) -> tuple[int, str]:
 
 
 def duration(nanoseconds: float | None) -> str:
-    """A duration with a unit that fits.
+    """Format a duration in nanoseconds with a suitable unit.
 
     >>> duration(1_234_000_000), duration(3_100_000), duration(None)
     ('1.23 s', '3.1 ms', '–')
@@ -28,16 +28,18 @@ def duration(nanoseconds: float | None) -> str:
 
 
 def milliseconds(value: float | None) -> str:
-    """A duration given in milliseconds."""
+    """Format a duration in milliseconds with a suitable unit."""
     return "–" if value is None else duration(value * 1e6)
 
 
 def dollars(amount: float, *, signed: bool = False) -> str:
-    """An amount to the cent, or finer where it is less than a dollar.
+    """Format a dollar amount to the cent, or more precisely if it is less than a dollar.
 
     >>> dollars(1234.5), dollars(-0.0123, signed=True), dollars(0)
     ('$1,234.50', '-$0.0123', '$0.00')
     """
     sign = "-" if amount < 0 else "+" if signed and amount else ""
-    whole, _, rest = f"{abs(amount):,.6f}".partition(".")
-    return f"{sign}${whole}.{rest[:2]}{rest[2:].rstrip('0') if abs(amount) < 1 else ''}"
+    integer_part, _, fraction = f"{abs(amount):,.6f}".partition(".")
+    return (
+        f"{sign}${integer_part}.{fraction[:2]}{fraction[2:].rstrip('0') if abs(amount) < 1 else ''}"
+    )

@@ -1,1 +1,1 @@
-"""Costs: what runs cost, why that changed, and what would save some."""
+"""Cost analysis: what runs cost, why costs changed and how to reduce them."""

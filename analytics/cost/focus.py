@@ -1,4 +1,4 @@
-"""Costs as a FOCUS 1.2 dataset, the open form in which clouds and FinOps tools exchange bills."""
+"""Exports costs in FOCUS 1.2, the open billing format used by clouds and FinOps tools."""
 
 from __future__ import annotations
 
@@ -41,19 +41,19 @@ COLUMNS: Final = (
     *("ServiceCategory", "ServiceName", "ServiceSubcategory", "SkuId", "SkuPriceId"),
     *("SubAccountId", "SubAccountName", "SubAccountType", "Tags"),
 )
-"""Those that 1.2 asks for, and those of 1.0, which older readers ask for; sorted."""
+"""The columns required by FOCUS 1.2, plus those of 1.0 that older readers require, sorted."""
 
 
 def focus_rows(
     day: Ledger, period: Period, cluster: str, services: Mapping[str, Sequence[Service]]
 ) -> Iterator[dict[str, Any]]:
-    """What each job was charged for on a day, and what machines cost that had no work.
+    """Yield one day's FOCUS rows: each job's charges and the cost of idle machines.
 
     Args:
-        day: its ledger.
-        period: the billing period that it is in.
-        cluster: what stands for the billing account.
-        services: of the price books.
+        day: the ledger for that day.
+        period: the billing period that contains the day.
+        cluster: the name to use as the billing account.
+        services: the cloud services from the price books.
     """
     common = {
         "BillingAccountId": cluster,
@@ -63,7 +63,7 @@ def focus_rows(
         "BillingPeriodStart": _time(period.since),
         "BillingPeriodEnd": _time(period.until),
         "ChargePeriodStart": _time(day.since),
-        "ChargePeriodEnd": _time(day.until + SECOND_US - 1),  # whole seconds that have all
+        "ChargePeriodEnd": _time(day.until + SECOND_US - 1),  # round up to a whole second
         "ChargeCategory": "Usage",
         "ChargeFrequency": "Usage-Based",
         "ServiceCategory": "Compute",
@@ -82,10 +82,12 @@ def focus_rows(
             "SubAccountType": "Namespace",
             "Tags": orjson.dumps(dict(ran.tags)).decode(),
         }
-        for part, words in CHARGES.items():
+        for part, description in CHARGES.items():
             if amount := getattr(sums, part):
                 listed = 1 - exact(rate.spec.discount if rate.spec.service else 0) / 100
-                yield about | _charged(amount, f"{words} {name}", f"{rate.name}/{part}", listed)
+                yield about | _charged(
+                    amount, f"{description} {name}", f"{rate.name}/{part}", listed
+                )
     for name, amount in sorted(day.idle.items()):
         if amount:
             about = common | _service(name, "", services) | {"Tags": "{}"}
@@ -93,19 +95,24 @@ def focus_rows(
 
 
 def _service(rate: str, service: str, services: Mapping[str, Sequence[Service]]) -> dict[str, str]:
-    known = services.get(service)
+    versions = services.get(service)
     provider = PROVIDERS.get(service.partition("/")[0], OWN)
     return {
         "ProviderName": provider,
         "PublisherName": provider,
         "InvoiceIssuerName": provider,
-        "ServiceSubcategory": "Serverless Compute" if known else "Other (Compute)",
-        "ServiceName": known[0].title if known else rate,
+        "ServiceSubcategory": "Serverless Compute" if versions else "Other (Compute)",
+        "ServiceName": versions[0].title if versions else rate,
     }
 
 
-def _charged(amount: int, words: str, sku: str, listed: Decimal = Decimal(1)) -> dict[str, str]:
-    """One charge: a day's use is one unit, so that price times quantity is the cost exactly."""
+def _charged(
+    amount: int, description: str, sku: str, listed: Decimal = Decimal(1)
+) -> dict[str, str]:
+    """Return the FOCUS cost columns for one charge.
+
+    A day's usage counts as one unit, so that price times quantity equals the cost exactly.
+    """
     cost = _plain(Decimal(amount) / DOLLAR)
     before = _plain(Decimal(amount) / DOLLAR / listed) if listed else cost
     return {
@@ -119,14 +126,14 @@ def _charged(amount: int, words: str, sku: str, listed: Decimal = Decimal(1)) ->
         "PricingUnit": "Days",
         "ConsumedQuantity": "1.0",
         "ConsumedUnit": "Days",
-        "ChargeDescription": words,
+        "ChargeDescription": description,
         "SkuId": sku,
         "SkuPriceId": sku,
     }
 
 
 def _plain(number: Decimal) -> str:
-    """Without an exponent.
+    """Format a decimal number without an exponent.
 
     >>> _plain(Decimal("1E-7")), _plain(Decimal("2.500"))
     ('0.0000001', '2.5')
@@ -135,5 +142,5 @@ def _plain(number: Decimal) -> str:
     return text + "0" if text.endswith(".") else text
 
 
-def _time(at: Instant) -> str:
-    return to_datetime(at // SECOND_US * SECOND_US).strftime("%Y-%m-%dT%H:%M:%SZ")
+def _time(instant: Instant) -> str:
+    return to_datetime(instant // SECOND_US * SECOND_US).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -1,4 +1,4 @@
-"""What a span of time cost: of each job, of each day, and of machines that had nothing to do."""
+"""Computes the costs of a time window per job, per day and for idle machines."""
 
 from __future__ import annotations
 
@@ -26,15 +26,15 @@ NOBODY: Final = "(none)"
 
 @dataclass(slots=True)
 class Ledger:
-    """See the module; money is in whole 10^-15 dollars.
+    """The costs of a time window, in integer units of 10^-15 dollars.
 
     Attributes:
-        jobs: what the runs of each version cost.
-        ran: what is known of it.
-        prices: by which it was priced, the latest.
-        days: what each day cost, idle machines included.
-        idle: what machines cost while they had nothing to do, by their rate.
-        unpriced: the runs that no rate covers, by job.
+        jobs: the cost of the runs of each job version.
+        ran: the details of each job version.
+        prices: the latest pricing applied to each job version.
+        days: the cost of each day, including idle machines.
+        idle: the cost of idle machines, by rate name.
+        unpriced: the number of runs that no rate covers, by job.
     """
 
     since: Instant
@@ -49,25 +49,25 @@ class Ledger:
 
     @property
     def runs(self) -> Sums:
-        """All runs together."""
+        """Combined cost of all runs."""
         return total_of(self.jobs.values())
 
     @property
     def total(self) -> int:
-        """All that was paid."""
+        """Total cost of all runs and idle machines."""
         return self.runs.total + sum(self.idle.values())
 
     def by(self, group: Callable[[Ran], str]) -> dict[str, Sums]:
-        """The runs by what each version belongs to."""
-        found: dict[str, Sums] = defaultdict(Sums)
+        """Sum the run costs by the group that `group` assigns to each job version."""
+        groups: dict[str, Sums] = defaultdict(Sums)
         for key, sums in self.jobs.items():
             name = group(self.ran[key]) or NOBODY
-            found[name] = found[name].and_also(sums)
-        return dict(found)
+            groups[name] = groups[name].and_also(sums)
+        return dict(groups)
 
 
 def total_of(parts: Iterable[Sums]) -> Sums:
-    """All together."""
+    """Add up several cost breakdowns."""
     return Sums(*map(sum, zip(*parts, strict=True))) if (parts := [*parts]) else Sums()
 
 
@@ -83,48 +83,52 @@ def ledger(
     executions: Sequence[ExecutionId] | None = None,
     has_idle: bool = True,
 ) -> Ledger:
-    """What the runs cost that ended in a window.
+    """Compute the cost of the runs that ended in a time window.
 
-    A run counts on the day on which it ended, and machines by the hours of each day: one on which
-    the clocks change has 23 or 25.
+    A run is charged to the day on which it ended. Machines are charged for the hours of each day,
+    so a day with a daylight saving change has 23 or 25.
 
     Args:
-        history: where runs are looked up.
-        since: microseconds UTC.
-        until: the first instant that is not in it; not in the future.
-        zone: whose days count.
-        rates: all that there are.
-        services: what clouds take, as in `priced`.
-        jobs: only these and their own steps, without sums by day.
-        executions: only these runs.
-        has_idle: whether machines that have nothing to do count; not for who sees only some runs.
+        history: the run history to query.
+        since: the start of the window, in microseconds UTC.
+        until: the exclusive end of the window. Must not be in the future.
+        zone: the time zone that defines days.
+        rates: all defined rates.
+        services: the prices of cloud services, as in `priced`.
+        jobs: include only these jobs and their inline steps, and omit the daily totals.
+        executions: include only these runs.
+        has_idle: whether to include idle machines. Pass False for callers who may see only some
+            runs.
     """
-    found = Ledger(since, until, zone)
-    wanted = None if any(one.spec.machine_hour for one in rates) else jobs  # all share machines
+    result = Ledger(since, until, zone)
+    # all jobs share the machines
+    job_filter = None if any(rate.spec.machine_hour for rate in rates) else jobs
     has_idle = has_idle and jobs is None and executions is None
     for begin, end, shift in _stretches(since, until, zone, rates, services):
         day = written(begin // DAY_US)
-        by_key, without, pools = priced(ran_in(history, begin, end, wanted), rates, services, day)
-        for one in without:
-            found.unpriced[one.job_id] += one.runs
+        by_key, without, pools = priced(
+            ran_in(history, begin, end, job_filter), rates, services, day
+        )
+        for unpriced in without:
+            result.unpriced[unpriced.job_id] += unpriced.runs
         paid = [*_paid(pools, begin, end, zone)]
-        charges = {key: one.charge for key, one in by_key.items()}
+        charges = {key: pricing.charge for key, pricing in by_key.items()}
         costs = sums_of(history, begin, end, shift, charges, paid, executions=executions)
         for key, sums in costs.jobs.items():
             if jobs is not None and key[0] not in jobs and workflow_id(key[0]) not in jobs:
                 continue
-            found.jobs[key] = found.jobs.get(key, Sums()).and_also(sums)
-            found.ran[key], found.prices[key] = by_key[key].ran, by_key[key]
+            result.jobs[key] = result.jobs.get(key, Sums()).and_also(sums)
+            result.ran[key], result.prices[key] = by_key[key].ran, by_key[key]
         for number, sums in costs.days.items() if jobs is None else ():
-            found.days[number] += sums.total - (sums.machines if has_idle else 0)
+            result.days[number] += sums.total - (sums.machines if has_idle else 0)
         if has_idle:
             for part in paid:
-                found.days[part.day] += part.paid
-                found.idle[pools[part.pool].name] += part.paid
-            for place, sums in costs.pools.items():
-                if place >= 0:
-                    found.idle[pools[place].name] -= sums.machines
-    return found
+                result.days[part.day] += part.paid
+                result.idle[pools[part.pool].name] += part.paid
+            for pool_index, sums in costs.pools.items():
+                if pool_index >= 0:
+                    result.idle[pools[pool_index].name] -= sums.machines
+    return result
 
 
 def _stretches(
@@ -134,11 +138,16 @@ def _stretches(
     rates: Sequence[Rate],
     services: Mapping[str, Sequence[Service]],
 ) -> Iterator[tuple[Instant, Instant, int]]:
-    """The parts of a window in which neither price nor clock changes; what to add for the clock."""
-    days = {one.spec.since for one in rates}
-    days |= {one.since for rate in rates for one in services.get(rate.spec.service, ())[:-1]}
+    """Split a window into spans with constant prices and UTC offset.
+
+    Yields each span's start, end and UTC offset, all in microseconds.
+    """
+    days = {rate.spec.since for rate in rates}
+    days |= {
+        service.since for rate in rates for service in services.get(rate.spec.service, ())[:-1]
+    }
     changes = {(date.fromisoformat(day) - EPOCH).days * DAY_US for day in days if day}
-    edges = [since, *sorted(at for at in changes if since < at < until), until]
+    edges = [since, *sorted(change for change in changes if since < change < until), until]
     clock = find_zone(zone)
     for begin, end in pairwise(edges):
         for first, last, shift in clock.stretches(
@@ -150,10 +159,10 @@ def _stretches(
 
 
 def _paid(pools: Sequence[Rate], since: Instant, until: Instant, zone: str) -> Iterator[PoolDay]:
-    """What machines cost on each day of a window."""
+    """Yield the cost of each machine pool on each day of a time window."""
     for day, begin, end in spans(zone, since, until) if pools else ():
-        for place, rate in enumerate(pools):
+        for pool_index, rate in enumerate(pools):
             spec = rate.spec
             hour = exact(spec.machine_hour or 0) * spec.machines * DOLLAR
             room_ms = (end - begin) // 1_000 * spec.machines * spec.at_once
-            yield PoolDay(place, day, int(hour * (end - begin) / HOUR_US), room_ms)
+            yield PoolDay(pool_index, day, int(hour * (end - begin) / HOUR_US), room_ms)

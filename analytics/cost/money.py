@@ -1,4 +1,4 @@
-"""Money in whole 10^-15 dollars: what is rounded for people still sums to its whole."""
+"""Money as integer units of 10^-15 dollars, with rounding that preserves totals."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from typing import Final
 DOLLAR: Final = 10**15
 CENT: Final = DOLLAR // 100
 FINE: Final = DOLLAR // 10**6
-"""What amounts of less than a dollar are rounded to."""
+"""Rounding unit for amounts of less than a dollar."""
 
 
 def exact(dollars: float | str) -> Decimal:
-    """What somebody wrote, and not the binary number next to it.
+    """Convert a number to the decimal that the user wrote, without binary rounding error.
 
     >>> exact(0.1) * 3
     Decimal('0.3')
@@ -21,16 +21,16 @@ def exact(dollars: float | str) -> Decimal:
     return Decimal(str(dollars))
 
 
-def unit_of(whole: int) -> int:
-    """What an amount and its parts are rounded to."""
-    return CENT if abs(whole) >= DOLLAR else FINE
+def unit_of(total: int) -> int:
+    """Return the unit to which an amount and its parts are rounded."""
+    return CENT if abs(total) >= DOLLAR else FINE
 
 
 def rounded(parts: Sequence[int], unit: int, whole: int | None = None) -> list[int]:
-    """Each part in whole units; together they are their sum in whole units, rounded once.
+    """Round each part to whole units so that the results add up to the rounded total.
 
-    What is left over goes to the parts that lost most. `whole` is their sum where that was rounded
-    before, as a part of something larger.
+    Leftover units go to the parts that lost the most by rounding down. Pass `whole` if the total
+    was already rounded as part of a larger sum.
 
     >>> rounded([333, 333, 334], 100), rounded([250, 250], 100, 5), rounded([249, 250], 100, 4)
     ([3, 3, 4], [3, 2], [2, 2])
@@ -38,14 +38,17 @@ def rounded(parts: Sequence[int], unit: int, whole: int | None = None) -> list[i
     if whole is None:
         whole = (2 * sum(parts) + unit) // (2 * unit)
     units = [part // unit for part in parts]
-    by_loss = sorted(range(len(parts)), key=lambda place: (-(parts[place] % unit), place))
-    for place in by_loss[: whole - sum(units)]:
-        units[place] += 1
+    by_loss = sorted(range(len(parts)), key=lambda index: (-(parts[index] % unit), index))
+    for index in by_loss[: whole - sum(units)]:
+        units[index] += 1
     return units
 
 
 def in_dollars(parts: Sequence[int], unit: int, whole: float | None = None) -> list[float]:
-    """The same as numbers for people; `whole` is in dollars, too."""
+    """Round amounts so that they keep their total, and convert them to dollars for display.
+
+    `whole`, the already rounded total, is also in dollars.
+    """
     size = DOLLAR // unit
     units = rounded(parts, unit, None if whole is None else round(whole * size))
-    return [one / size for one in units]
+    return [count / size for count in units]

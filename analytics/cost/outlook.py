@@ -1,4 +1,4 @@
-"""What jobs will cost: the known fires to come, each at what its job's runs cost until now."""
+"""Forecasts costs by pricing each upcoming fire time at its job's average run cost."""
 
 from __future__ import annotations
 
@@ -16,12 +16,13 @@ from engine.timing.schedule import Schedule
 
 
 class Outlook(NamedTuple):
-    """Where a budget stands, in 10^-15 dollars.
+    """A budget's spending and forecast, in units of 10^-15 dollars.
 
     Attributes:
-        spent: until now.
-        expected: at the end of the period.
-        exceeded_on: the day since 1970 on which it is, or will be, spent; None where it will do.
+        spent: the amount spent so far.
+        expected: the forecast total at the end of the period.
+        exceeded_on: the day on which the budget was or will be exceeded, in days since 1970. None
+            if the budget is sufficient.
     """
 
     spent: int
@@ -30,24 +31,27 @@ class Outlook(NamedTuple):
 
 
 class Usual(NamedTuple):
-    """What a run of a job cost on the whole, and how many there were in a day."""
+    """A job's average cost per run and its average number of runs per day."""
 
     cost: int
     a_day: float
 
 
 def usual_costs(past: Ledger, *, with_machines: bool) -> dict[JobId, Usual]:
-    """What the runs of each job cost; without machines that are paid anyway, if those are added."""
+    """Return each job's average run cost and runs per day.
+
+    Pass `with_machines=False` if always-on machines are added to the forecast separately.
+    """
     by_job: dict[JobId, list[Sums]] = defaultdict(list)
     for (job_id, _), sums in past.jobs.items():
         by_job[job_id].append(sums)
     days = max((past.until - past.since) / DAY_US, 1.0)
-    found = {}
+    averages = {}
     for job_id, parts in by_job.items():
         sums = total_of(parts)
         paid = sums.total - (0 if with_machines else sums.machines)
-        found[job_id] = Usual(paid // sums.runs, sums.runs / days)
-    return found
+        averages[job_id] = Usual(paid // sums.runs, sums.runs / days)
+    return averages
 
 
 def coming_costs(
@@ -58,41 +62,42 @@ def coming_costs(
     until: Instant,
     zone: str,
 ) -> dict[int, int]:
-    """What the runs to come cost, by day since 1970.
+    """Forecast the cost of upcoming runs, keyed by days since 1970.
 
     Args:
-        jobs: that count; those that never ran cost nothing that is known.
-        usual: what their runs cost. Those without fires run as often as they did until now.
-        schedule: when a job fires.
-        since: now.
-        until: the end of what is looked at.
-        zone: whose days count.
+        jobs: the jobs to include. Jobs that never ran have no known cost and add nothing.
+        usual: each job's average run cost. Jobs without a schedule are assumed to keep running as
+            often as before.
+        schedule: returns a job's schedule.
+        since: the current time.
+        until: the end of the forecast.
+        zone: the time zone that defines days.
     """
     days = spans(zone, since, until)
-    found: dict[int, int] = defaultdict(int)
+    daily_costs: dict[int, int] = defaultdict(int)
     for job in jobs:
-        known = usual.get(job.id)
-        if known is None or not known.cost or not job.enabled:
+        average = usual.get(job.id)
+        if average is None or not average.cost or not job.enabled:
             continue
         fires = schedule(job)
         for day, begin, end in days:
             if job.spec.schedule:
-                found[day] += known.cost * fires.count(begin, end)
+                daily_costs[day] += average.cost * fires.count(begin, end)
             else:
-                found[day] += round(known.cost * known.a_day * (end - begin) / DAY_US)
-    return dict(found)
+                daily_costs[day] += round(average.cost * average.a_day * (end - begin) / DAY_US)
+    return dict(daily_costs)
 
 
 def outlook(amount: int, spent: Mapping[int, int], coming: Mapping[int, int]) -> Outlook:
-    """Where a budget stands, and on which day it is spent.
-
-    Args:
-        amount: the budget.
-        spent: what the days until now cost.
-        coming: what the rest of today and the days to come will.
+    """Return a budget's spending, its forecast total and the day on which it is exceeded.
 
     >>> outlook(10, {1: 4, 2: 3}, {2: 1, 3: 2, 4: 2})
     Outlook(spent=7, expected=12, exceeded_on=4)
+
+    Args:
+        amount: the budget.
+        spent: the cost of each day so far.
+        coming: the forecast cost of the rest of today and of each remaining day.
     """
     total, on = 0, None
     for day in sorted(spent.keys() | coming.keys()):

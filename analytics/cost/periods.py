@@ -1,4 +1,4 @@
-"""Days, weeks, months, quarters and years on a wall clock, and the one before each."""
+"""Calendar periods (day, week, month, quarter and year) in a time zone."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ _WRITTEN: Final = re.compile(r"(\d{4})(?:-(\d\d))?(?:-(\d\d))?")
 
 
 class Period(NamedTuple):
-    """Some days of a zone, counted since 1970: from `first` up to `end`, which is not in it."""
+    """A range of days in a time zone, from `first` up to but excluding `end`.
+
+    Days are counted since 1970.
+    """
 
     kind: str
     first: int
@@ -26,17 +29,17 @@ class Period(NamedTuple):
 
     @property
     def since(self) -> Instant:
-        """When it begins."""
+        """Start of the period."""
         return starts(self.zone, self.first)
 
     @property
     def until(self) -> Instant:
-        """When the next one begins."""
+        """End of the period, which is the start of the next one."""
         return starts(self.zone, self.end)
 
     @property
     def name(self) -> str:
-        """What people call it."""
+        """Human-readable name of the period, such as "May 2026"."""
         begin = EPOCH + timedelta(self.first)
         if self.kind in ("month", "year"):
             return begin.strftime("%B %Y" if self.kind == "month" else "%Y")
@@ -46,32 +49,32 @@ class Period(NamedTuple):
 
     @property
     def before(self) -> Period:
-        """The one that ends where this begins."""
+        """The previous period of the same kind."""
         return _around(self.kind, EPOCH + timedelta(self.first - 1), self.zone)
 
     def days(self, since: Instant) -> list[tuple[int, Instant, Instant]]:
-        """The days that follow an instant in it, each from and to when."""
+        """Return the period's remaining days from `since` on, each as (day, start, end)."""
         return spans(self.zone, since, self.until)
 
-    def day_of(self, at: Instant) -> int:
-        """The day that has an instant."""
-        return day_at(find_zone(self.zone), at)
+    def day_of(self, instant: Instant) -> int:
+        """Return the day that contains an instant, in days since 1970 in the period's time zone."""
+        return day_at(find_zone(self.zone), instant)
 
 
 def spans(zone: str, since: Instant, until: Instant) -> list[tuple[int, Instant, Instant]]:
-    """The days of a window, counted since 1970, each with what is in it: from and to when."""
+    """Split a time window into local days, each as (days since 1970, start, end)."""
     if since >= until:
         return []
-    first, last = (day_at(find_zone(zone), at) for at in (since, until - 1))
-    found = (
+    first, last = (day_at(find_zone(zone), instant) for instant in (since, until - 1))
+    days = (
         (day, max(since, starts(zone, day)), min(until, starts(zone, day + 1)))
         for day in range(first, last + 1)
     )
-    return [one for one in found if one[1] < one[2]]
+    return [span for span in days if span[1] < span[2]]
 
 
 def written(day: int) -> str:
-    """A day since 1970 as people write it.
+    """Format a number of days since 1970 as an ISO date.
 
     >>> written(20_600)
     '2026-05-27'
@@ -80,38 +83,38 @@ def written(day: int) -> str:
 
 
 def starts(zone: str, day: int) -> Instant:
-    """The first instant of a day; where the clocks go over midnight, the first that is in it."""
+    """Return a local day's first instant, even if a clock change skips its midnight."""
     return landing(find_zone(zone), day * DAY_US)
 
 
 def period_of(text: str, zone: str, now: Instant) -> Period:
-    """What somebody asks for: `month` is that which is under way, `2026-11` a certain one.
+    """Parse a period such as `month` (the current month) or `2026-11` (a specific one).
 
     >>> from engine.timing.local_days import DAY_US
     >>> period_of("month", "UTC", 20_600 * DAY_US).name, period_of("2026-01", "UTC", 0).name
     ('May 2026', 'January 2026')
 
     Raises:
-        InvalidDocument: it is none, or there is no such zone.
+        InvalidDocument: the text is not a period, or the time zone does not exist.
     """
     today = EPOCH + timedelta(day_at(find_zone(zone), now))
     if text in NAMES:
         return _around(text, today, zone)
-    found = _WRITTEN.fullmatch(text)
-    kind = "day" if found and found[3] else "month" if found and found[2] else "year"
+    match = _WRITTEN.fullmatch(text)
+    kind = "day" if match and match[3] else "month" if match and match[2] else "year"
     try:
-        if found:
-            begin = date(int(found[1]), int(found[2] or 1), int(found[3] or 1))
+        if match:
+            begin = date(int(match[1]), int(match[2] or 1), int(match[3] or 1))
             if 1970 <= begin.year <= today.year + 100:
                 return _around(kind, begin, zone)
     except ValueError:
         pass
-    hint = f"one of {', '.join(NAMES)}, or such as 2026, 2026-11 or 2026-11-30"
-    raise InvalidDocument([Problem("period", f"{text[:40]!r} is none", hint)])
+    hint = f"use one of {', '.join(NAMES)}, or a date such as 2026, 2026-11 or 2026-11-30"
+    raise InvalidDocument([Problem("period", f"{text[:40]!r} is not a valid period", hint)])
 
 
 def _around(kind: str, day: date, zone: str) -> Period:
-    """The period of a kind that has a day."""
+    """Return the period of the given kind that contains a day."""
     if kind == "day":
         first, end = day, day + timedelta(1)
     elif kind == "week":

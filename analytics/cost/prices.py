@@ -1,4 +1,4 @@
-"""Which price a run has: the rate that covers its job, its own prices or those of a service."""
+"""Prices a run from the rate that covers its job, using custom or cloud service prices."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from engine.model.selecting import selects
 HOUR_MS: Final = 3_600_000
 MIB: Final = Decimal(1024)
 _CLUSTERS_OWN: Final = frozenset({"STEPS", "WRITE", "PING", "TELL"})
-"""Of runs that have others run, are only reported, or take place on the nodes themselves."""
+"""Methods without a cost: their runs start other runs, are only reported, or run on the nodes."""
 _QUANTITY: Final = re.compile(r"([0-9.]+)(m|Ki|Mi|Gi|Ti|k|M|G|T)?")
 _SIZES: Final[dict[str, Decimal | int]] = {
     "m": Decimal("0.001"),
@@ -31,7 +31,7 @@ _SIZES: Final[dict[str, Decimal | int]] = {
 
 
 class Price(NamedTuple):
-    """A published price, where it was read, and on which day."""
+    """A published cloud price, with its source and the date on which it was read."""
 
     usd: Decimal
     source: str
@@ -39,9 +39,9 @@ class Price(NamedTuple):
 
 
 class Service(NamedTuple):
-    """What a cloud takes for running something; `since` is the day from which its prices count.
+    """The prices of a cloud compute service, valid from the date `since`.
 
-    Its prices have the names `call`, `cpu_second`, `gib_second` and `gb_out`.
+    The price names are `call`, `cpu_second`, `gib_second` and `gb_out`.
     """
 
     name: str
@@ -53,19 +53,19 @@ class Service(NamedTuple):
 
 
 class Rate(NamedTuple):
-    """A rate and its name."""
+    """A `rate` resource, which defines what runs cost, together with its name."""
 
     name: str
     spec: RateSpec
 
     @property
     def distance(self) -> tuple[bool, bool, bool]:
-        """Of those that cover a job the closest counts: by its name, by a tag, by its target."""
+        """Sort key that puts the most specific rate first: by job name, then tag, then protocol."""
         return not self.spec.jobs, not self.spec.tags, not self.spec.protocols
 
 
 class Priced(NamedTuple):
-    """A version of a job with its charge, and the rate that it comes from."""
+    """A job version with its charge and the rate from which the charge was derived."""
 
     ran: Ran
     charge: Charge
@@ -75,32 +75,37 @@ class Priced(NamedTuple):
 def priced(
     ran: Iterable[Ran], rates: Iterable[Rate], services: Mapping[str, Sequence[Service]], day: str
 ) -> tuple[dict[Key, Priced], list[Ran], list[Rate]]:
-    """What each version costs on a day, those without a price, and the rates with machines.
+    """Price job versions for a given day.
+
+    Returns the priced versions, the versions without a price, and the rates that define machine
+    pools.
 
     Args:
-        ran: what ran.
-        rates: all that there are.
-        services: by name, each as its prices were read, the latest first.
-        day: such as 2026-12-24.
+        ran: the job versions that ran.
+        rates: all defined rates.
+        services: the price history of each cloud service by name, newest first.
+        day: an ISO date such as 2026-12-24.
     """
-    latest = sorted(rates, key=lambda one: (one.spec.since, one.name), reverse=True)
-    now = sorted((one for one in latest if one.spec.since <= day), key=lambda one: one.distance)
-    pools = [one for one in now if one.spec.machine_hour is not None]
-    places = {one.name: place for place, one in enumerate(pools)}
-    found, without = {}, []
-    for one in ran:
-        if one.method in _CLUSTERS_OWN:
+    latest = sorted(rates, key=lambda rate: (rate.spec.since, rate.name), reverse=True)
+    now = sorted(
+        (rate for rate in latest if rate.spec.since <= day), key=lambda rate: rate.distance
+    )
+    pools = [rate for rate in now if rate.spec.machine_hour is not None]
+    pool_indexes = {rate.name: index for index, rate in enumerate(pools)}
+    by_version, without = {}, []
+    for version in ran:
+        if version.method in _CLUSTERS_OWN:
             continue
-        rate = next((rate for rate in now if _covers(rate.spec, one)), None)
+        rate = next((rate for rate in now if _covers(rate.spec, version)), None)
         service = _on(services, rate.spec.service, day) if rate else None
         if rate is None or (rate.spec.service and service is None):
-            without.append(one)
+            without.append(version)
             continue
-        charge = charge_of(rate.spec, service, one.dispatch)._replace(
-            pool=places.get(rate.name, -1)
+        charge = charge_of(rate.spec, service, version.dispatch)._replace(
+            pool=pool_indexes.get(rate.name, -1)
         )
-        found[one.job_id, one.version] = Priced(one, charge, rate)
-    return found, without, pools
+        by_version[version.job_id, version.version] = Priced(version, charge, rate)
+    return by_version, without, pools
 
 
 def _covers(spec: RateSpec, ran: Ran) -> bool:
@@ -110,21 +115,24 @@ def _covers(spec: RateSpec, ran: Ran) -> bool:
 
 
 def _on(services: Mapping[str, Sequence[Service]], name: str, day: str) -> Service | None:
-    """A service as it was priced on a day, or as soon as it was read."""
-    known = services.get(name, ())
-    return next((one for one in known if one.since <= day), known[-1] if known else None)
+    """Return a cloud service's prices on a day, or the oldest known prices for earlier days."""
+    versions = services.get(name, ())
+    return next(
+        (service for service in versions if service.since <= day),
+        versions[-1] if versions else None,
+    )
 
 
 def charge_of(spec: RateSpec, service: Service | None, dispatch: Mapping[str, Any]) -> Charge:
-    """What a run costs by a rate, with the size that its job says."""
+    """Return the unit charges for a run under a rate, using the job's declared CPU and memory."""
     off = 1 - exact(spec.discount) / 100
 
-    def price(own: float | None, name: str, per: int = 1) -> Decimal:
-        """Dollars; `per` is how many units of the service's price are one of its own."""
-        if own is not None:
-            return exact(own)
-        found = service.prices.get(name) if service else None
-        return found.usd * per * off if found else Decimal(0)
+    def price(override: float | None, name: str, per: int = 1) -> Decimal:
+        """Return a price in dollars: the rate's own, or the service's multiplied by `per`."""
+        if override is not None:
+            return exact(override)
+        published = service.prices.get(name) if service else None
+        return published.usd * per * off if published else Decimal(0)
 
     cpus, mib = size_of(dispatch)
     cpu_hour, gib_hour = (
@@ -142,17 +150,17 @@ def charge_of(spec: RateSpec, service: Service | None, dispatch: Mapping[str, An
     )
 
 
-def alone(one: Priced) -> Charge:
-    """The charge of a single run: where it shares machines, by the place that it takes there."""
-    spec = one.rate.spec
+def alone(version: Priced) -> Charge:
+    """Return the charge for a single run. On shared machines it pays for the slot it uses."""
+    spec = version.rate.spec
     if spec.machine_hour is None:
-        return one.charge
+        return version.charge
     per_ms = exact(spec.machine_hour) / spec.at_once / HOUR_MS
-    return one.charge._replace(per_ms=_whole(per_ms), pool=-1)
+    return version.charge._replace(per_ms=_whole(per_ms), pool=-1)
 
 
 def size_of(dispatch: Mapping[str, Any]) -> tuple[Decimal | None, Decimal | None]:
-    """Processors and MiB that a job says itself; None where it does not.
+    """Return the CPUs and MiB of memory that a job declares, each None if it is not set.
 
     >>> size_of({"type": "container", "container": {"image": "a", "cpus": 0.5, "memory": 256}})
     (Decimal('0.5'), Decimal('256'))
@@ -160,9 +168,9 @@ def size_of(dispatch: Mapping[str, Any]) -> tuple[Decimal | None, Decimal | None
     options = dispatch.get(dispatch.get("type", "")) or {}
     if dispatch.get("type") == "kubernetes":
         resources = options.get("resources") or {}
-        said = {**(resources.get("limits") or {}), **(resources.get("requests") or {})}
-        memory = _quantity(said.get("memory"))
-        return _quantity(said.get("cpu")), memory and memory / 2**20
+        declared = {**(resources.get("limits") or {}), **(resources.get("requests") or {})}
+        memory = _quantity(declared.get("memory"))
+        return _quantity(declared.get("cpu")), memory and memory / 2**20
     cpus, memory = options.get("cpus"), options.get("memory")
     return (
         exact(cpus) if isinstance(cpus, int | float) else None,
@@ -171,16 +179,16 @@ def size_of(dispatch: Mapping[str, Any]) -> tuple[Decimal | None, Decimal | None
 
 
 def memory_of(dispatch: Mapping[str, Any]) -> int:
-    """The MiB that a container is given; 0 where it may use all, or is none.
+    """Return a container job's memory limit in MiB, or 0 if it has none or is no container.
 
-    Only what runs by an engine of containers is measured.
+    Memory use is only measured for jobs that run on a container engine.
     """
     options = dispatch.get("container") or {}
     return int(options.get("memory") or 0)
 
 
 def with_memory(dispatch: Mapping[str, Any], mib: int) -> dict[str, Any]:
-    """The same with another size.
+    """Return a copy of a container job's dispatch settings with a different memory limit.
 
     >>> with_memory({"type": "container", "container": {"memory": 512}}, 64)
     {'type': 'container', 'container': {'memory': 64}}
@@ -189,13 +197,13 @@ def with_memory(dispatch: Mapping[str, Any], mib: int) -> dict[str, Any]:
 
 
 def _quantity(text: Any) -> Decimal | None:
-    """A quantity of Kubernetes.
+    """Parse a Kubernetes resource quantity, or return None if it is invalid.
 
     >>> _quantity("500m"), _quantity("1Gi"), _quantity("much")
     (Decimal('0.500'), Decimal('1073741824'), None)
     """
-    found = _QUANTITY.fullmatch(str(text))
-    return Decimal(found[1]) * _SIZES.get(found[2] or "", 1) if found else None
+    match = _QUANTITY.fullmatch(str(text))
+    return Decimal(match[1]) * _SIZES.get(match[2] or "", 1) if match else None
 
 
 def _whole(dollars: Decimal) -> int:

@@ -1,4 +1,4 @@
-"""What would save how much: only advice that held on a later part of the past."""
+"""Suggests cost savings, limited to advice that held up on later runs in a backtest."""
 
 from __future__ import annotations
 
@@ -14,17 +14,20 @@ from engine.model.job import RetryPolicy
 from engine.timing.parse import Timing
 
 FAILED_LEAST: Final = 10
-"""So often a job must have failed, and never gone well, before it is taken to be needless."""
+"""Failures, with no success, after which a job is considered unnecessary."""
 
 MEASURED_LEAST: Final = 20
-"""So many runs must have been seen to use memory, in each of two spans."""
+"""Minimum number of runs with measured memory use, in each of the two periods."""
 MARGIN: Final = 1.5
-"""So much more than was ever seen is enough: short peaks are seen by chance."""
+"""Safety factor on the highest measured memory use, because sampling can miss short peaks."""
 MEMORY_STEP: Final = 64
 
 
 class Saving(NamedTuple):
-    """Advice about a job: what it would have saved in the span that was looked at, and its test."""
+    """A cost-saving suggestion for a job, with its backtest result.
+
+    `amount` is what it would have saved in the analyzed period.
+    """
 
     kind: str
     job_id: JobId
@@ -34,7 +37,7 @@ class Saving(NamedTuple):
 
 
 class Outcomes(NamedTuple):
-    """How often a job ran, and how often it went well, in an earlier and a later span."""
+    """A job's total and successful run counts in an earlier and a later period."""
 
     job_id: JobId
     ran_before: int
@@ -44,7 +47,7 @@ class Outcomes(NamedTuple):
 
 
 class Memory(NamedTuple):
-    """How many runs were seen to use memory in an earlier and a later span, and the most MiB."""
+    """A job's measured runs and peak memory use in MiB, in an earlier and a later period."""
 
     job_id: JobId
     runs_before: int
@@ -53,72 +56,76 @@ class Memory(NamedTuple):
     most: int
 
 
-def enough_memory(found: Memory, given: int) -> int | None:
-    """How many MiB would do for a job that is given more; None where it needs about that.
+def enough_memory(usage: Memory, limit_mib: int) -> int | None:
+    """Return a smaller memory limit in MiB that would suffice for a job, or None.
 
     >>> enough_memory(Memory("a", 40, 100, 40, 120), 1024)
     192
     """
-    if min(found.runs_before, found.runs) < MEASURED_LEAST:
+    if min(usage.runs_before, usage.runs) < MEASURED_LEAST:
         return None
-    enough = math.ceil(found.most_before * MARGIN / MEMORY_STEP) * MEMORY_STEP
-    return enough if found.most < enough < given else None
+    enough = math.ceil(usage.most_before * MARGIN / MEMORY_STEP) * MEMORY_STEP
+    return enough if usage.most < enough < limit_mib else None
 
 
-def smaller_container(found: Memory, given: int, enough: int, amount: int) -> Saving | None:
-    """What memory costs that a container is given and does not use."""
-    words = f"used {max(found.most_before, found.most)} of {given} MiB; {enough} are enough"
-    tested = f"learned from earlier runs; {found.runs:,} later ones used less"
-    return Saving("size", found.job_id, amount, words, tested) if amount > 0 else None
+def smaller_container(usage: Memory, limit_mib: int, enough: int, amount: int) -> Saving | None:
+    """Return the saving from lowering a container's memory limit to what it needs."""
+    description = (
+        f"used {max(usage.most_before, usage.most)} of {limit_mib} MiB; {enough} are enough"
+    )
+    tested = f"based on earlier runs; all {usage.runs:,} later runs used less"
+    return Saving("size", usage.job_id, amount, description, tested) if amount > 0 else None
 
 
 def fewer_retries(job_id: JobId, runs: Runs, policy: RetryPolicy, cost: Sums) -> Saving | None:
-    """What attempts cost that cure next to nothing."""
+    """Return the saving from dropping retries that almost never succeed."""
     advice = suggest_retry(runs, policy)
     if advice.policy is None or advice.policy.max_attempts >= policy.max_attempts:
         return None
     most = advice.policy.max_attempts
-    tried = sum(one.tried for one in advice.cures)
-    spared = sum(one.tried for one in advice.cures if one.attempt > most)
+    tried = sum(cure.tried for cure in advice.cures)
+    spared = sum(cure.tried for cure in advice.cures if cure.attempt > most)
     amount = cost.retries * spared // tried if tried else 0
-    words = f"{advice.why}; {most} instead of {policy.max_attempts} are enough"
-    tested = "the earlier and the later part of the past suggest the same"
-    return Saving("retries", job_id, amount, words, tested) if amount else None
+    description = f"{advice.why}; {most} instead of {policy.max_attempts} are enough"
+    tested = "the earlier and the later runs both support this"
+    return Saving("retries", job_id, amount, description, tested) if amount else None
 
 
 def better_slot(job_id: JobId, runs: Runs, timing: Timing, cost: Sums, seed: int) -> Saving | None:
-    """What a job costs more in hours in which it takes longer."""
+    """Return the saving from moving a job out of the hours in which it runs slower."""
     advice, test = tested_schedule(runs, [0.0] * 24, timing, seed)
     if advice.schedule is None or test is None or not test.holds or test.time_saved <= 0:
         return None
     amount = (cost.compute + cost.waiting) * round(test.time_saved * 10_000) // 10_000
-    words = f"{advice.why}; schedule {advice.schedule}"
+    description = f"{advice.why}; schedule {advice.schedule}"
     tested = (
         f"on {test.judged:,} later runs the suggested hours took {test.time_saved:.0%} less time"
     )
-    return Saving("slot", job_id, amount, words, tested) if amount else None
+    return Saving("slot", job_id, amount, description, tested) if amount else None
 
 
-def needless(found: list[Outcomes], costs: dict[JobId, Sums]) -> list[Saving]:
-    """The jobs that always fail, and that nobody has mended: who reads what they do?
+def needless(outcomes: list[Outcomes], costs: dict[JobId, Sums]) -> list[Saving]:
+    """Return the savings from disabling jobs that always fail and have not been fixed.
 
-    The test looks at those that did so in the earlier span: how many went well ever again?
+    As a backtest, this checks how many jobs that always failed in the earlier period have succeeded
+    since.
     """
-    before = [one for one in found if one.ran_before >= FAILED_LEAST and not one.well_before]
-    mended = sum(one.well > 0 for one in before)
-    if not before or 2 * mended > len(before):
+    before = [job for job in outcomes if job.ran_before >= FAILED_LEAST and not job.well_before]
+    recovered = sum(job.well > 0 for job in before)
+    if not before or 2 * recovered > len(before):
         return []
     tested = (
-        f"of {len(before):,} jobs that always failed in the span before, {mended:,} went well since"
+        f"of {len(before):,} jobs that always failed in the previous period, {recovered:,} "
+        "succeeded since"
     )
     return [
         Saving(
             "needless",
-            one.job_id,
-            costs[one.job_id].total,
-            f"failed all {one.ran:,} times, and nobody mended it: disable it",
+            job.job_id,
+            costs[job.job_id].total,
+            f"failed all {job.ran:,} times and has not been fixed: disable it",
             tested,
         )
-        for one in found
-        if one.ran >= FAILED_LEAST and not one.well and costs.get(one.job_id, Sums()).total
+        for job in outcomes
+        if job.ran >= FAILED_LEAST and not job.well and costs.get(job.job_id, Sums()).total
     ]

@@ -1,4 +1,4 @@
-"""Why one span of time cost more, or less, than another: by job, and by what changed about it."""
+"""Explains the cost difference between two periods, by job and by cause."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ IDLE: Final = "machines without work"
 
 
 class Cause(NamedTuple):
-    """What changed, in words, and what that cost; less than nothing where it saved."""
+    """One cause of a cost change, with its description and amount. Savings are negative."""
 
     kind: str
     amount: int
@@ -23,7 +23,7 @@ class Cause(NamedTuple):
 
 
 class Reason(NamedTuple):
-    """What became of the costs of one job; its causes sum to the difference, the largest first."""
+    """The change in one job's cost, with causes that add up to it, largest first."""
 
     job_id: str
     name: str
@@ -34,47 +34,51 @@ class Reason(NamedTuple):
 
     @property
     def difference(self) -> int:
-        """What it costs more."""
+        """Increase in cost compared with the earlier period."""
         return self.now - self.before
 
 
 def reasons(now: Ledger, before: Ledger) -> list[Reason]:
-    """What each job adds to the difference of two spans, the largest share first."""
+    """Return each job's contribution to the cost change between two periods, largest first."""
     new, old = _by_job(now), _by_job(before)
-    found = []
+    changes = []
     for job_id in new.keys() | old.keys():
         ran, after = new.get(job_id) or (old[job_id][0], [])
         earlier = old.get(job_id, (ran, []))[1]
         sums, sums_before = total_of(after), total_of(earlier)
-        causes = tuple(sorted(_causes(sums, sums_before), key=lambda one: -abs(one.amount)))
+        causes = tuple(sorted(_causes(sums, sums_before), key=lambda cause: -abs(cause.amount)))
         reason = Reason(job_id, ran.name, ran.namespace, sums_before.total, sums.total, causes)
-        found.append(reason)
+        changes.append(reason)
     for rate in now.idle.keys() | before.idle.keys():
         spent, spent_before = now.idle.get(rate, 0), before.idle.get(rate, 0)
-        words = "had less to do" if spent > spent_before else "had more to do"
-        cause = Cause("idle", spent - spent_before, words)
-        found.append(Reason("", f"{IDLE}: {rate}", "", spent_before, spent, (cause,)))
+        description = "had less work" if spent > spent_before else "had more work"
+        cause = Cause("idle", spent - spent_before, description)
+        changes.append(Reason("", f"{IDLE}: {rate}", "", spent_before, spent, (cause,)))
     return sorted(
-        (one for one in found if one.difference),
-        key=lambda one: (-abs(one.difference), one.namespace, one.name),
+        (change for change in changes if change.difference),
+        key=lambda change: (-abs(change.difference), change.namespace, change.name),
     )
 
 
 def _by_job(ledger: Ledger) -> dict[str, tuple[Ran, list[Sums]]]:
-    """Each job as it ran last, with the sums of its versions."""
-    found: dict[str, list[Sums]] = defaultdict(list)
+    """Return each job's latest version and the costs of all its versions."""
+    version_sums: dict[str, list[Sums]] = defaultdict(list)
     latest: dict[str, Ran] = {}
     for key in sorted(ledger.jobs):
-        found[key[0]].append(ledger.jobs[key])
+        version_sums[key[0]].append(ledger.jobs[key])
         latest[key[0]] = ledger.ran[key]
-    return {job_id: (latest[job_id], sums) for job_id, sums in found.items()}
+    return {job_id: (latest[job_id], sums) for job_id, sums in version_sums.items()}
 
 
 def _causes(now: Sums, before: Sums) -> Iterator[Cause]:
-    """What the difference is made of; all of it, to the last part."""
+    """Split a job's cost change into causes that add up to it exactly."""
     if not before.runs or not now.runs:
-        words = f"ran {counted(now.runs, 'time')}, and not before" if now.runs else "ran no more"
-        yield Cause("new" if now.runs else "gone", now.total - before.total, words)
+        description = (
+            f"ran {counted(now.runs, 'time')}, and not at all before"
+            if now.runs
+            else ("no longer ran")
+        )
+        yield Cause("new" if now.runs else "gone", now.total - before.total, description)
         return
     own_before = before.total - before.retries - before.waiting
     runs = own_before * (now.runs - before.runs) // before.runs
@@ -82,23 +86,25 @@ def _causes(now: Sums, before: Sums) -> Iterator[Cause]:
     of_time = before.compute * now.busy_ms // before.busy_ms if before.busy_ms else now.compute
     longer = of_time - as_before
     retries, waiting = now.retries - before.retries, now.waiting - before.waiting
-    rest = now.total - before.total - runs - longer - retries - waiting
-    took, took_before = (one.busy_ms / one.runs for one in (now, before))
-    for kind, amount, words in (
+    remainder = now.total - before.total - runs - longer - retries - waiting
+    took, took_before = (sums.busy_ms / sums.runs for sums in (now, before))
+    for kind, amount, description in (
         ("runs", runs, f"ran {counted(now.runs, 'time')} instead of {before.runs:,}"),
         (
             "duration",
             longer,
-            f"took {milliseconds(took)} a run instead of {milliseconds(took_before)}",
+            f"took {milliseconds(took)} per run instead of {milliseconds(took_before)}",
         ),
         (
             "retries",
             retries,
-            f"was tried again {counted(now.attempts - now.runs, 'time')} instead of "
-            f"{before.attempts - before.runs:,}",
+            (
+                f"was retried {counted(now.attempts - now.runs, 'time')} instead of "
+                f"{before.attempts - before.runs:,}"
+            ),
         ),
-        ("waiting", waiting, "waited for another time"),
-        ("price", rest, "its size or price changed"),
+        ("waiting", waiting, "its waiting time changed"),
+        ("price", remainder, "its size or price changed"),
     ):
         if amount:
-            yield Cause(kind, amount, words)
+            yield Cause(kind, amount, description)

@@ -1,7 +1,7 @@
-"""What is planted in the demo's history: every number of it, and nothing that is not told here.
+"""Defines every pattern that is planted in the demo's synthetic run history.
 
-`story.py` makes the history, `docs/explanation/demo-facts.md` tells people, and tests hold the
-three together. Times are UTC; day 0 is the first day of the history.
+The generator builds the history from these values, the manual describes them, and tests keep all
+three consistent. Times are UTC, and day 0 is the first day of the history.
 """
 
 from __future__ import annotations
@@ -13,24 +13,24 @@ NAMESPACE: Final = "demo"
 SEED: Final = 20_260_131
 DAYS: Final = 90
 SPREAD: Final = 0.12
-"""Of every duration: the deviation of its logarithm, so that some 12 % are usual."""
+"""Standard deviation of the logarithm of run durations, which gives about 12% variation."""
 LATENESS_S: Final = 0.05
-"""The mean lateness where nothing else is said."""
+"""Default mean start delay of demo runs."""
 FAILURE_SHARE: Final = 0.005
-"""Of runs that fail where nothing else is said."""
+"""Default fraction of demo runs that fail."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DemoJob:
-    """A job of the synthetic history.
+    """A job in the demo's synthetic history.
 
     Attributes:
-        name: in the namespace `demo`.
-        schedule: cron, UTC.
-        duration_s: the usual one, the median.
-        fact: what is planted in it; `noise` where nothing is.
-        window: how long after its fire times it may start, as people write it.
-        description: what people read; that it is synthetic is added to it.
+        name: the job's name in the `demo` namespace.
+        schedule: a cron expression, in UTC.
+        duration_s: the median run duration.
+        fact: the pattern planted in the job's history, or `noise` if there is none.
+        window: how long after a fire time the job may start, as a duration such as `45m`.
+        description: the job's description. A note that the history is synthetic is added to it.
     """
 
     name: str
@@ -60,7 +60,7 @@ HERD_WINDOW: Final = "45m"
 HERD_OTHER_HOURS: Final = (3, 4, 6, 7, 8, 9, 10, 11, 12, 13, 15, 16)
 HERD_FACTOR: Final = 3.0
 HERD_LATENESS_STEP_S: Final = 5.0
-"""At the herd's hour the first job starts one step late, the second two, and so on."""
+"""In the herd's hour, the first job starts this many seconds late, the second twice that, etc."""
 HERD: Final = tuple(
     DemoJob(
         name=f"export-{team}",
@@ -105,7 +105,7 @@ DEPENDENT: Final = DemoJob(
     description="Needs the ledger: it fails whenever ledger-sync is down.",
 )
 OUTAGES: Final = ((12, 9 * 60, 120), (37, 22 * 60, 180), (71, 13 * 60, 90))
-"""(day, first minute of the day, length in minutes): every run due in them fails."""
+"""Outages as (day, start minute of the day, length in minutes). Every run due in one fails."""
 CAUSE_ERROR: Final = "connection refused: ledger.internal"
 DEPENDENT_ERROR: Final = "HTTP 502: the ledger does not answer"
 
@@ -124,7 +124,9 @@ NOISE: Final = tuple(
         schedule=schedule,
         duration_s=duration_s,
         fact="noise",
-        description="Nothing is planted here: whatever a tool finds in it is chance.",
+        description=(
+            "No pattern is planted in this job: anything that a tool finds in it is chance."
+        ),
     )
     for name, schedule, duration_s in (
         ("cache-warm", "5,35 * * * *", 4.0),
@@ -138,4 +140,4 @@ NOISE: Final = tuple(
 
 JOBS: Final = (BEST_HOUR, *HERD, DRIFT, CAUSE, DEPENDENT, WEEKEND, *NOISE)
 SYNTHETIC: Final = "SYNTHETIC history of the demo, made by a seeded generator; it never ran. "
-"""Stands before every description."""
+"""Prefix of every demo job's description."""

@@ -1,6 +1,7 @@
-"""The demo's history: pure and seeded, so that the same end gives the same executions.
+"""Generates the demo's synthetic run history.
 
-Each job draws from a stream of its own; what is planted stands in `facts.py`.
+The generator is pure and seeded, so the same end time always gives the same runs. Each job has its
+own random stream.
 """
 
 from __future__ import annotations
@@ -29,11 +30,11 @@ Bools = NDArray[np.bool_]
 
 
 def synthetic_history(end_us: Instant, days: int = facts.DAYS) -> list[FinishedRun]:
-    """The executions of the demo's history, in the order of their fire times.
+    """Generate the runs of the demo's history, ordered by fire time.
 
     Args:
-        end_us: midnight UTC after its last day.
-        days: how many of its last days are wanted; day 0 stays where it is.
+        end_us: midnight UTC after the last day of the history.
+        days: how many of the last days to return. This does not move day 0.
     """
     first_day = end_us // DAY_US - facts.DAYS
     runs = [
@@ -60,19 +61,19 @@ def _runs_of(job: DemoJob, number: int, first_day: int, skipped: int) -> list[Fi
         FinishedRun(
             namespace=facts.NAMESPACE,
             name=job.name,
-            scheduled_us=int(scheduled[place]),
-            started_us=int(started[place]),
-            completed_us=int(completed[place]),
-            status=Status.FAILED if failed[place] else Status.SUCCESS,
-            status_code=_code(errors[place]) if failed[place] else 200,
-            error=errors[place] if failed[place] else "",
+            scheduled_us=int(scheduled[index]),
+            started_us=int(started[index]),
+            completed_us=int(completed[index]),
+            status=Status.FAILED if failed[index] else Status.SUCCESS,
+            status_code=_code(errors[index]) if failed[index] else 200,
+            error=errors[index] if failed[index] else "",
         )
-        for place in np.flatnonzero(day >= skipped)
+        for index in np.flatnonzero(day >= skipped)
     ]
 
 
 def _fires(job: DemoJob) -> tuple[Ints, Ints]:
-    """Day and minute of the day of every fire."""
+    """Return the day and the minute of the day of each of a demo job's fire times."""
     minutes, hours = (
         _field(text, size) for text, size in zip(job.schedule.split(), (60, 24), strict=False)
     )
@@ -82,7 +83,7 @@ def _fires(job: DemoJob) -> tuple[Ints, Ints]:
 
 
 def _field(text: str, size: int) -> list[int]:
-    """The values of one cron field, as far as the facts use cron."""
+    """Expand one cron field into its values. Supports only the syntax that demo jobs use."""
     if text.startswith("*"):
         return list(range(0, size, int(text[2:] or 1)))
     return [int(part) for part in text.split(",")]
@@ -91,17 +92,17 @@ def _field(text: str, size: int) -> list[int]:
 def _planted(
     job: DemoJob, day: Ints, minute: Ints, first_day: int
 ) -> tuple[Floats, Floats, Floats]:
-    """For each fire: the median duration, the lateness planted, the chance to fail."""
+    """Return the median duration, start delay and failure probability for each fire time."""
     median = np.full(len(day), job.duration_s)
     lateness = np.zeros(len(day))
     failing = np.full(len(day), facts.FAILURE_SHARE)
     hour = minute // 60
     if job is facts.BEST_HOUR:
-        for at, duration_s, share in (
+        for planted_hour, duration_s, share in (
             (facts.GOOD_HOUR, facts.GOOD_DURATION_S, facts.GOOD_FAILURE_SHARE),
             (facts.BAD_HOUR, facts.BAD_DURATION_S, facts.BAD_FAILURE_SHARE),
         ):
-            median[hour == at], failing[hour == at] = duration_s, share
+            median[hour == planted_hour], failing[hour == planted_hour] = duration_s, share
     elif job in facts.HERD:
         together = hour == facts.HERD_HOUR
         median[together] *= facts.HERD_FACTOR
@@ -117,11 +118,11 @@ def _planted(
 
 
 def _in_outage(day: Ints, minute: Ints) -> Bools:
-    at = day * _MINUTES_A_DAY + minute
-    down = np.zeros(len(at), dtype=np.bool_)
+    minutes = day * _MINUTES_A_DAY + minute
+    down = np.zeros(len(minutes), dtype=np.bool_)
     for on, since, length in facts.OUTAGES:
         first = on * _MINUTES_A_DAY + since
-        down |= (at >= first) & (at < first + length)
+        down |= (minutes >= first) & (minutes < first + length)
     return down
 
 
@@ -130,11 +131,11 @@ def _is_weekend(epoch_day: Ints) -> Bools:
 
 
 def _errors(job: DemoJob, failing: Floats) -> list[str]:
-    """What a failure at each fire would say."""
+    """Return the error message that a failure at each fire time would have."""
     planted = {facts.CAUSE: facts.CAUSE_ERROR, facts.DEPENDENT: facts.DEPENDENT_ERROR}.get(job)
     return [planted if planted and chance >= 1 else _GENERIC_ERROR for chance in failing]
 
 
 def _code(error: str) -> int:
-    """The HTTP status that an error names; 0 where none came."""
+    """Return the HTTP status code in an error message, or 0 if there is none."""
     return int(error[5:8]) if error.startswith("HTTP ") else 0

@@ -1,11 +1,13 @@
-"""When a batch will be over: many nights, drawn from how long its jobs took before.
+"""Forecasts when a batch of jobs will finish, by Monte Carlo simulation of past runs.
 
-Every fire of the span begins as late, and takes as long, as one of the job's own earlier runs at
-that hour of the day, or at any hour where those are few. A job that still runs when it is due again
-passes that fire over, as `forbid` does. What runs now takes as long as an earlier run that took
-longer than it has by now; if none did, as long as any from now on. A job that waits for others of
-the batch begins once these are over. Else jobs are drawn apart from each other: a night in which
-all are slow together is rarer here than in life. Jobs that run all day long have no night to end.
+Each fire time gets the start delay and duration of one of the job's earlier runs at the same hour
+of the day, or at any hour if there are too few. A job that is still running when it is due again
+skips that fire time, as under `forbid`. A run in progress gets the duration of an earlier run that
+took longer than it has so far. If there is none, it gets any earlier duration, counted from now. A
+job that depends on others in the batch starts when they finish.
+
+Jobs are otherwise sampled independently, so nights on which all jobs are slow are rarer than in
+reality. Jobs that run all day have no finish time to forecast.
 """
 
 from __future__ import annotations
@@ -25,7 +27,7 @@ from engine.core.ids import Instant, JobId
 from engine.model.dependencies import in_order
 
 Over: TypeAlias = list[tuple[Instant, NDArray[np.float64]]]
-"""By fire time, when a job's runs until then are over in each of the draws; microseconds UTC."""
+"""For each fire time, when a job's runs up to then finish in each simulation (microseconds UTC)."""
 DRAWS: Final = 2_000
 RUNS_MIN: Final = 10
 JOBS_MAX: Final = 300
@@ -34,12 +36,13 @@ DECIDERS_MAX: Final = 5
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class BatchJob:
-    """A job of the batch, and its runs until now.
+    """A job in a batch, with its past runs.
 
     Attributes:
-        fires: in the span, ascending; of many, the first and the last.
-        count: how many there are.
-        open_us: since when it runs now, or when it is tried again; None where it does neither.
+        fires: its fire times in the batch's window, in ascending order. If there are many, only the
+            first and the last ones.
+        count: the total number of fire times.
+        open_us: when its current run started or will be retried, or None if it has no open run.
         after: the jobs that each of its runs waits for.
     """
 
@@ -54,7 +57,7 @@ class BatchJob:
 
 @dataclass(frozen=True, slots=True)
 class Decider:
-    """A job and the share of nights in which it was the last to end."""
+    """A job and the fraction of simulations in which it was the last of its batch to finish."""
 
     job_id: JobId
     share: float
@@ -62,12 +65,12 @@ class Decider:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class JobEnd:
-    """A job's part of the batch, in microseconds UTC.
+    """The forecast start and finish of one job in a batch, in microseconds UTC.
 
     Attributes:
-        begins: when its first run usually begins.
-        p50, p90: its last run is over by then in half, in nine of ten nights.
-        fires: how many it has.
+        begins: when its first run typically starts.
+        p50, p90: the median and 90th percentile finish time of its last run.
+        fires: its number of fire times.
     """
 
     job_id: JobId
@@ -79,16 +82,16 @@ class JobEnd:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BatchFinish:
-    """When the batch is over, in microseconds UTC.
+    """The forecast finish time of a batch of jobs, in microseconds UTC.
 
     Attributes:
-        p10, p50, p90: over by then in one, in five, in nine of ten nights.
-        by_share: the share of nights in which it is over by the deadline; None without one.
-        deciders: which jobs end last, the likeliest first.
-        unknown: jobs with fires but fewer than ten runs; they are not in it.
-        jobs: how many jobs are in it.
-        fires: how many fires these have.
-        ends: each of these jobs, the earliest to begin first.
+        p10, p50, p90: the 10th, 50th and 90th percentile of the finish time.
+        by_share: the probability of finishing by the deadline, or None if there is no deadline.
+        deciders: the jobs that finish last, most likely first.
+        unknown: the jobs that are due but left out because they have fewer than ten runs.
+        jobs: the number of jobs in the forecast.
+        fires: the number of fire times of those jobs.
+        ends: the forecast for each of those jobs, earliest start first.
     """
 
     p10: Instant
@@ -105,21 +108,21 @@ class BatchFinish:
 def batch_finish(
     batch: Sequence[BatchJob], *, seed: int, by_us: Instant | None = None, now_us: Instant = 0
 ) -> BatchFinish | None:
-    """The end of the batch; None where no job of it has both fires and runs enough."""
+    """Forecast when a batch finishes, or return None if no due job has enough past runs."""
     due = [job for job in batch if job.fires or job.open_us is not None]
-    known = [job for job in due if _has_enough(job.runs)]
-    if not known:
+    with_history = [job for job in due if _has_enough(job.runs)]
+    if not with_history:
         return None
     chance = np.random.default_rng(seed)
     over: dict[JobId, Over] = {}
-    by_id = {job.job_id: job for job in known}
-    awaited = {name for job in known for name in job.after}
-    for name in in_order({job.job_id: job.after for job in known})[0]:
-        found = _ends(by_id[name], chance, now_us, over)
-        over[name] = found if name in awaited else found[-1:]
-    ends = np.stack([over[job.job_id][-1][1] for job in known])
+    by_id = {job.job_id: job for job in with_history}
+    awaited = {name for job in with_history for name in job.after}
+    for name in in_order({job.job_id: job.after for job in with_history})[0]:
+        finish_times = _ends(by_id[name], chance, now_us, over)
+        over[name] = finish_times if name in awaited else finish_times[-1:]
+    ends = np.stack([over[job.job_id][-1][1] for job in with_history])
     last = ends.max(axis=0)
-    counts = np.bincount(ends.argmax(axis=0), minlength=len(known))
+    counts = np.bincount(ends.argmax(axis=0), minlength=len(with_history))
     order = np.argsort(-counts, kind="stable")[:DECIDERS_MAX]
     return BatchFinish(
         p10=int(np.quantile(last, 0.1)),
@@ -127,14 +130,18 @@ def batch_finish(
         p90=int(np.quantile(last, 0.9)),
         by_share=None if by_us is None else float((last <= by_us).mean()),
         deciders=tuple(
-            Decider(known[place].job_id, float(counts[place] / DRAWS))
-            for place in order
-            if counts[place]
+            Decider(with_history[index].job_id, float(counts[index] / DRAWS))
+            for index in order
+            if counts[index]
         ),
         unknown=tuple(job.job_id for job in due if not _has_enough(job.runs)),
-        jobs=len(known),
-        fires=sum(job.count for job in known),
-        ends=tuple(sorted(map(_end, known, ends), key=lambda one: (one.begins, one.job_id))),
+        jobs=len(with_history),
+        fires=sum(job.count for job in with_history),
+        ends=tuple(
+            sorted(
+                map(_end, with_history, ends), key=lambda job_end: (job_end.begins, job_end.job_id)
+            )
+        ),
     )
 
 
@@ -156,7 +163,7 @@ def _has_enough(runs: Runs) -> bool:
 def _ends(
     job: BatchJob, chance: np.random.Generator, now_us: Instant, others: Mapping[JobId, Over]
 ) -> Over:
-    """When the job's runs are over; `others` has those of the jobs that it waits for."""
+    """Simulate when a job's runs finish. `others` has the results of its dependencies."""
     free = np.full(DRAWS, -np.inf)
     if job.open_us is not None:
         took_us = 1000 * job.runs.duration_ms[np.isfinite(job.runs.duration_ms)]
@@ -168,7 +175,7 @@ def _ends(
         late_us, took_us = _drawn(job.runs, fire, chance)
         awaited = [_over_by(others[name], fire) for name in job.after if name in others]
         if awaited and len(awaited) == len(job.after):
-            late_us[:] = 0  # it was late since it waited
+            late_us[:] = 0  # past start delays were caused by waiting for these jobs
         end = np.maximum.reduce([fire + late_us, np.full(DRAWS, now_us), *awaited]) + took_us
         begins = free <= fire if job.forbids_overlap else np.ones(DRAWS, dtype=np.bool_)
         free = np.where(begins, np.maximum(free, end), free)
@@ -177,18 +184,18 @@ def _ends(
 
 
 def _over_by(runs: Over, fire: Instant) -> NDArray[np.float64]:
-    """When the run is over that belongs to a fire time of another job: the latest until then."""
+    """Return the simulated finish times of a job's latest run at or before a fire time."""
     return runs[max(0, bisect_right(runs, fire, key=itemgetter(0)) - 1)][1]
 
 
 def _drawn(
     runs: Runs, fire: Instant, chance: np.random.Generator
 ) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
-    """Lateness and duration of earlier runs, drawn together; microseconds."""
+    """Sample (start delay, duration) pairs from a job's earlier runs, in microseconds."""
     usable = np.flatnonzero(np.isfinite(runs.duration_ms))
     hour = runs.at_us[usable] // HOUR_US % 24
     alike = usable[hour == fire // HOUR_US % 24]
     pool = alike if len(alike) >= RUNS_MIN else usable
-    place = chance.choice(pool, DRAWS)
-    late_us = np.maximum(0.0, np.nan_to_num(runs.lateness_ms[place])) * 1000
-    return late_us, runs.duration_ms[place] * 1000
+    rows = chance.choice(pool, DRAWS)
+    late_us = np.maximum(0.0, np.nan_to_num(runs.lateness_ms[rows])) * 1000
+    return late_us, runs.duration_ms[rows] * 1000

@@ -1,4 +1,4 @@
-"""The fire times of a batch: which count, and which jobs have no night to end."""
+"""Selects the fire times for a batch forecast, and detects jobs that run all day."""
 
 from __future__ import annotations
 
@@ -8,16 +8,16 @@ from engine.core.ids import Instant
 from engine.timing.schedule import Schedule
 
 FIRES_MAX: Final = 50
-"""Of a job's fires in the span, so many of the last are drawn; those before are over by then."""
+"""Number of a job's last fire times that are simulated. Earlier runs have finished by then."""
 HOUR_US: Final = 3_600_000_000
 LAST_FIRES_US: Final = 600_000_000
 QUARTERS: Final = 4
-"""A job that fires in each quarter of a day runs all day long."""
+"""A job is considered to run all day if it fires in each of this many parts of a day."""
 DAYS: Final = 7
 
 
 def runs_all_day(fires: Schedule, since_us: Instant) -> bool:
-    """Whether a job fires in each quarter of a day, on any of the seven days that begin then."""
+    """Return whether a job fires in all four quarters of any of the next seven days."""
     quarter = 24 * HOUR_US // QUARTERS
 
     def has_fire(begin: Instant) -> bool:
@@ -31,7 +31,7 @@ def runs_all_day(fires: Schedule, since_us: Instant) -> bool:
 
 
 def some_fires(schedule: Schedule, since_us: Instant, until_us: Instant) -> list[Instant]:
-    """Of the fires in (since, until], the first and as many of the last as a batch looks at."""
+    """Return the first fire time in (since, until] and the last ones that a forecast needs."""
     length = LAST_FIRES_US
     while True:
         begin = max(since_us, until_us - length)

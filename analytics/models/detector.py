@@ -1,7 +1,8 @@
-"""What a detector of anomalies is, and where they are found.
+"""The anomaly detector interface and registry.
 
-A detector looks at a job's runs and says of each what it expected, knowing only the runs before.
-Looking back at a month of history and having watched that month give the same answer.
+A detector computes an expected value for each of a job's runs, using only the runs before it.
+Analyzing a month of history afterwards therefore gives the same result as monitoring that month
+live.
 """
 
 from __future__ import annotations
@@ -19,11 +20,11 @@ from engine.core.ids import Instant
 from engine.core.registry import Registry
 
 RUNS: Final = 500
-"""So many runs tell nearly all detectors what is usual."""
+"""Number of recent runs from which most detectors learn what is normal."""
 
 
 class Signal(StrEnum):
-    """What a detector looks at."""
+    """The aspect of a job's runs that an anomaly detector examines."""
 
     DURATION = "duration"
     FAILURES = "failures"
@@ -33,13 +34,13 @@ class Signal(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Lasting:
-    """A state of affairs that lasts until it is over, as a detector follows it by itself.
+    """A persistent anomaly whose start and end are tracked by the detector itself.
 
     Attributes:
-        first, last: the places at which it was noticed and last seen.
-        since_us: when it began, often earlier; microseconds UTC.
-        is_over: whether what was usual has come back.
-        words: what changed, and since when.
+        first, last: the indexes of the runs at which it was detected and last seen.
+        since_us: when it began, in microseconds UTC. This is often before it was detected.
+        is_over: whether the job has returned to normal.
+        words: a description of what changed and when.
     """
 
     first: int
@@ -51,12 +52,14 @@ class Lasting:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Judgement:
-    """What was expected of each run and how far it was from that.
+    """A detector's expected value and anomaly score for each run.
 
-    Arrays as long as the runs. `value` and the band `low`..`high` share the unit that `unit`
-    names; nan where there was not enough to judge by. `score` is 0 for as expected and 1 at the
-    band's edge; a run is `flagged` from there on. A detector of what lasts tells its episodes by
-    itself; those of others are made of the flags.
+    The arrays have one element per run, which is NaN if there was too little history. `value` and
+    the expected range `low`..`high` are in the unit `unit`. `score` is 0 for a run that is as
+    expected and 1 at the edge of the range, from which point the run is `flagged`.
+
+    Detectors of persistent anomalies report their episodes in `lasting`. For the others, episodes
+    are built from the flagged runs.
     """
 
     unit: str
@@ -69,24 +72,24 @@ class Judgement:
 
     @property
     def flagged(self) -> NDArray[np.bool_]:
-        """Which runs left the band."""
+        """Mask of the runs that are outside the expected range."""
         return np.nan_to_num(self.score) >= 1.0
 
     def only(self, stretch: slice) -> Judgement:
-        """The judgement of a stretch of the runs, without the episodes."""
+        """Return the detector's result for a slice of the runs, without the episodes."""
         return self._with(lambda column: column[stretch], None)
 
     def spread(self, places: NDArray[np.intp], size: int) -> Judgement:
-        """The judgement of `size` runs of which those at `places` were judged."""
+        """Expand a result for the runs at indexes `places` to `size` runs, filling in NaN."""
 
         def among(column: NDArray[np.float64]) -> NDArray[np.float64]:
-            whole = np.full(size, np.nan)
-            whole[places] = column
-            return whole
+            expanded = np.full(size, np.nan)
+            expanded[places] = column
+            return expanded
 
         lasting = self.lasting and tuple(
-            replace(one, first=int(places[one.first]), last=int(places[one.last]))
-            for one in self.lasting
+            replace(anomaly, first=int(places[anomaly.first]), last=int(places[anomaly.last]))
+            for anomaly in self.lasting
         )
         return self._with(among, lasting)
 
@@ -107,20 +110,20 @@ class Judgement:
 
 
 class Detector(Protocol):
-    """Finds one kind of anomaly; a pure function of the runs, seeded where it draws."""
+    """Detects one kind of anomaly, as a pure function of the runs with seeded randomness."""
 
     signal: ClassVar[Signal]
     title: ClassVar[str]
-    """A few words for the head of a chart."""
+    """Short name of the detector, used as a chart title."""
     explanation: ClassVar[str]
-    """One sentence: when it speaks up."""
+    """One sentence that explains when the detector reports an anomaly."""
     least: ClassVar[int]
-    """So many runs are needed before it says anything."""
+    """Minimum number of runs that the detector needs."""
     runs: ClassVar[int]
-    """So many of the latest runs it looks at; what is further back changes little."""
+    """Number of recent runs that the detector examines. Older runs have little effect."""
 
     def judge(self, runs: Runs) -> Judgement:
-        """Judge every run by those before it."""
+        """Score each run against the runs before it."""
 
 
 detectors: Registry[type[Detector]] = Registry(
@@ -129,23 +132,23 @@ detectors: Registry[type[Detector]] = Registry(
     group="chronos.detectors",
     has=("signal", "title", "explanation", "least", "judge"),
 )
-"""Every detector by name."""
+"""Registry of all anomaly detectors, by name."""
 
 
 def judge(name: str, runs: Runs) -> Judgement:
-    """The judgement of the detector of that name; of durations only where a run succeeded."""
+    """Run the named detector. Duration detectors only see the runs that succeeded."""
     detector = detectors.get(name)
     if detector.signal is not Signal.DURATION:
         return detector().judge(runs)
-    kept = np.flatnonzero(runs.succeeded)
-    if len(kept) == len(runs):
+    successful = np.flatnonzero(runs.succeeded)
+    if len(successful) == len(runs):
         return detector().judge(runs)
-    return detector().judge(runs.only(kept)).spread(kept, len(runs))
+    return detector().judge(runs.only(successful)).spread(successful, len(runs))
 
 
 def runs_of(name: str) -> int:
-    """How many of the latest runs a detector looks at."""
-    return int(getattr(detectors.get(name), "runs", RUNS))  # those of others may not say it
+    """Return how many recent runs the named detector examines."""
+    return int(getattr(detectors.get(name), "runs", RUNS))  # third-party detectors may not set it
 
 
 def banded(
@@ -154,7 +157,7 @@ def banded(
     half: NDArray[np.float64],
     unit: str,
 ) -> Judgement:
-    """A judgement with a band of `half` above and below what was expected."""
+    """Score values against an expected range of `expected` plus or minus `half`."""
     with np.errstate(invalid="ignore", divide="ignore"):
         distance = np.abs(value - expected)
         score = np.where(distance == 0, 0.0, distance / half)
@@ -170,7 +173,7 @@ def banded(
 
 
 def in_log(judgement: Judgement, value: NDArray[np.float64]) -> Judgement:
-    """A judgement made on log(1 + value), told in the value's own unit."""
+    """Convert a detector result computed on log(1 + value) back to the value's own unit."""
     return Judgement(
         unit=judgement.unit,
         value=value,

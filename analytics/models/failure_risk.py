@@ -1,8 +1,8 @@
-"""How likely the next run fails, or is slow or late; told only where that beats the base rate.
+"""Predicts the probability that a job's next run fails, is slow or starts late.
 
-A logistic regression over what is known before a run, with its probabilities calibrated after
-Platt (1999). Time goes forward: each part of the later past is judged by a model of what lies
-before it, and the Brier scores of these judgements beside the base rate's decide.
+The model is a logistic regression on features known before the run, calibrated as in Platt (1999).
+It is validated forward in time: each later block of runs is predicted by a model trained on the
+runs before it. A prediction is only reported if its Brier score beats that of the base rate.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ Floats = NDArray[np.float64]
 Bools = NDArray[np.bool_]
 
 ALGORITHM: Final = "logistic_1"
-"""Names the columns too: stored weights of another name are not read."""
+"""Model version, which also identifies the feature set. Weights of other versions are ignored."""
 RUNS_MIN: Final = 100
 EVENTS_MIN: Final = 10
 RUNS_MAX: Final = 10_000
@@ -31,13 +31,13 @@ FIRST_SHARE: Final = 0.4
 CALIBRATION_SHARE: Final = 0.25
 CALIBRATION_EVENTS_MIN: Final = 5
 STRENGTH: Final = 1.0
-"""The inverse of the penalty on the weights (scikit-learn's C)."""
+"""Inverse regularization strength (scikit-learn's C)."""
 SKILL_MIN: Final = 0.03
-"""The Brier score must be lower than the base rate's by this share of it."""
+"""Minimum relative improvement of the Brier score over that of the base rate."""
 CERTAINTY: Final = 1.0
-"""And so many standard errors must lie between the two: both together, chance hardly reaches."""
+"""The improvement must also exceed this many standard errors. Chance rarely passes both tests."""
 BLOCKS: Final = 20
-"""Neighbouring runs are alike; the error is taken over this many stretches of them."""
+"""Number of blocks used for the standard error, because consecutive runs are correlated."""
 BINS: Final = (0.0, 0.02, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1.0)
 REASONS_MAX: Final = 3
 REASON_MIN: Final = 0.1
@@ -46,10 +46,10 @@ _LOGIT_MAX: Final = 12.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Weights:
-    """A fitted model as plain numbers: a probability is all that they give.
+    """The parameters of a fitted logistic regression, as plain numbers.
 
-    The logit of a run is `intercept` plus weights times (columns less `centre`); calibrated, it is
-    `slope` times that plus `shift`.
+    A run's raw logit is `intercept + weights * (features - centre)`. The calibrated logit is
+    `slope * raw + shift`.
     """
 
     intercept: float
@@ -59,27 +59,27 @@ class Weights:
     shift: float = 0.0
 
     def logits(self, table: Floats) -> Floats:
-        """The calibrated logits of rows of columns."""
+        """Return the calibrated logit for each row of features."""
         raw = self.intercept + (table - np.array(self.centre)) @ np.array(self.weights)
         logits = np.clip(self.slope * raw + self.shift, -_LOGIT_MAX, _LOGIT_MAX)
         return np.asarray(logits, dtype=np.float64)
 
     def probabilities(self, table: Floats) -> Floats:
-        """The calibrated probabilities of rows of columns."""
+        """Return the calibrated probability for each row of features."""
         return np.asarray(1.0 / (1.0 + np.exp(-self.logits(table))))
 
     def to_numbers(self) -> dict[str, list[float]]:
-        """As a card keeps them."""
+        """Serialize the weights for storage in a model card."""
         return {
             "intercept": [_short(self.intercept)],
-            "weights": [_short(one) for one in self.weights],
-            "centre": [_short(one) for one in self.centre],
+            "weights": [_short(weight) for weight in self.weights],
+            "centre": [_short(value) for value in self.centre],
             "calibration": [_short(self.slope), _short(self.shift)],
         }
 
     @classmethod
     def of_numbers(cls, numbers: dict[str, list[float]]) -> Weights:
-        """Read back from a card."""
+        """Load the weights from the numbers stored in a model card."""
         slope, shift = numbers["calibration"]
         return cls(
             intercept=numbers["intercept"][0],
@@ -92,17 +92,17 @@ class Weights:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Tested:
-    """A model and how the models before it did on runs that they had not seen.
+    """A fitted risk model and the results of validating it on held-out runs.
 
     Attributes:
-        weights: fitted to all runs.
-        brier: mean squared error of the probabilities.
-        base_brier: that of always saying the rate until then.
-        base_rate: the share of all runs to which it happened.
-        beats_base: whether the difference is more than chance.
-        runs: how many runs were judged unseen.
-        predicted, observed, counts: of each bin of probability that had runs: the mean that was
-            said, the share that came, the runs.
+        weights: the model fitted to all runs.
+        brier: the mean squared error of the predicted probabilities.
+        base_brier: the same error when always predicting the rate observed so far.
+        base_rate: the fraction of all runs in which the event occurred.
+        beats_base: whether the model is significantly better than the base rate.
+        runs: the number of held-out runs.
+        predicted, observed, counts: for each non-empty probability bin, the mean prediction, the
+        observed rate and the number of runs.
     """
 
     weights: Weights
@@ -117,30 +117,34 @@ class Tested:
 
 
 def model_of(table: Floats, happened: Bools) -> Tested | None:
-    """A model of what happened, tested forwards in time; None where too little happened.
+    """Fit a risk model and validate it forward in time. None if there is too little data.
 
     Args:
-        table: columns of each run, oldest first.
-        happened: whether it failed, or was slow.
+        table: the features of each run, oldest first.
+        happened: whether the event, such as a failure or a slow run, occurred in each run.
     """
     table, happened = table[-RUNS_MAX:], happened[-RUNS_MAX:]
     size = len(happened)
     if size < RUNS_MIN or _events(happened) < EVENTS_MIN:
         return None
     edges = np.linspace(FIRST_SHARE, 1.0, FOLDS + 1) * size
-    said, base, came = [], [], []
+    predictions, base, outcomes = [], [], []
     for begin, end in pairwise(edges.astype(int)):
         before = happened[:begin]
         rate = (before.sum() + 0.5) / (len(before) + 1)
         weights = fit(table[:begin], before)
         unseen = table[begin:end]
-        said.append(weights.probabilities(unseen) if weights else np.full(len(unseen), rate))
+        predictions.append(weights.probabilities(unseen) if weights else np.full(len(unseen), rate))
         base.append(np.full(len(unseen), rate))
-        came.append(happened[begin:end])
-    predicted, floor, truth = np.concatenate(said), np.concatenate(base), np.concatenate(came)
+        outcomes.append(happened[begin:end])
+    predicted, floor, truth = (
+        np.concatenate(predictions),
+        np.concatenate(base),
+        np.concatenate(outcomes),
+    )
     gain = (floor - truth) ** 2 - (predicted - truth) ** 2
     final = fit(table, happened)
-    assert final is not None  # there are events enough of both kinds
+    assert final is not None  # both outcomes occur often enough
     bins = _reliability(predicted, truth)
     return Tested(
         weights=final,
@@ -149,16 +153,17 @@ def model_of(table: Floats, happened: Bools) -> Tested | None:
         base_rate=float(happened.mean()),
         beats_base=_is_certain(gain, floor - truth),
         runs=len(truth),
-        predicted=tuple(one[0] for one in bins),
-        observed=tuple(one[1] for one in bins),
-        counts=tuple(one[2] for one in bins),
+        predicted=tuple(bucket[0] for bucket in bins),
+        observed=tuple(bucket[1] for bucket in bins),
+        counts=tuple(bucket[2] for bucket in bins),
     )
 
 
 def fit(table: Floats, happened: Bools) -> Weights | None:
-    """A calibrated model; None where all or none of it happened.
+    """Fit a calibrated risk model, or return None if all runs had the same outcome.
 
-    The calibration is learned on the last quarter by a model of the rest, where enough happened.
+    If there are enough events, the calibration is fitted on the last quarter of the runs, using a
+    model of the rest.
     """
     if happened.all() or not happened.any():
         return None
@@ -167,11 +172,11 @@ def fit(table: Floats, happened: Bools) -> Weights | None:
     later = happened[cut:]
     if _events(later) >= CALIBRATION_EVENTS_MIN and _events(happened[:cut]) > 0:
         slope, shift = _platt(_fitted(table[:cut], happened[:cut]).logits(table[cut:]), later)
-    whole = _fitted(table, happened)
+    model = _fitted(table, happened)
     return Weights(
-        intercept=whole.intercept,
-        weights=whole.weights,
-        centre=whole.centre,
+        intercept=model.intercept,
+        weights=model.weights,
+        centre=model.centre,
         slope=slope,
         shift=shift,
     )
@@ -183,24 +188,27 @@ def _events(happened: Bools) -> int:
 
 def _fitted(table: Floats, happened: Bools) -> Weights:
     centre = table.mean(axis=0)
-    from sklearn.linear_model import LogisticRegression  # takes seconds; only a training needs it
+    from sklearn.linear_model import LogisticRegression  # slow import, only needed for training
 
     model = LogisticRegression(C=STRENGTH, max_iter=300)
     with warnings.catch_warnings():
-        # A search that stops early gives weights that the test judges like any others.
+        # Ignore convergence warnings: the weights are validated like any others.
         warnings.simplefilter("ignore")
         model.fit(table - centre, happened)
-    weights = tuple(float(one) for one in model.coef_[0])
+    weights = tuple(float(weight) for weight in model.coef_[0])
     return Weights(
         intercept=float(model.intercept_[0]),
         weights=weights,
-        centre=tuple(float(one) for one in centre),
+        centre=tuple(float(value) for value in centre),
     )
 
 
 def _platt(logits: Floats, happened: Bools) -> tuple[float, float]:
-    """Slope and shift on the logits; a slope below 0 would turn the model round."""
-    from sklearn.linear_model import LogisticRegression  # as above
+    """Fit Platt scaling and return (slope, shift).
+
+    A slope that would invert the model is dropped.
+    """
+    from sklearn.linear_model import LogisticRegression  # slow import
 
     model = LogisticRegression(C=1.0).fit(logits[:, None], happened)
     slope = float(model.coef_[0][0])
@@ -208,11 +216,13 @@ def _platt(logits: Floats, happened: Bools) -> tuple[float, float]:
 
 
 def _is_certain(gain: Floats, missed: Floats) -> bool:
-    """Whether the gain is worth telling and more than chance, over stretches of neighbouring runs.
+    """Return whether a model beats the base rate both materially and significantly.
+
+    Significance is measured over blocks of consecutive runs.
 
     Args:
-        gain: by how much the squared error of each run is below the base rate's.
-        missed: the error of the base rate.
+        gain: for each run, how much lower the squared error is than the base rate's.
+        missed: the base rate's error for each run.
     """
     means = np.array([part.mean() for part in np.array_split(gain, BLOCKS)])
     error = means.std(ddof=1) / math.sqrt(len(means))
@@ -220,43 +230,45 @@ def _is_certain(gain: Floats, missed: Floats) -> bool:
     return bool(skill >= SKILL_MIN and means.mean() > CERTAINTY * error)
 
 
-def _reliability(predicted: Floats, came: Bools) -> list[tuple[float, float, int]]:
-    place = np.clip(np.digitize(predicted, BINS) - 1, 0, len(BINS) - 2)
+def _reliability(predicted: Floats, outcomes: Bools) -> list[tuple[float, float, int]]:
+    bin_indexes = np.clip(np.digitize(predicted, BINS) - 1, 0, len(BINS) - 2)
     return [
         (
-            _short(float(predicted[place == one].mean())),
-            _short(float(came[place == one].mean())),
-            int((place == one).sum()),
+            _short(float(predicted[bin_indexes == index].mean())),
+            _short(float(outcomes[bin_indexes == index].mean())),
+            int((bin_indexes == index).sum()),
         )
-        for one in range(len(BINS) - 1)
-        if (place == one).any()
+        for index in range(len(BINS) - 1)
+        if (bin_indexes == index).any()
     ]
 
 
 @dataclass(frozen=True, slots=True)
 class Reason:
-    """What moves a probability: in words, and by how much on the log-odds."""
+    """A factor behind a predicted probability: its description and its effect on the log-odds."""
 
     text: str
     weight: float
 
 
 def reasons(weights: Weights, row: Floats, fire_hour: int) -> list[Reason]:
-    """What speaks most for and against, the weightiest first; against an average run of the job.
+    """Return the factors that most raise or lower a run's risk, strongest first.
+
+    Effects are relative to an average run of the job.
 
     Args:
-        weights: of the model.
-        row: the columns of the run.
-        fire_hour: the hour of the week in which it fires, on the job's clock.
+        weights: the fitted model.
+        row: the features of the run.
+        fire_hour: the hour of the week of the run's fire time, in the job's time zone.
     """
     parts = weights.slope * np.array(weights.weights) * (row - np.array(weights.centre))
-    found: list[Reason] = []
-    for place in np.argsort(-np.abs(parts)):
-        name, value = COLUMNS[place], float(row[place])
-        if abs(parts[place]) < REASON_MIN or len(found) == REASONS_MAX:
+    factors: list[Reason] = []
+    for index in np.argsort(-np.abs(parts)):
+        name, value = COLUMNS[index], float(row[index])
+        if abs(parts[index]) < REASON_MIN or len(factors) == REASONS_MAX:
             break
-        found.append(Reason(in_words(name, value, fire_hour), _short(float(parts[place]))))
-    return found
+        factors.append(Reason(in_words(name, value, fire_hour), _short(float(parts[index]))))
+    return factors
 
 
 def _short(value: float) -> float:
@@ -264,9 +276,9 @@ def _short(value: float) -> float:
 
 
 def numbers_of(tested: Tested) -> dict[str, list[float]]:
-    """What a card keeps of a model: its weights and its reliability."""
+    """Return a model's weights and calibration data, for storage in its model card."""
     return tested.weights.to_numbers() | {
         "reliability_predicted": list(tested.predicted),
         "reliability_observed": list(tested.observed),
-        "reliability_runs": [float(one) for one in tested.counts],
+        "reliability_runs": [float(count) for count in tested.counts],
     }

@@ -1,7 +1,7 @@
-"""What is known of a run before it begins: the columns that a risk is judged by, and their words.
+"""Computes and describes the features from which a run's risk is predicted.
 
-Each column looks at the fire time and at the runs before, never at the run itself. The order of
-the columns is part of a stored model: who changes it gives the algorithm another name.
+Each feature depends only on the fire time and on earlier runs, never on the run itself. Stored
+models depend on the order of the features, so change the algorithm name if you change it.
 """
 
 from __future__ import annotations
@@ -24,24 +24,24 @@ USUAL_RUNS: Final = 200
 USUAL_LEAST: Final = 20
 SLOW_FACTOR: Final = 1.5
 LATE_MS: Final = 5_000.0
-"""Late as the overview has it."""
+"""Start delay above which a run is late. The overview uses the same threshold."""
 RECENT: Final = 20
 IN_A_ROW_MAX: Final = 5
 _DAYS: Final = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
 
 PRIOR_RUNS: Final = 10
-"""An hour or weekday of few runs is taken to be like all runs, as if so many had been."""
+"""Strength of the prior, in runs, that pulls an hour's or weekday's rate to the overall rate."""
 
 COLUMNS: Final = (
     *("hour", "weekday"),
     *("last_failed", "failures_in_a_row", "recent_failures"),
     *("last_slow", "recent_slow", "last_duration", "last_attempts", "version_new"),
 )
-"""One name a column."""
+"""Names of the features, in column order."""
 
 
 class Outcome(StrEnum):
-    """What a run may come to that people would like to know before."""
+    """A run outcome whose probability can be predicted."""
 
     FAILS = "fails"
     SLOW = "slow"
@@ -49,7 +49,7 @@ class Outcome(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Habits:
-    """How often it happened in each hour of the day and on each weekday, as log-odds over all."""
+    """How often an outcome occurs per hour of the day and per weekday, as relative log-odds."""
 
     hours: Floats
     weekdays: Floats
@@ -57,12 +57,13 @@ class Habits:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Known:
-    """The columns of each run, what became of it, and the habits after the last.
+    """The features and outcome of each run, and the time effects after the last run.
 
     Attributes:
-        table: (runs, columns), as in `COLUMNS`.
-        happened: whether the run failed; or whether it was slow: it took more than 1.5 times the
-            median of the 200 runs before, or began more than five seconds after its fire time.
+        table: the feature matrix of shape (runs, features), in the order of `COLUMNS`.
+        happened: whether each run failed or, for the other outcome, was slow. A run is slow if it
+            took more than 1.5 times the median of the previous 200 runs, or started more than five
+            seconds after its fire time.
     """
 
     table: Floats
@@ -71,7 +72,7 @@ class Known:
 
 
 def known_of(runs: Runs, outcome: Outcome) -> Known:
-    """What was known before each run, and what came."""
+    """Return the features known before each run, together with the run's outcome."""
     streaks = _streaks(runs)
     happened = runs.failed if outcome is Outcome.FAILS else streaks.slow
     hour = hours_of_week(runs.at_us, runs.timezone)
@@ -83,7 +84,7 @@ def known_of(runs: Runs, outcome: Outcome) -> Known:
 
 
 def known_of_next(runs: Runs, habits: Habits, fire_us: Instant) -> Floats:
-    """The columns of the run that comes after these, at `fire_us`; there is at least one run."""
+    """Return the features of the next run, at `fire_us`. `runs` must not be empty."""
     hour = int(hours_of_week(np.array([fire_us]), runs.timezone)[0])
     first = [habits.hours[hour % 24], habits.weekdays[hour // 24]]
     return np.array([*first, *_streaks(runs).table[-1]], dtype=np.float64)
@@ -92,19 +93,25 @@ def known_of_next(runs: Runs, habits: Habits, fire_us: Instant) -> Floats:
 def _habit(
     slot: NDArray[np.int64], happened: NDArray[np.bool_], slots: int
 ) -> tuple[Floats, Floats]:
-    """The log-odds of each run's slot over those of all runs before; of each slot at last."""
+    """Return the log-odds of each run's time slot relative to all earlier runs.
+
+    The second result holds each slot's final log-odds, after the last run.
+    """
     events = happened.astype(float)
-    seen, hits = np.arange(len(slot), dtype=float), np.concatenate(([0.0], np.cumsum(events)))
+    earlier_runs, hits = (
+        np.arange(len(slot), dtype=float),
+        np.concatenate(([0.0], np.cumsum(events))),
+    )
     column, last = np.zeros(len(slot)), np.zeros(slots)
-    overall = (hits + 0.5) / (np.append(seen, len(slot)) + 1.0)
-    for one in range(slots):
-        places = np.flatnonzero(slot == one)
-        runs_in = np.arange(len(places) + 1)
-        hits_in = np.concatenate(([0.0], np.cumsum(events[places])))
-        rate_before = overall[np.append(places, len(slot))]
+    overall = (hits + 0.5) / (np.append(earlier_runs, len(slot)) + 1.0)
+    for current in range(slots):
+        indexes = np.flatnonzero(slot == current)
+        runs_in = np.arange(len(indexes) + 1)
+        hits_in = np.concatenate(([0.0], np.cumsum(events[indexes])))
+        rate_before = overall[np.append(indexes, len(slot))]
         odds = _logit((hits_in + PRIOR_RUNS * rate_before) / (runs_in + PRIOR_RUNS))
         odds -= _logit(rate_before)
-        column[places], last[one] = odds[:-1], odds[-1]
+        column[indexes], last[current] = odds[:-1], odds[-1]
     return column, last
 
 
@@ -114,7 +121,7 @@ def _logit(share: Floats) -> Floats:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Streaks:
-    """After each run: whether it was slow, and the columns that follow from the runs until it."""
+    """Whether each run was slow, and the features derived from the runs up to and including it."""
 
     slow: NDArray[np.bool_]
     table: Floats
@@ -128,8 +135,8 @@ def _streaks(runs: Runs) -> _Streaks:
     ratio = np.ones(len(runs))
     np.divide(runs.duration_ms, usual_ms, out=ratio, where=usual_ms > 0)
     is_new = np.zeros(len(runs))
-    for place in np.flatnonzero(np.diff(runs.version)) + 1:
-        is_new[place : place + RECENT] = 1.0
+    for index in np.flatnonzero(np.diff(runs.version)) + 1:
+        is_new[index : index + RECENT] = 1.0
     columns = (
         runs.failed.astype(float),
         _in_a_row(runs.failed),
@@ -144,14 +151,14 @@ def _streaks(runs: Runs) -> _Streaks:
 
 
 def _in_a_row(flags: NDArray[np.bool_]) -> Floats:
-    """How many flags in a row end at each place, at most five."""
-    places = np.arange(len(flags))
-    last_clear = np.maximum.accumulate(np.where(flags, -1, places))
-    return np.minimum(places - last_clear, IN_A_ROW_MAX).astype(float)
+    """Return the length of the streak of true flags that ends at each index, at most five."""
+    indexes = np.arange(len(flags))
+    last_clear = np.maximum.accumulate(np.where(flags, -1, indexes))
+    return np.minimum(indexes - last_clear, IN_A_ROW_MAX).astype(float)
 
 
 def _recent(flags: NDArray[np.bool_]) -> Floats:
-    """The share of flags among the last twenty, or as many as there are."""
+    """Return the fraction of true flags among the last 20, or fewer, at each index."""
     sums = np.cumsum(flags.astype(float))
     before = np.concatenate((np.zeros(min(RECENT, len(sums))), sums[:-RECENT]))
     counted = np.minimum(np.arange(1, len(flags) + 1), RECENT)
@@ -159,34 +166,42 @@ def _recent(flags: NDArray[np.bool_]) -> Floats:
 
 
 def in_words(column: str, value: float, fire_hour: int) -> str:
-    """What a column says of a run, in words.
+    """Describe a feature's value for a run in words.
 
     Args:
-        column: its name.
-        value: of the run.
-        fire_hour: the hour of the week in which it fires, on the job's clock.
+        column: the feature's name.
+        value: the feature's value for the run.
+        fire_hour: the hour of the week of the run's fire time, in the job's time zone.
 
     >>> in_words("hour", 1.2, 14), in_words("failures_in_a_row", 3.0, 0)
-    ('14:00 to 15:00 is an hour in which it happens more often', '3 failures in a row before')
+    ('it happens more often from 14:00 to 15:00', '3 failures in a row before this run')
     """
     hour = f"{fire_hour % 24:02}:00 to {(fire_hour + 1) % 24:02}:00"
     often = "more" if value > 0 else "less"
-    words = {
-        "hour": f"{hour} is an hour in which it happens {often} often",
-        "weekday": f"on {_DAYS[fire_hour // 24]}s it happens {often} often",
-        "last_failed": "the run before failed" if value else "the run before succeeded",
+    descriptions = {
+        "hour": f"it happens {often} often from {hour}",
+        "weekday": f"it happens {often} often on {_DAYS[fire_hour // 24]}s",
+        "last_failed": "the previous run failed" if value else "the previous run succeeded",
         "failures_in_a_row": _counted(value),
         "recent_failures": f"{value:.0%} of the last {RECENT} runs failed",
-        "last_slow": "the run before was slow or late" if value else "the run before was as usual",
+        "last_slow": "the previous run was slow or late"
+        if value
+        else ("the previous run was neither slow nor late"),
         "recent_slow": f"{value:.0%} of the last {RECENT} runs were slow or late",
-        "last_duration": f"the run before took {np.exp(value):.1f} times the usual",
-        "last_attempts": f"attempts of the run before: {np.exp(value):.0f}",
-        "version_new": "the job changed lately" if value else "the job has not changed lately",
+        "last_duration": f"the previous run took {np.exp(value):.1f} times as long as usual",
+        "last_attempts": f"attempts of the previous run: {np.exp(value):.0f}",
+        "version_new": "the job was changed recently"
+        if value
+        else ("the job has not been changed recently"),
     }
-    return words[column]
+    return descriptions[column]
 
 
 def _counted(value: float) -> str:
     count = round(value)
-    more = " or more" if count == IN_A_ROW_MAX else ""
-    return f"{count}{more} failures in a row before" if count else "no failure just before"
+    suffix = " or more" if count == IN_A_ROW_MAX else ""
+    return (
+        f"{count}{suffix} failures in a row before this run"
+        if count
+        else ("no failure directly before this run")
+    )

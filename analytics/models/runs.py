@@ -1,4 +1,4 @@
-"""The finished runs of one job, as models see them."""
+"""The finished runs of one job, as arrays for the statistical models."""
 
 from __future__ import annotations
 
@@ -16,19 +16,19 @@ _FOLLOWS: Final = "follows_experiment"
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Runs:
-    """Arrays of equal length, oldest first.
+    """A job's finished runs as arrays of equal length, oldest first.
 
     Attributes:
-        ids: execution ids.
-        at_us: fire times, microseconds UTC.
-        duration_ms: start to end, milliseconds; nan for a run that never started.
-        lateness_ms: fire time to start, milliseconds; nan likewise.
-        failed: whether it ended as failed or unknown.
-        attempts: how many attempts it took.
-        version: the version of the job that ran.
-        timezone: the job's IANA zone.
-        follows_experiment: whether runs just before it were left out, because an experiment
-            affected them; None if that is not known.
+        ids: the execution IDs.
+        at_us: the fire times, in microseconds UTC.
+        duration_ms: the time from start to finish, or NaN for a run that never started.
+        lateness_ms: the time from fire time to start, or NaN for a run that never started.
+        failed: whether the run ended with the status failed or unknown.
+        attempts: the number of attempts that the run took.
+        version: the job version that ran.
+        timezone: the job's IANA time zone.
+        follows_experiment: whether the runs just before this one were left out because a chaos
+            experiment affected them. None if that is unknown.
     """
 
     ids: NDArray[np.str_]
@@ -46,17 +46,17 @@ class Runs:
 
     @property
     def succeeded(self) -> NDArray[np.bool_]:
-        """Which ran to a good end: the duration of a failure says how fast it failed."""
+        """Mask of the successful runs. A failed run's duration only shows how fast it failed."""
         return ~self.failed & ~np.isnan(self.duration_ms)
 
     def only(self, chosen: NDArray[np.bool_] | NDArray[np.intp] | slice) -> Runs:
-        """Those that are chosen, by a mask, a stretch, or by their places, which may repeat."""
+        """Return the runs selected by a mask, a slice or an array of indexes, which may repeat."""
         names = _ARRAYS if self.follows_experiment is None else (*_ARRAYS, _FOLLOWS)
         return replace(self, **{name: getattr(self, name)[chosen] for name in names})
 
     @classmethod
     def of_table(cls, table: pa.Table, timezone: str) -> Runs:
-        """From the columns of the history's `job_runs`."""
+        """Build the arrays from the result of the history's `job_runs` query."""
 
         def column(name: str, kind: type) -> NDArray[Any]:
             parts = [_numbers(part) for part in table.column(name).cast(pa.float64()).chunks]
@@ -78,7 +78,7 @@ class Runs:
 
     @classmethod
     def of_values(cls, at_us: NDArray[np.int64], values: NDArray[np.float64]) -> Runs:
-        """Runs of which only a value at each instant is known, taken for the duration."""
+        """Build runs from a plain time series, treating each value as a run duration."""
         size = len(at_us)
         return cls(
             ids=np.arange(size).astype(str),
@@ -92,7 +92,10 @@ class Runs:
 
 
 def _numbers(values: pa.Array) -> NDArray[np.float64]:
-    """Numbers with nan for null: not by `to_numpy`, which loads pandas, half a second of a node."""
+    """Convert an Arrow array to floats, with NaN for null.
+
+    This avoids `to_numpy`, which imports pandas and would cost a node half a second.
+    """
     count, offset = len(values), values.offset
     valid, data = values.buffers()
     numbers = np.frombuffer(data, np.float64, count, offset * 8) if count else np.empty(0)

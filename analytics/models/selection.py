@@ -1,7 +1,7 @@
-"""Which detector of durations suits a job: faults are planted into its own past and looked for.
+"""Selects a job's duration detector by injecting anomalies into the job's own history.
 
-A detector that flags the past as it is would cry wolf; one that misses the planted faults would
-sleep. The best of a job balances both.
+A detector that flags the unmodified history raises false alarms, and one that misses the injected
+anomalies is too insensitive. The best detector for a job balances the two.
 """
 
 from __future__ import annotations
@@ -19,32 +19,33 @@ RUNS_MIN = 60
 PLANTED = 12
 FACTORS = (2.0, 3.0, 5.0)
 ALARM_COST = 20.0
-"""One false alarm in a hundred runs costs as much as twenty missed faults in a hundred."""
+"""Penalty for false alarms: a rate of 1% costs as much as missing 20% of injected anomalies."""
 
 REGULAR_COST = 1.0
-"""Flags that all come again at their hour cost as much as missing every planted fault."""
+"""Penalty for flags that all recur at the same hour: as much as missing every injected anomaly."""
 
 REGULAR_MIN = 3
-"""So many flags at one hour of the day make it a pattern, if chance would not put them there."""
+"""Minimum number of flags at one hour of the day for them to count as a recurring pattern."""
 
 REGULAR_RATE = 0.5
-"""Likewise: of the runs at that hour, so many were flagged."""
+"""Minimum fraction of an hour's runs that must be flagged to count as a recurring pattern."""
 
 DEFAULT = "duration_outlier"
 CANDIDATES = ("duration_outlier", "duration_seasonal")
 LASTING = ("lasting_change", "failing_hour")
-"""What looks for states that last: by the hour and over months, whatever looks at single runs."""
+"""Detectors of persistent anomalies, used regardless of which single-run detector is selected."""
 
 BASELINE = "duration_spike"
-"""Tested beside the candidates for comparison; durations are too skewed for it to be chosen."""
+"""Detector that is tested only for comparison. Durations are too skewed for it to be selected."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BackTest:
-    """How a detector did on a job's own past: shares of planted faults found, of runs flagged.
+    """How a detector performed on a job's own history.
 
-    `regular` is the share of those flags that came at the same hour of the day or the week again
-    and again: a pattern, and no anomaly.
+    `found` is the fraction of injected anomalies that it detected, and `false_alarms` is the
+    fraction of unmodified runs that it flagged. `regular` is the fraction of those flags that
+    recurred at the same hour of the day or week, which makes them a pattern and not anomalies.
     """
 
     detector: str
@@ -54,12 +55,12 @@ class BackTest:
 
     @property
     def score(self) -> float:
-        """1 is perfect; less than 0 is worse than saying nothing."""
+        """Overall quality of the detector. 1 is perfect, and below 0 is worse than no detector."""
         return self.found - ALARM_COST * self.false_alarms - REGULAR_COST * self.regular
 
 
 def back_test(runs: Runs, seed: int) -> list[BackTest]:
-    """Every detector of durations on this past, the best first; empty below sixty runs."""
+    """Backtest the duration detectors on a job's runs, best first. Empty below 60 runs."""
     runs = runs.only(slice(-RUNS, None))
     if len(runs) < RUNS_MIN:
         return []
@@ -68,24 +69,24 @@ def back_test(runs: Runs, seed: int) -> list[BackTest]:
     later = later[runs.succeeded[later]]
     if len(later) < PLANTED:
         return []
-    places = np.sort(chance.choice(later, PLANTED, replace=False))
+    injected = np.sort(chance.choice(later, PLANTED, replace=False))
     spoiled = runs.duration_ms.copy()
-    spoiled[places] *= chance.choice(FACTORS, PLANTED)
+    spoiled[injected] *= chance.choice(FACTORS, PLANTED)
     faulty = replace(runs, duration_ms=spoiled)
-    tests = [_test(name, runs, faulty, places) for name in (*CANDIDATES, BASELINE)]
+    tests = [_test(name, runs, faulty, injected) for name in (*CANDIDATES, BASELINE)]
     return sorted(tests, key=lambda test: test.score, reverse=True)
 
 
 def best_detector(runs: Runs, seed: int) -> str:
-    """The name of the detector of durations that suits this past."""
+    """Return the name of the duration detector that best suits a job's history."""
     tests = [test for test in back_test(runs, seed) if test.detector in CANDIDATES]
     return tests[0].detector if tests and tests[0].score > 0 else DEFAULT
 
 
 def detectors_for(runs: Runs, seed: int) -> list[str]:
-    """What a job is watched with: its best detector of durations, and all others.
+    """Return the detectors for a job: its best duration detector and all other kinds.
 
-    Of durations, those of other packages watch beside the best.
+    Third-party duration detectors are used in addition to the best built-in one.
     """
     others = [
         name
@@ -95,34 +96,35 @@ def detectors_for(runs: Runs, seed: int) -> list[str]:
     return list(dict.fromkeys([best_detector(runs, seed), *LASTING, *others]))
 
 
-def _test(name: str, runs: Runs, spoiled: Runs, places: np.ndarray) -> BackTest:
+def _test(name: str, runs: Runs, spoiled: Runs, injected: np.ndarray) -> BackTest:
     half = len(runs) // 2
     flagged = judge(name, runs).flagged
     flagged[:half] = False
     return BackTest(
         detector=name,
-        found=float(judge(name, spoiled).flagged[places].mean()),
+        found=float(judge(name, spoiled).flagged[injected].mean()),
         false_alarms=float(flagged[half:].mean()),
         regular=regularity(runs, flagged),
     )
 
 
 def regularity(runs: Runs, flagged: NDArray[np.bool_]) -> float:
-    """The share of the flags that come at an hour of the day, or the week, that is often flagged.
+    """Return the fraction of flags at an hour of the day or week that is often flagged.
 
-    0 where nothing is flagged. Only the runs since the first flag count for an hour's rate.
+    The result is 0 if nothing is flagged. An hour's flag rate only counts the runs since the first
+    flag.
     """
     if not flagged.any():
         return 0.0
     first = int(np.argmax(flagged))
     week = hours_of_week(runs.at_us, runs.timezone)[first:]
-    seen = flagged[first:]
-    regular = np.zeros(len(seen), dtype=np.bool_)
+    flags_since_first = flagged[first:]
+    regular = np.zeros(len(flags_since_first), dtype=np.bool_)
     for hours in (week % 24, week):
         all_runs = np.bincount(hours, minlength=168)
-        flags = np.bincount(hours, weights=seen, minlength=168)
+        flags = np.bincount(hours, weights=flags_since_first, minlength=168)
         often = (flags >= REGULAR_MIN) & (flags >= REGULAR_RATE * all_runs)
-        # Where every hour is flagged nothing is regular about it: the job has changed.
+        # If most hours are flagged, that is not a recurring pattern: the job has changed.
         if 2 * int(often.sum()) <= int((all_runs > 0).sum()):
-            regular |= seen & often[hours]
-    return float(regular.sum() / seen.sum())
+            regular |= flags_since_first & often[hours]
+    return float(regular.sum() / flags_since_first.sum())

@@ -1,4 +1,7 @@
-"""What cards and the latest runs tell of the time to come; pure, and the same on every node."""
+"""Makes predictions from stored model cards and recent runs.
+
+The functions are pure, so every node gives the same result.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ from engine.model.model_card import ModelCard, Verdict
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Expected:
-    """A value with the interval that should hold it nine times of ten; at an instant, us UTC."""
+    """A forecast value with its 90% interval, for an instant in microseconds UTC."""
 
     at_us: Instant
     mean: float
@@ -28,7 +31,7 @@ class Expected:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Risk:
-    """How likely something happens to the next run, and what speaks for and against."""
+    """The probability of an outcome for a job's next run, with the factors that affect it."""
 
     probability: float
     base_rate: float
@@ -36,41 +39,41 @@ class Risk:
 
 
 def load_ahead(card: ModelCard, since_us: Instant, until_us: Instant) -> list[Expected]:
-    """The hours of a load card that begin in [since, until)."""
+    """Return a load model's forecasts for the hours that begin in [since, until)."""
     first = card.until_us // HOUR_US
     return [
-        _expected(card, place, (first + place) * HOUR_US)
-        for place in range(len(card.numbers.get("mean", ())))
-        if since_us <= (first + place) * HOUR_US < until_us
+        _expected(card, step, (first + step) * HOUR_US)
+        for step in range(len(card.numbers.get("mean", ())))
+        if since_us <= (first + step) * HOUR_US < until_us
     ]
 
 
 def duration_at(card: ModelCard, fire_us: Instant) -> Expected | None:
-    """How long a run is expected to take, milliseconds; None beyond what the card foretells."""
+    """Return a run's forecast duration in milliseconds, or None if the model has none for it."""
     if not card.is_told:
         return None
     minutes = np.array(card.numbers["slots"], dtype=np.int64)
-    place = step_of(minutes, card.until_us // DAY_US, fire_us)
-    if not 0 <= place < len(card.numbers["mean"]):
+    step = step_of(minutes, card.until_us // DAY_US, fire_us)
+    if not 0 <= step < len(card.numbers["mean"]):
         return None
-    return _expected(card, place, fire_us)
+    return _expected(card, step, fire_us)
 
 
-def _expected(card: ModelCard, place: int, at_us: Instant) -> Expected:
+def _expected(card: ModelCard, step: int, at_us: Instant) -> Expected:
     return Expected(
         at_us=at_us,
-        mean=card.numbers["mean"][place],
-        low=card.numbers["low"][place],
-        high=card.numbers["high"][place],
+        mean=card.numbers["mean"][step],
+        low=card.numbers["low"][step],
+        high=card.numbers["high"][step],
     )
 
 
 def risk_of_next(card: ModelCard, runs: Runs, fire_us: Instant) -> Risk | None:
-    """The risk of the run at `fire_us`, which follows `runs`; None where the card claims none.
+    """Return the predicted risk of a job's next run, or None if the model is not usable.
 
     Args:
-        card: of a risk.
-        runs: the latest runs, some 300 are enough for the columns.
+        card: the model card of a risk model.
+        runs: the job's most recent runs. About 300 are enough to compute the features.
         fire_us: the next fire time.
     """
     if card.verdict is not Verdict.SHOWN or card.algorithm != ALGORITHM or not len(runs):

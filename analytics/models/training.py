@@ -1,7 +1,7 @@
-"""Trains what the forecasts and risks are told by: histories in, model cards out.
+"""Trains the forecast and risk models, turning run history into model cards.
 
-Pure: who reads the history and proposes the cards is the app. Every card says in words why its
-model is shown, why its floor is shown in its place, or why nothing is.
+The functions are pure: the app reads the history and proposes the cards. Each card explains why its
+model is used, why the baseline is used instead, or why there is no prediction.
 """
 
 from __future__ import annotations
@@ -27,22 +27,22 @@ STEPS_JOB: Final = WEEK
 POINTS_MAX: Final = 336
 DAYS_AHEAD: Final = 14
 STALE_US: Final = 7 * DAY_US
-"""Nothing is told of what has not run for a week."""
+"""No forecast is made if nothing has run for this long."""
 NAMES: Final = {
-    "seasonal_naive": "the season before again",
-    "median": "the median of the last 200",
-    "slot_mean": "the mean by the hour",
+    "seasonal_naive": "a repeat of the previous season",
+    "median": "the median of the last 200 values",
+    "slot_mean": "the mean for each hour",
 }
 
 
 def cluster_cards(runs: Hours, busy: Hours, now_us: Instant) -> Iterator[ModelCard]:
-    """The load of all jobs together: runs, and seconds that runs take, an hour."""
+    """Train the cluster's hourly load models, one for run counts and one for busy seconds."""
     yield _load_card(ModelKind.LOAD_RUNS, "", runs, now_us)
     yield _load_card(ModelKind.LOAD_BUSY, "", busy, now_us)
 
 
 def job_cards(job_id: JobId, busy: Hours, runs: Runs, now_us: Instant) -> Iterator[ModelCard]:
-    """All of one job: its load, its durations, and its two risks."""
+    """Train one job's models: load, duration, failure risk and slow-run risk."""
     yield _load_card(ModelKind.LOAD_BUSY, job_id, busy, now_us)
     yield _duration_card(job_id, runs, now_us)
     for kind, outcome in ((ModelKind.FAILS, Outcome.FAILS), (ModelKind.SLOW, Outcome.SLOW)):
@@ -53,12 +53,12 @@ def _load_card(kind: ModelKind, job_id: JobId, hours: Hours, now_us: Instant) ->
     size = len(hours.values)
     since_us, until_us = (hours.since_us, hours.until_us) if size else (0, 0)
     steps = STEPS_JOB if job_id else STEPS_CLUSTER
-    found = None
-    why = f"not enough data: {size} hours of history, {HOURS_MIN} are needed"
+    prediction = None
+    reason = f"not enough data: {size} hours of history, {HOURS_MIN} are needed"
     if size and until_us < now_us - STALE_US:
-        why = "not enough data: nothing has run for a week"
+        reason = "not enough data: nothing has run for a week"
     else:
-        found = load_forecast(hours, steps, thorough=not job_id)
+        prediction = load_forecast(hours, steps, thorough=not job_id)
     return ModelCard(
         id=model_id(job_id, kind.value, now_us),
         kind=kind,
@@ -67,26 +67,26 @@ def _load_card(kind: ModelKind, job_id: JobId, hours: Hours, now_us: Instant) ->
         since_us=since_us,
         until_us=until_us,
         rows=size,
-        algorithm=found.method if found else "",
-        verdict=_verdict(found),
-        why=_why(found) if found else why,
-        metrics=_metrics(found) if found else {},
-        numbers=_path(found) if found else {},
+        algorithm=prediction.method if prediction else "",
+        verdict=_verdict(prediction),
+        why=_why(prediction) if prediction else reason,
+        metrics=_metrics(prediction) if prediction else {},
+        numbers=_path(prediction) if prediction else {},
     )
 
 
 def _duration_card(job_id: JobId, runs: Runs, now_us: Instant) -> ModelCard:
     slots = slots_of(runs)
-    found = None
-    why = (
-        f"not enough data: it needs {DAYS_MIN} days and {POINTS_MIN} runs at times of the day "
-        "that come again"
+    prediction = None
+    reason = (
+        f"not enough data: {DAYS_MIN} days and {POINTS_MIN} runs at recurring times of "
+        "day are needed"
     )
     if slots is not None and len(runs) and int(runs.at_us[-1]) < now_us - STALE_US:
-        slots, why = None, "not enough data: it has not run for a week"
+        slots, reason = None, "not enough data: the job has not run for a week"
     if slots is not None:
         days = max(1, min(DAYS_AHEAD, POINTS_MAX // len(slots.minutes)))
-        found = duration_forecast(slots, days)
+        prediction = duration_forecast(slots, days)
     return ModelCard(
         id=model_id(job_id, ModelKind.DURATION.value, now_us),
         kind=ModelKind.DURATION,
@@ -95,11 +95,13 @@ def _duration_card(job_id: JobId, runs: Runs, now_us: Instant) -> ModelCard:
         since_us=slots.first_day * DAY_US if slots else 0,
         until_us=_first_day_ahead(slots) * DAY_US if slots else 0,
         rows=int(np.isfinite(slots.values).sum()) if slots else len(runs),
-        algorithm=found.method if found else "",
-        verdict=_verdict(found),
-        why=_why(found) if found else why,
-        metrics=_metrics(found) if found else {},
-        numbers=_path(found) | {"slots": _numbers(slots.minutes)} if found and slots else {},
+        algorithm=prediction.method if prediction else "",
+        verdict=_verdict(prediction),
+        why=_why(prediction) if prediction else reason,
+        metrics=_metrics(prediction) if prediction else {},
+        numbers=_path(prediction) | {"slots": _numbers(slots.minutes)}
+        if prediction and slots
+        else {},
     )
 
 
@@ -110,21 +112,23 @@ def _first_day_ahead(slots: Slots) -> int:
 def _risk_card(
     kind: ModelKind, outcome: Outcome, job_id: JobId, runs: Runs, now_us: Instant
 ) -> ModelCard:
-    known = known_of(runs, outcome)
-    tested = model_of(known.table, known.happened)
-    events = int(known.happened.sum())
-    what = "failed" if outcome is Outcome.FAILS else "were slow or late"
+    features = known_of(runs, outcome)
+    tested = model_of(features.table, features.happened)
+    events = int(features.happened.sum())
+    outcome_text = "failed" if outcome is Outcome.FAILS else "were slow or late"
     verdict, metrics, numbers = Verdict.NOT_ENOUGH_DATA, dict[str, float](), {}
-    why = (
-        f"not enough data: {events} of {len(runs)} runs {what}; it needs {RISK_RUNS_MIN} runs, "
-        f"{EVENTS_MIN} that did and {EVENTS_MIN} that did not"
+    reason = (
+        f"not enough data: {events} of {len(runs)} runs {outcome_text}; the model needs "
+        f"{RISK_RUNS_MIN} runs, including {EVENTS_MIN} with this outcome and {EVENTS_MIN} "
+        "without"
     )
     if tested:
         verdict = Verdict.SHOWN if tested.beats_base else Verdict.NOT_SHOWN
         beats = "beats" if tested.beats_base else "does not clearly beat"
-        why = (
-            f"the Brier score {tested.brier:.4f} {beats} {tested.base_brier:.4f} of the base "
-            f"rate, on {tested.runs} runs that came after those it learned from"
+        reason = (
+            f"the model's Brier score of {tested.brier:.4f} {beats} the base rate's "
+            f"{tested.base_brier:.4f}, on {tested.runs} runs that came after its training "
+            "data"
         )
         metrics = {
             "brier": round(tested.brier, 6),
@@ -133,8 +137,8 @@ def _risk_card(
             "tested": float(tested.runs),
         }
         habits = {
-            "hours": _numbers(known.habits.hours),
-            "weekdays": _numbers(known.habits.weekdays),
+            "hours": _numbers(features.habits.hours),
+            "weekdays": _numbers(features.habits.weekdays),
         }
         numbers = numbers_of(tested) | habits
     return ModelCard(
@@ -147,46 +151,49 @@ def _risk_card(
         rows=len(runs),
         algorithm=ALGORITHM if tested else "",
         verdict=verdict,
-        why=why,
+        why=reason,
         metrics=metrics,
         numbers=numbers,
     )
 
 
-def _verdict(found: Forecast | None) -> Verdict:
-    if found is None:
+def _verdict(prediction: Forecast | None) -> Verdict:
+    if prediction is None:
         return Verdict.NOT_ENOUGH_DATA
-    return Verdict.SHOWN if found.beats_naive else Verdict.BASELINE
+    return Verdict.SHOWN if prediction.beats_naive else Verdict.BASELINE
 
 
-def _why(found: Forecast) -> str:
-    if found.naive_mase == 0.0:
-        return "the past repeats itself exactly, so the season before again is what is shown"
-    floor = NAMES[found.floor]
-    scores = f"MASE {found.mase:.2f} against {found.naive_mase:.2f}"
-    if found.beats_naive:
-        return f"the weighted mean of all methods beats the best plain rule, {floor}: {scores}"
-    return f"the best plain rule is shown, {floor}: no mixture of methods beat it, {scores}"
+def _why(prediction: Forecast) -> str:
+    if prediction.naive_mase == 0.0:
+        return "the history repeats exactly, so the forecast repeats the previous season"
+    floor = NAMES[prediction.floor]
+    scores = f"MASE {prediction.mase:.2f} against {prediction.naive_mase:.2f}"
+    if prediction.beats_naive:
+        return f"the weighted mean of all methods beats the best baseline, {floor}: {scores}"
+    return (
+        f"the forecast uses the best baseline, {floor}, because no blend of methods beat it: "
+        f"{scores}"
+    )
 
 
-def _metrics(found: Forecast) -> dict[str, float]:
+def _metrics(prediction: Forecast) -> dict[str, float]:
     return {
-        "mase": round(found.mase, 4),
-        "naive_mase": round(found.naive_mase, 4),
-        "coverage": round(found.coverage, 4),
-        "tested": float(found.tested),
-        "period": float(found.period),
+        "mase": round(prediction.mase, 4),
+        "naive_mase": round(prediction.naive_mase, 4),
+        "coverage": round(prediction.coverage, 4),
+        "tested": float(prediction.tested),
+        "period": float(prediction.period),
     }
 
 
-def _path(found: Forecast) -> dict[str, list[float]]:
+def _path(prediction: Forecast) -> dict[str, list[float]]:
     return {
-        "mean": _numbers(found.mean),
-        "low": _numbers(found.low),
-        "high": _numbers(found.high),
+        "mean": _numbers(prediction.mean),
+        "low": _numbers(prediction.low),
+        "high": _numbers(prediction.high),
     }
 
 
 def _numbers(values: NDArray[np.float64] | NDArray[np.int64]) -> list[float]:
-    """Numbers that JSON can carry, four digits each."""
+    """Round values to four significant digits for JSON, replacing NaN and infinity with 0."""
     return [float(f"{value:.4g}") if np.isfinite(value) else 0.0 for value in values]

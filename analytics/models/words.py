@@ -1,4 +1,4 @@
-"""Values and dates as people say them."""
+"""Formats values and dates for human-readable messages."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _SPANS: Final = ((86_400.0, "d"), (3_600.0, "h"), (60.0, "min"), (1.0, "s"))
 
 
 def in_words(value: float, unit: str) -> str:
-    """A value with its unit, as people say it.
+    """Format a value with its unit, scaling durations to a readable one.
 
     >>> in_words(1532.0, "ms"), in_words(7260.0, "s"), in_words(0.35, "share")
     ('1.5 s', '2.0 h', '35 %')
@@ -32,20 +32,20 @@ def in_words(value: float, unit: str) -> str:
 
 
 def from_to(before_ms: float, after_ms: float) -> str:
-    """Two durations in the unit of the longer one.
+    """Format two durations as "A to B", in the unit of the longer one.
 
     >>> from_to(120_000, 192_000), from_to(80, 1_500), from_to(80, 150)
     ('2.0 to 3.2 min', '0.1 to 1.5 s', '80 to 150 ms')
     """
     size, name = _span_of(max(before_ms, after_ms) / 1000)
     before, after = (
-        f"{one / 1000 / size:.{0 if name == 'ms' else 1}f}" for one in (before_ms, after_ms)
+        f"{value / 1000 / size:.{0 if name == 'ms' else 1}f}" for value in (before_ms, after_ms)
     )
     return f"{before} to {after} {name}"
 
 
 def _span_of(seconds: float) -> tuple[float, str]:
-    """The unit that people would use, and how many seconds it has."""
+    """Return the most readable unit for a duration, as (size in seconds, name)."""
     for size, name in _SPANS:
         if abs(seconds) >= size * (1 if name == "s" else 2):
             return size, name
@@ -53,11 +53,11 @@ def _span_of(seconds: float) -> tuple[float, str]:
 
 
 def day_of(at_us: Instant, timezone: str, seen_us: Instant) -> str:
-    """A day on the clock of a zone; with its year where `seen_us` lies in another.
+    """Format a date in a time zone, adding the year if it differs from that of `seen_us`.
 
     >>> day_of(0, "UTC", 86_400_000_000), day_of(0, "UTC", 365 * 86_400_000_000)
     ('1 January', '1 January 1970')
     """
     zone = ZoneInfo(timezone)
-    day, seen = (to_datetime(one).astimezone(zone) for one in (at_us, seen_us))
-    return f"{day.day} {day:%B}" + (f" {day.year}" if day.year != seen.year else "")
+    day, reference = (to_datetime(instant).astimezone(zone) for instant in (at_us, seen_us))
+    return f"{day.day} {day:%B}" + (f" {day.year}" if day.year != reference.year else "")

@@ -1,7 +1,7 @@
-"""Where a walk stops by itself: at a step, at a kind of step, at an error, or on a condition.
+"""Breakpoints for replay sessions: stop at a step, a step kind, an error or a condition.
 
-A breakpoint is written as text, the same at every door: `5` or `step 5`, `kind response`, `error`,
-or an expression, with or without `if` before it.
+All interfaces use the same text syntax: `5` or `step 5`, `kind response`, `error`, or an expression
+with an optional `if` before it.
 """
 
 from __future__ import annotations
@@ -27,14 +27,14 @@ _CONDITION: Final = re.compile(r"if\s+")
 
 @dataclass(frozen=True, slots=True)
 class Breakpoint:
-    """A place to stop at.
+    """A rule for where a replay session stops.
 
     Attributes:
-        text: as a person wrote it.
-        on: what it looks at.
-        step: the number of the step, on step.
-        kind: the kind of step, on kind.
-        condition: what has to hold, on condition.
+        text: the breakpoint as the user wrote it.
+        on: the type of breakpoint.
+        step: the step number, for a step breakpoint.
+        kind: the step kind, for a kind breakpoint.
+        condition: the expression that must be true, for a conditional breakpoint.
     """
 
     text: str
@@ -46,9 +46,10 @@ class Breakpoint:
 
 @dataclass(frozen=True, slots=True)
 class Hit:
-    """A breakpoint that stops here; `fault` where its condition could not be computed.
+    """A breakpoint that was hit. `fault` is set if its condition could not be evaluated.
 
-    A condition at fault stops: one that never stopped would be taken for one that never held.
+    A condition that raises an error stops the replay. Otherwise it would look like a condition that
+    was never true.
     """
 
     breakpoint: Breakpoint
@@ -56,27 +57,27 @@ class Hit:
 
 
 def parse_breakpoint(text: str, field: str = "breakpoint") -> Breakpoint:
-    """Read a breakpoint.
+    """Parse a replay breakpoint from text.
 
     Raises:
-        InvalidDocument: with the fault under the name of `field`.
+        InvalidDocument: the text is not a valid breakpoint. The problem is reported under `field`.
     """
     plain = text.strip()
-    if found := _STEP.fullmatch(plain):
-        number = int(found[1])
+    if match := _STEP.fullmatch(plain):
+        number = int(match[1])
         if not number:
             raise InvalidDocument([Problem(field, "there is no step 0", "steps count from 1")])
         return Breakpoint(plain, "step", step=number)
-    if found := _KIND.fullmatch(plain):
-        if found[1] not in KINDS:
+    if match := _KIND.fullmatch(plain):
+        if match[1] not in KINDS:
             hint = "one of " + ", ".join(KINDS)
-            raise InvalidDocument([Problem(field, f"{found[1]!r} is no kind of step", hint)])
-        return Breakpoint(plain, "kind", kind=found[1])
+            raise InvalidDocument([Problem(field, f"{match[1]!r} is not a step kind", hint)])
+        return Breakpoint(plain, "kind", kind=match[1])
     if plain == "error":
         return Breakpoint(plain, "error")
     if plain in KINDS:
         return Breakpoint(plain, "kind", kind=plain)
-    condition = plain[found.end() :] if (found := _CONDITION.match(plain)) else plain
+    condition = plain[match.end() :] if (match := _CONDITION.match(plain)) else plain
     try:
         return Breakpoint(plain, "condition", condition=parse(condition))
     except ExpressionError as error:
@@ -84,67 +85,67 @@ def parse_breakpoint(text: str, field: str = "breakpoint") -> Breakpoint:
 
 
 def hits(view: View, breakpoints: Iterable[Breakpoint]) -> tuple[Hit, ...]:
-    """The breakpoints that stop here; none stops before the first step."""
-    return tuple(hit for one in breakpoints if view.step and (hit := _hit(one, view)))
+    """Return the breakpoints that are hit at a step. None is hit before the first step."""
+    return tuple(hit for point in breakpoints if view.step and (hit := _hit(point, view)))
 
 
 def next_stop(
     recording: Recording, breakpoints: Sequence[Breakpoint], cursor: int, last: int
 ) -> int:
-    """The first cursor after this one at which a breakpoint stops; `last` when none does."""
-    known = [_next_known(recording, one, cursor) for one in breakpoints]
-    limit = min([max(cursor, last), *(number for number in known if number is not None)])
-    conditions = [one for one in breakpoints if one.condition is not None]
+    """Return the next position after `cursor` where a breakpoint is hit, or else `last`."""
+    indexed_stops = [_next_known(recording, point, cursor) for point in breakpoints]
+    limit = min([max(cursor, last), *(number for number in indexed_stops if number is not None)])
+    conditions = [point for point in breakpoints if point.condition is not None]
     if not conditions:
         return limit
-    adds_up = any(one.condition.adds_up for one in conditions if one.condition is not None)
+    adds_up = any(point.condition.adds_up for point in conditions if point.condition is not None)
     state = recording.state_at(cursor)
     for step in recording.steps[cursor:limit]:
         if adds_up:
             state = evolve(state, step)
         view = View(recording, step, state)
-        if any(_hit(one, view) for one in conditions):
+        if any(_hit(point, view) for point in conditions):
             return step.number
     return limit
 
 
-def stops(recording: Recording, one: Breakpoint) -> Sequence[int]:
-    """The numbers of all steps at which a breakpoint stops, ascending."""
-    if one.on == "step":
-        return [one.step] if one.step <= len(recording) else []
-    if one.condition is None:
-        errors = one.on == "error"
-        return recording.numbers_of_errors if errors else recording.numbers_of_kind(one.kind)
-    seen: Iterable[View] = (View(recording, step, EMPTY) for step in recording.steps)
-    if one.condition.adds_up:
-        seen = islice(views(recording), 1, None)
-    return [number for number, view in enumerate(seen, 1) if _hit(one, view)]
+def stops(recording: Recording, point: Breakpoint) -> Sequence[int]:
+    """Return the numbers of all steps at which a breakpoint is hit, in ascending order."""
+    if point.on == "step":
+        return [point.step] if point.step <= len(recording) else []
+    if point.condition is None:
+        errors = point.on == "error"
+        return recording.numbers_of_errors if errors else recording.numbers_of_kind(point.kind)
+    step_views: Iterable[View] = (View(recording, step, EMPTY) for step in recording.steps)
+    if point.condition.adds_up:
+        step_views = islice(views(recording), 1, None)
+    return [number for number, view in enumerate(step_views, 1) if _hit(point, view)]
 
 
-def _next_known(recording: Recording, one: Breakpoint, cursor: int) -> int | None:
-    """Where one stops next that needs no looking at each step."""
-    if one.on == "step":
-        return one.step if one.step > cursor else None
-    if one.on == "condition":
+def _next_known(recording: Recording, point: Breakpoint, cursor: int) -> int | None:
+    """Return a breakpoint's next hit, if it can be found without evaluating each step."""
+    if point.on == "step":
+        return point.step if point.step > cursor else None
+    if point.on == "condition":
         return None
     numbers = (
-        recording.numbers_of_kind(one.kind) if one.on == "kind" else recording.numbers_of_errors
+        recording.numbers_of_kind(point.kind) if point.on == "kind" else recording.numbers_of_errors
     )
-    place = bisect_right(numbers, cursor)
-    return numbers[place] if place < len(numbers) else None
+    index = bisect_right(numbers, cursor)
+    return numbers[index] if index < len(numbers) else None
 
 
-def _hit(one: Breakpoint, view: View) -> Hit | None:
+def _hit(point: Breakpoint, view: View) -> Hit | None:
     step = view.step
     assert step is not None
-    if one.condition is not None:
+    if point.condition is not None:
         try:
-            return Hit(one) if one.condition.holds(view) else None
+            return Hit(point) if point.condition.holds(view) else None
         except ExpressionError as error:
-            return Hit(one, error)
+            return Hit(point, error)
     stops = {
-        "step": step.number == one.step,
-        "kind": step.kind == one.kind,
-        "error": one.on == "error" and tells_error(step),
+        "step": step.number == point.step,
+        "kind": step.kind == point.kind,
+        "error": point.on == "error" and tells_error(step),
     }
-    return Hit(one) if stops[one.on] else None
+    return Hit(point) if stops[point.on] else None

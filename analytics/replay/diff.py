@@ -1,8 +1,8 @@
-"""Two recordings side by side: aligned by attempt and kind of step, the first difference named.
+"""Compares two run recordings, aligned by attempt and step kind.
 
-Three things are told apart. What the run did (`differences`), what was around it and is never the
-same twice, such as the trigger or the node (`circumstances`), and how long it took, which is a
-number beside each row and no difference.
+The comparison separates three things: what the run did (`differences`), context that varies between
+runs such as the trigger or node (`circumstances`), and timing. Timing is shown beside each row but
+never counts as a difference.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from analytics.replay.recording import Recording
 from analytics.replay.state import Step
 
 LOOK_AHEAD: Final = 16
-"""How far a step of the same kind is looked for on the other side."""
+"""Number of steps to search ahead in the other recording for a step of the same kind."""
 
 DEPTH_MAX: Final = 20
 TIMINGS: Final = frozenset({"dns_us", "connect_us", "tls_us", "first_byte_us", "wait_ms"})
@@ -30,28 +30,30 @@ CIRCUMSTANCES: Final = frozenset(
 
 @dataclass(frozen=True, slots=True)
 class Difference:
-    """A field that is not the same on both sides; None where a side does not have it."""
+    """A field that differs between two recordings. A side that lacks the field is None."""
 
     field: str
     left: Any
     right: Any
 
     def document(self) -> dict[str, Any]:
-        """Its public shape."""
+        """Return the difference as a JSON-serializable dict."""
         return {"field": self.field, "left": self.left, "right": self.right}
 
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """A step of each side, or of one alone; the row `outcome` closes an attempt.
+    """One row of a comparison: a pair of aligned steps, or a step that only one side has.
+
+    A row of kind `outcome` closes each attempt.
 
     Attributes:
-        attempt: of which attempt.
-        kind: of step, or `outcome`.
-        left: the step of the left recording.
-        right: the step of the right one.
-        differences: in what the run did.
-        circumstances: in what was around it.
+        attempt: the attempt number.
+        kind: the step kind, or `outcome`.
+        left: the step in the left recording.
+        right: the step in the right recording.
+        differences: the differences in what the run did.
+        circumstances: the differences in the run's context.
     """
 
     attempt: int
@@ -63,18 +65,18 @@ class Row:
 
     @property
     def slower_ms(self) -> float | None:
-        """How much later the right one came within its attempt; None for one alone."""
+        """How much later the right step occurred within its attempt, or None if unpaired."""
         if self.left is None or self.right is None:
             return None
         return round(self.right.offset_ms - self.left.offset_ms, 3)
 
     @property
     def is_same(self) -> bool:
-        """Whether both did the same here."""
+        """Whether both runs behaved the same in this row."""
         return not self.differences
 
     def document(self) -> dict[str, Any]:
-        """Its public shape; sides are numbers of steps."""
+        """Return the row as a JSON-serializable dict, with each side as a step number."""
         return {
             "attempt": self.attempt,
             "kind": self.kind,
@@ -84,20 +86,20 @@ class Row:
             "right_offset_ms": self.right.offset_ms if self.right is not None else None,
             "slower_ms": self.slower_ms,
             "same": self.is_same,
-            "differences": [one.document() for one in self.differences],
-            "circumstances": [one.document() for one in self.circumstances],
+            "differences": [difference.document() for difference in self.differences],
+            "circumstances": [difference.document() for difference in self.circumstances],
         }
 
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """The rows of both, and the place of the first that differs."""
+    """The aligned rows of two recordings, and the index of the first row that differs."""
 
     rows: tuple[Row, ...]
     first: int | None
 
     def document(self) -> dict[str, Any]:
-        """Its public shape."""
+        """Return the comparison as a JSON-serializable dict."""
         first = None
         if self.first is not None:
             row = self.rows[self.first]
@@ -118,14 +120,14 @@ class Comparison:
 
 
 def compare(left: Recording, right: Recording) -> Comparison:
-    """Align two recordings and name the first difference in what they did."""
+    """Align two run recordings and find the first difference in their behavior."""
     rows = tuple(_rows(left, right))
-    first = next((place for place, row in enumerate(rows) if not row.is_same), None)
+    first = next((index for index, row in enumerate(rows) if not row.is_same), None)
     return Comparison(rows, first)
 
 
 def words(row: Row) -> str:
-    """The first difference of a row, in a sentence."""
+    """Describe the first difference in a comparison row."""
     first = row.differences[0]
     if row.left is None and row.right is None and first.field == "attempt":
         side = "left" if first.right is None else "right"
@@ -133,19 +135,21 @@ def words(row: Row) -> str:
     if first.field == "step":
         side = "left" if row.right is None else "right"
         return f"attempt {row.attempt} has {_a(row.kind)} step on the {side} side only"
-    shown = f"{_short(first.left)} on the left, {_short(first.right)} on the right"
-    return f"attempt {row.attempt}, {row.kind}, {first.field}: {shown}"
+    values = f"{_short(first.left)} on the left, {_short(first.right)} on the right"
+    return f"attempt {row.attempt}, {row.kind}, {first.field}: {values}"
 
 
 def _rows(left: Recording, right: Recording) -> Iterator[Row]:
-    ours, theirs = _by_attempt(left), _by_attempt(right)
-    for number in sorted({*ours, *theirs}):
-        if number not in ours or number not in theirs:
-            sides = (number, None) if number in ours else (None, number)
+    left_steps, right_steps = _by_attempt(left), _by_attempt(right)
+    for number in sorted({*left_steps, *right_steps}):
+        if number not in left_steps or number not in right_steps:
+            sides = (number, None) if number in left_steps else (None, number)
             yield Row(number, "attempt", None, None, (Difference("attempt", *sides),))
-        for one, other in _aligned(ours.get(number, ()), theirs.get(number, ())):
-            yield _row(left, right, one, other)
-        if number in ours and number in theirs:
+        for left_step, right_step in _aligned(
+            left_steps.get(number, ()), right_steps.get(number, ())
+        ):
+            yield _row(left, right, left_step, right_step)
+        if number in left_steps and number in right_steps:
             yield _ending(left, right, number)
 
 
@@ -159,7 +163,7 @@ def _by_attempt(recording: Recording) -> dict[int, list[Step]]:
 def _aligned(
     left: Sequence[Step], right: Sequence[Step]
 ) -> Iterator[tuple[Step | None, Step | None]]:
-    """Steps in pairs of one kind; what only one side has stands alone."""
+    """Pair up steps of the same kind. A step without a counterpart is paired with None."""
     i = j = 0
     while i < len(left) and j < len(right):
         if left[i].kind == right[j].kind:
@@ -178,38 +182,43 @@ def _aligned(
     yield from ((None, step) for step in right[j:])
 
 
-def _distance(steps: Sequence[Step], place: int, kind: str) -> int:
-    """How many steps lie before the next of a kind; `LOOK_AHEAD` when it is not near."""
-    near = steps[place : place + LOOK_AHEAD]
+def _distance(steps: Sequence[Step], start: int, kind: str) -> int:
+    """Return the distance to the next step of a kind, or `LOOK_AHEAD` if none is near."""
+    near = steps[start : start + LOOK_AHEAD]
     return next((far for far, step in enumerate(near) if step.kind == kind), LOOK_AHEAD)
 
 
-def _row(left: Recording, right: Recording, one: Step | None, other: Step | None) -> Row:
-    step = one or other
+def _row(left: Recording, right: Recording, left_step: Step | None, right_step: Step | None) -> Row:
+    step = left_step or right_step
     assert step is not None
-    if one is None or other is None:
-        numbers = (one.number if one else None, other.number if other else None)
-        return Row(step.attempt, step.kind, one, other, (Difference("step", *numbers),))
-    found = list(differing("", _told(left, one), _told(right, other), 0))
-    around = tuple(one for one in found if one.field.lower() in CIRCUMSTANCES)
+    if left_step is None or right_step is None:
+        numbers = (
+            left_step.number if left_step else None,
+            right_step.number if right_step else None,
+        )
+        return Row(step.attempt, step.kind, left_step, right_step, (Difference("step", *numbers),))
+    differences = list(differing("", _told(left, left_step), _told(right, right_step), 0))
+    around = tuple(
+        difference for difference in differences if difference.field.lower() in CIRCUMSTANCES
+    )
     return Row(
         step.attempt,
         step.kind,
-        one,
-        other,
-        tuple(one for one in found if one not in around),
+        left_step,
+        right_step,
+        tuple(difference for difference in differences if difference not in around),
         around,
     )
 
 
 def _told(recording: Recording, step: Step) -> Mapping[str, Any]:
-    """A step's detail; an answer with its body, and bodies of JSON as what they say."""
-    told = dict(step.detail)
+    """Return a step's detail for comparison, adding the response body and parsing JSON."""
+    detail = dict(step.detail)
     if step.kind == "response":
-        told["body"] = recording.attempt(step.attempt).response
-    if isinstance(body := told.get("body"), str):
-        told["body"] = _said(body)
-    return told
+        detail["body"] = recording.attempt(step.attempt).response
+    if isinstance(body := detail.get("body"), str):
+        detail["body"] = _said(body)
+    return detail
 
 
 def _said(body: str) -> Any:
@@ -222,17 +231,17 @@ def _said(body: str) -> Any:
 
 
 def _ending(left: Recording, right: Recording, number: int) -> Row:
-    ours, theirs = left.attempt(number), right.attempt(number)
-    found = []
-    if ours.outcome != theirs.outcome:
-        found.append(Difference("outcome", ours.outcome, theirs.outcome))
-    if ours.error != theirs.error:
-        found.append(Difference("error", ours.error, theirs.error))
-    return Row(number, "outcome", None, None, tuple(found))
+    left_attempt, right_attempt = left.attempt(number), right.attempt(number)
+    differences = []
+    if left_attempt.outcome != right_attempt.outcome:
+        differences.append(Difference("outcome", left_attempt.outcome, right_attempt.outcome))
+    if left_attempt.error != right_attempt.error:
+        differences.append(Difference("error", left_attempt.error, right_attempt.error))
+    return Row(number, "outcome", None, None, tuple(differences))
 
 
 def differing(path: str, left: Any, right: Any, depth: int) -> Iterator[Difference]:
-    """Where two values differ, as deep inside as can be said; timings never do."""
+    """Yield the most deeply nested differences between two values, ignoring timing fields."""
     if isinstance(left, Mapping) and isinstance(right, Mapping) and depth < DEPTH_MAX:
         for key in dict.fromkeys([*left, *right]):
             if key in TIMINGS:

@@ -1,7 +1,7 @@
-"""A session as a document that can be handed on: JSON to come back to, HTML to look at alone.
+"""Exports a replay session as JSON for later import, or as a standalone HTML page.
 
-Recordings hide their secrets already, so nothing is left to hide here; what is read back is hidden
-again, because nobody knows who wrote it.
+Recordings are already redacted, so export removes nothing. Imported documents are redacted again
+because their origin is unknown.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ VERSION: Final = 1
 STEPS_MAX: Final = 100_000
 NESTING_MAX: Final = 20
 PROBLEMS_MAX: Final = 20
-_HINT: Final = "a file of chronosctl replay export, as it was written"
+_HINT: Final = "use an unmodified file from chronosctl replay export"
 
 
 def session_document(session: Session) -> dict[str, Any]:
-    """A session as a document for JSON; `read_session` takes it back."""
+    """Serialize a replay session to a JSON-compatible dict that `read_session` can load."""
     recording = session.recording
     return {
         "format": FORMAT,
@@ -50,23 +50,23 @@ def session_document(session: Session) -> dict[str, Any]:
             for step in recording.steps
         ],
         "cursor": session.cursor,
-        "breakpoints": [one.text for one in session.breakpoints],
+        "breakpoints": [point.text for point in session.breakpoints],
         "watches": list(session.watches),
     }
 
 
-# ---- reading back -------------------------------------------------------------------------------
+# ---- import -------------------------------------------------------------------------------------
 
 
 def read_session(document: Any, *, field: str = "") -> Session:
-    """The session of a document.
+    """Load a replay session from an exported document.
 
     Args:
-        document: as `session_document` makes it, from a source that need not be trusted.
-        field: under which the document stands in a larger one; begins the names of its faults.
+        document: the output of `session_document`. It may come from an untrusted source.
+        field: the document's field name within a larger document, used as a prefix in problems.
 
     Raises:
-        InvalidDocument: with every fault, up to `PROBLEMS_MAX`.
+        InvalidDocument: the document is invalid. Lists every problem, up to `PROBLEMS_MAX`.
     """
     prefix = f"{field}." if field else ""
     if not isinstance(document, Mapping):
@@ -75,8 +75,10 @@ def read_session(document: Any, *, field: str = "") -> Session:
         reason = f"is not {FORMAT!r}"
         raise InvalidDocument([Problem(f"{prefix}format", reason, _HINT)])
     if document.get("version") != VERSION:
-        reason = f"is {repr(document.get('version'))[:20]}, and {VERSION} is what can be read"
-        raise InvalidDocument([Problem(f"{prefix}version", reason, "export it again from here")])
+        reason = f"is {repr(document.get('version'))[:20]}, but only version {VERSION} is supported"
+        raise InvalidDocument(
+            [Problem(f"{prefix}version", reason, "export it again with this version of Chronos")]
+        )
     problems: list[Problem] = []
     recording = _recording(document, prefix, problems)
     breakpoints = read_breakpoints(
@@ -90,43 +92,43 @@ def read_session(document: Any, *, field: str = "") -> Session:
     return Session(recording, cursor, breakpoints, watches)
 
 
-def read_breakpoints(given: Any, field: str, problems: list[Problem]) -> tuple[Breakpoint, ...]:
-    """Breakpoints from a list of texts; what is at fault is added to `problems`."""
-    found = []
-    for name, text in _texts(given, field, BREAKPOINTS_MAX, "breakpoints", problems):
+def read_breakpoints(value: Any, field: str, problems: list[Problem]) -> tuple[Breakpoint, ...]:
+    """Parse a list of breakpoint strings, appending any errors to `problems`."""
+    breakpoints = []
+    for name, text in _texts(value, field, BREAKPOINTS_MAX, "breakpoints", problems):
         try:
-            found.append(parse_breakpoint(text, name))
+            breakpoints.append(parse_breakpoint(text, name))
         except InvalidDocument as error:
             problems += error.problems
-    return tuple(found)
+    return tuple(breakpoints)
 
 
-def read_watches(given: Any, field: str, problems: list[Problem]) -> tuple[str, ...]:
-    """Watches from a list of texts; a watch that cannot be read says so where it is shown."""
-    return tuple(text for _, text in _texts(given, field, WATCHES_MAX, "watches", problems))
+def read_watches(value: Any, field: str, problems: list[Problem]) -> tuple[str, ...]:
+    """Read a list of watch expressions. Syntax errors are reported when a watch is shown."""
+    return tuple(text for _, text in _texts(value, field, WATCHES_MAX, "watches", problems))
 
 
-def read_cursor(given: Any, total: int, field: str, problems: list[Problem]) -> int:
-    """A cursor within `total` steps; 0 where it is at fault."""
-    if isinstance(given, int) and not isinstance(given, bool) and 0 <= given <= total:
-        return given
+def read_cursor(value: Any, total: int, field: str, problems: list[Problem]) -> int:
+    """Validate a cursor between 0 and `total`. If it is invalid, add a problem and return 0."""
+    if isinstance(value, int) and not isinstance(value, bool) and 0 <= value <= total:
+        return value
     hint = f"a whole number from 0 (before the first step) to {total}"
-    problems.append(Problem(field, f"{str(given)[:40]!r} is no place in it", hint))
+    problems.append(Problem(field, f"{str(value)[:40]!r} is not a position in the recording", hint))
     return 0
 
 
 def _texts(
-    given: Any, field: str, most: int, noun: str, problems: list[Problem]
+    value: Any, field: str, most: int, noun: str, problems: list[Problem]
 ) -> list[tuple[str, str]]:
-    if not isinstance(given, list):
-        problems.append(Problem(field, "is not a list", f"a list of {noun}, each a text"))
+    if not isinstance(value, list):
+        problems.append(Problem(field, "is not a list", f"a list of {noun}, each a string"))
         return []
-    if len(given) > most:
-        problems.append(Problem(field, f"holds {len(given)} {noun}", f"at most {most}"))
+    if len(value) > most:
+        problems.append(Problem(field, f"holds {len(value)} {noun}", f"at most {most}"))
         return []
-    named = [(f"{field}[{place}]", item) for place, item in enumerate(given)]
+    named = [(f"{field}[{index}]", item) for index, item in enumerate(value)]
     problems += [
-        Problem(name, "is not a text", 'such as "error" or "detail.status >= 500"')
+        Problem(name, "is not a string", 'such as "error" or "detail.status >= 500"')
         for name, item in named
         if not isinstance(item, str)
     ]
@@ -138,10 +140,10 @@ def _recording(
 ) -> Recording | None:
     execution = document.get("execution")
     if not isinstance(execution, Mapping) or not isinstance(execution.get("id"), str):
-        problems.append(Problem(f"{prefix}execution", "has no id that is a text", _HINT))
+        problems.append(Problem(f"{prefix}execution", "has no string id", _HINT))
         execution = {}
     problems += [
-        Problem(f"{prefix}execution.{name}", "is neither a text nor a number", _HINT)
+        Problem(f"{prefix}execution.{name}", "is neither a string nor a number", _HINT)
         for name in FACTS
         if not isinstance(execution.get(name), str | int | float | None)
     ]
@@ -159,7 +161,7 @@ def _checked(
     shape: Mapping[str, tuple[Callable[[Any], bool], str]],
     problems: list[Problem],
 ) -> list[Mapping[str, Any]]:
-    """The objects of a list, each with the fields of a shape."""
+    """Return a list of objects from a document, checking their fields against `shape`."""
     rows = document.get(name)
     if not isinstance(rows, list):
         problems.append(Problem(f"{prefix}{name}", "is not a list", _HINT))
@@ -168,14 +170,14 @@ def _checked(
         reason = f"holds {len(rows)} entries"
         problems.append(Problem(f"{prefix}{name}", reason, f"at most {STEPS_MAX}"))
         return []
-    for place, row in enumerate(rows):
-        where = f"{prefix}{name}[{place}]"
+    for index, row in enumerate(rows):
+        path = f"{prefix}{name}[{index}]"
         if not isinstance(row, Mapping):
-            problems.append(Problem(where, "is not an object", _HINT))
+            problems.append(Problem(path, "is not an object", _HINT))
             continue
         problems += [
-            Problem(f"{where}.{key}", f"is {_shown(row.get(key))}", wanted)
-            for key, (is_right, wanted) in shape.items()
+            Problem(f"{path}.{key}", f"is {_shown(row.get(key))}", hint)
+            for key, (is_right, hint) in shape.items()
             if not is_right(row.get(key))
         ]
         if len(problems) >= PROBLEMS_MAX:
@@ -219,16 +221,16 @@ def _is_detail(value: Any) -> bool:
     return isinstance(value, Mapping) and _nesting(value, NESTING_MAX)
 
 
-def _nesting(value: Any, left: int) -> bool:
+def _nesting(value: Any, max_depth: int) -> bool:
     if not isinstance(value, Mapping | list):
         return True
     inner = value.values() if isinstance(value, Mapping) else value
-    return left > 0 and all(_nesting(item, left - 1) for item in inner)
+    return max_depth > 0 and all(_nesting(item, max_depth - 1) for item in inner)
 
 
-_MOMENT: Final = (_is_moment, "RFC 3339 with its offset, or null")
+_MOMENT: Final = (_is_moment, "an RFC 3339 timestamp with a UTC offset, or null")
 _TEXT: Final = (_is_text, "a text")
-_NUMBER: Final = (_is_attempt, "a whole number from 1")
+_NUMBER: Final = (_is_attempt, "a whole number of at least 1")
 _ATTEMPT: Final[Mapping[str, tuple[Callable[[Any], bool], str]]] = {
     "attempt": _NUMBER,
     "started_at": _MOMENT,
@@ -252,9 +254,10 @@ _STEP: Final[Mapping[str, tuple[Callable[[Any], bool], str]]] = {
 
 
 def session_html(session: Session) -> str:
-    """A session as one HTML file that needs nothing else and asks nobody.
+    """Render a replay session as a self-contained HTML file that makes no network requests.
 
-    States, watches and stops are computed here, so that the page only has to show them.
+    States, watch values and breakpoint hits are computed here, so the page only has to display
+    them.
     """
     document = session_document(session) | _computed(session)
     data = json.dumps(document, ensure_ascii=False, separators=(",", ":")).replace("<", "\\u003c")
@@ -274,21 +277,25 @@ def session_html(session: Session) -> str:
 
 
 def _computed(session: Session) -> dict[str, Any]:
-    """What changes with each step: of the state, and of the watches; and where it stops."""
+    """Precompute each step's state changes, watch values and breakpoint hits."""
     recording = session.recording
-    shown: dict[str, Any] = {}
-    told: list[dict[str, Any]] | None = None
+    previous_summary: dict[str, Any] = {}
+    previous_watches: list[dict[str, Any]] | None = None
     changes: list[dict[str, Any]] = []
     values: list[list[dict[str, Any]] | None] = []
     stops: dict[int, list[str]] = {}
     for cursor, view in enumerate(views(recording)):
         summary = view.summary()
         changes.append(
-            {key: value for key, value in summary.items() if shown.get(key, ...) != value}
+            {
+                key: value
+                for key, value in summary.items()
+                if previous_summary.get(key, ...) != value
+            }
         )
         now = [watched(expression, view).document() for expression in session.watches]
-        values.append(now if now != told else None)
-        shown, told = summary, now
+        values.append(now if now != previous_watches else None)
+        previous_summary, previous_watches = summary, now
         if stopping := hits(view, session.breakpoints):
             stops[cursor] = [hit.breakpoint.text for hit in stopping]
     elapsed = [step.elapsed_ms for step in recording.steps]
@@ -297,10 +304,10 @@ def _computed(session: Session) -> dict[str, Any]:
 
 @lru_cache(maxsize=1)
 def _player() -> tuple[str, str, str]:
-    """Style, script and body of the page."""
-    here = files("analytics.replay") / "player"
+    """Load the CSS, JavaScript and HTML body of the replay player."""
+    directory = files("analytics.replay") / "player"
     style, script, body = (
-        (here / name).read_text(encoding="utf-8")
+        (directory / name).read_text(encoding="utf-8")
         for name in ("player.css", "player.js", "body.html")
     )
     return style, script, body

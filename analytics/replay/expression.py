@@ -1,10 +1,11 @@
-"""The language of conditions and watches: names, literals, comparison, logic and arithmetic.
+"""The expression language of replay breakpoints and watches.
 
     detail.status >= 500 and not (error contains "refused")
 
-Small on purpose. It reads and never calls, so it cannot do harm; text and nesting are bounded, so
-it cannot take long. What is missing is null: comparing it by order is false, computing with it is
-null.
+It has names, literals, comparisons, logic and arithmetic, and is deliberately small. Expressions
+can only read values and never call anything, so they are safe. Length and nesting are limited, so
+they are fast. A missing value is null: ordering comparisons with it are false, and arithmetic with
+it gives null.
 
     or         = and {"or" and}
     and        = not {"and" not}
@@ -33,7 +34,7 @@ from engine.core.errors import InvalidDocument, Problem
 LENGTH_MAX: Final = 500
 DEPTH_MAX: Final = 24
 EXACT_MAX: Final = 2**53
-"""Whole numbers beyond it become decimal ones, so that no product grows without end."""
+"""Integers above this become floats, so that products cannot grow without bound."""
 
 KEYWORDS: Final = frozenset({"and", "or", "not", "in", "contains", "true", "false", "null"})
 _LITERALS: Final[Mapping[str, Any]] = {"true": True, "false": False, "null": None}
@@ -73,12 +74,12 @@ _COMPARISONS: Final = frozenset({"==", "!=", *_ORDER, "in", "contains"})
 
 
 class ExpressionError(InvalidDocument):
-    """An expression that cannot be read or computed.
+    """A replay expression could not be parsed or evaluated.
 
     Attributes:
-        position: of the character at fault, from 1.
-        reason: what is wrong there.
-        hint: what would be right.
+        position: the 1-based position of the offending character.
+        reason: what is wrong at that position.
+        hint: how to fix it.
     """
 
     def __init__(self, position: int, reason: str, hint: str):
@@ -87,19 +88,19 @@ class ExpressionError(InvalidDocument):
         self.hint = hint
         super().__init__([self.problem("expression")])
 
-    def problem(self, of: str) -> Problem:
-        """The fault, under the name of the field that holds the expression."""
-        return Problem(of, f"at character {self.position}: {self.reason}", self.hint)
+    def problem(self, field_name: str) -> Problem:
+        """Return the error as a problem with the field that contains the expression."""
+        return Problem(field_name, f"at character {self.position}: {self.reason}", self.hint)
 
 
 @dataclass(frozen=True, slots=True)
 class Expression:
-    """An expression that was read; `value` and `holds` raise `ExpressionError`.
+    """A parsed replay expression. `value` and `holds` can raise `ExpressionError`.
 
     Attributes:
-        text: as a person wrote it.
-        value: what it comes to at a view.
-        adds_up: whether it asks for the state, which takes longer to know than a step.
+        text: the expression as the user wrote it.
+        value: evaluates the expression for a view.
+        adds_up: whether it reads the accumulated state, which is slower to compute than a step.
     """
 
     text: str
@@ -107,26 +108,26 @@ class Expression:
     adds_up: bool = False
 
     def holds(self, view: View) -> bool:
-        """Whether it is true there: not null, false, 0, nor empty."""
+        """Return whether the expression is true for a view: not null, false, 0 or empty."""
         return bool(self.value(view))
 
 
 def parse(text: str) -> Expression:
-    """Read an expression.
+    """Parse a breakpoint condition or watch expression.
 
     Raises:
-        ExpressionError: with the place, the fault and what would be right.
+        ExpressionError: the text is invalid. The error has the position, the reason and a hint.
     """
     if len(text) > LENGTH_MAX:
         reason = f"is longer than {LENGTH_MAX} characters"
-        raise ExpressionError(LENGTH_MAX + 1, reason, "watch its parts one by one")
+        raise ExpressionError(LENGTH_MAX + 1, reason, "split it into several shorter watches")
     parser = _Parser(text)
     return Expression(text, parser.whole(), parser.adds_up)
 
 
 @dataclass(frozen=True, slots=True)
 class _Token:
-    """A piece of text; `position` counts from 1, `kind` is end where the text is over."""
+    """A token of an expression. `position` is 1-based, and `kind` is "end" after the last."""
 
     kind: str
     text: str
@@ -134,23 +135,28 @@ class _Token:
 
 
 def _tokens(text: str) -> Iterator[_Token]:
-    at = 0
-    while at < len(text):
-        found = _TOKEN.match(text, at)
-        if found is None:
-            hint = _OTHER_LANGUAGES.get(text[at], 'names, numbers, "text", and or not == < + ( )')
-            raise ExpressionError(at + 1, f"{text[at]!r} means nothing here", hint)
-        kind = str(found.lastgroup)
-        if kind == "name" and found[0] in KEYWORDS:
+    offset = 0
+    while offset < len(text):
+        match = _TOKEN.match(text, offset)
+        if match is None:
+            hint = _OTHER_LANGUAGES.get(
+                text[offset],
+                'use names, numbers, "text" and the operators and, or, not, ==, <, + and ( )',
+            )
+            raise ExpressionError(
+                offset + 1, f"{text[offset]!r} is not a valid character here", hint
+            )
+        kind = str(match.lastgroup)
+        if kind == "name" and match[0] in KEYWORDS:
             kind = "keyword"
         if kind != "space":
-            yield _Token(kind, found[0], at + 1)
-        at = found.end()
+            yield _Token(kind, match[0], offset + 1)
+        offset = match.end()
     yield _Token("end", "", len(text) + 1)
 
 
 class _Parser:
-    """Reads by recursive descent, and makes of each rule the function that computes it."""
+    """Recursive descent parser that compiles each grammar rule to an evaluation function."""
 
     def __init__(self, text: str):
         self._tokens = list(_tokens(text))
@@ -159,7 +165,7 @@ class _Parser:
         self.adds_up = False
 
     def whole(self) -> Reader:
-        """All of the text as one expression."""
+        """Parse the entire text as one expression."""
         if self._next.kind == "end":
             raise ExpressionError(1, "is empty", 'such as step.kind == "error"')
         reader = self._or()
@@ -186,13 +192,13 @@ class _Parser:
                 f"{text} to close the {opened.text} at character {opened.position}"
             )
 
-    def _unexpected(self, wanted: str) -> ExpressionError:
+    def _unexpected(self, expected: str) -> ExpressionError:
         token = self._next
-        what = "the expression ends" if token.kind == "end" else f"{token.text!r} is not expected"
-        return ExpressionError(token.position, what, f"expected {wanted}")
+        reason = "the expression ends" if token.kind == "end" else f"{token.text!r} is not expected"
+        return ExpressionError(token.position, reason, f"expected {expected}")
 
     def _nested(self, rule: Callable[[], Reader]) -> Reader:
-        """A rule one level deeper."""
+        """Parse a grammar rule one nesting level deeper, enforcing the depth limit."""
         self._depth += 1
         if self._depth > DEPTH_MAX:
             reason = f"is nested deeper than {DEPTH_MAX} levels"
@@ -231,10 +237,12 @@ class _Parser:
         if sign is None:
             return left
         compared = _comparison(sign, left, self._sum())
-        again = self._next
-        if again.text in _COMPARISONS and again.kind in ("mark", "keyword"):
-            reason = "comparisons do not follow one another"
-            raise ExpressionError(again.position, reason, "join them: a < b and b < c")
+        following = self._next
+        if following.text in _COMPARISONS and following.kind in ("mark", "keyword"):
+            reason = "comparisons cannot be chained"
+            raise ExpressionError(
+                following.position, reason, "combine them with and: a < b and b < c"
+            )
         return (lambda view: not compared(view)) if negated else compared
 
     def _comparison_sign(self) -> tuple[_Token | None, bool]:
@@ -288,7 +296,7 @@ class _Parser:
     def _number(self, token: _Token) -> float:
         following = self._next
         if following.kind == "name" and following.position == token.position + len(token.text):
-            reason = f"{following.text!r} stands at a number"
+            reason = f"{following.text!r} cannot directly follow a number"
             raise ExpressionError(following.position, reason, "no units: offset_ms > 1500")
         value = _bounded(float(token.text) if "." in token.text else _whole(token.text))
         if value is None:
@@ -311,31 +319,35 @@ class _Parser:
             reader = self._known_field(token)
             self.adds_up |= token.text == "state"
         else:
-            known = f"one of {', '.join(sorted([*OBJECTS, *VALUES]))}"
-            hint = _NAMES_OF_OTHERS.get(token.text, known)
-            raise ExpressionError(token.position, f"{token.text!r} is no known name", hint)
+            known_names = f"one of {', '.join(sorted([*OBJECTS, *VALUES]))}"
+            hint = _NAMES_OF_OTHERS.get(token.text, known_names)
+            raise ExpressionError(token.position, f"{token.text!r} is not a known name", hint)
         return self._inner(reader)
 
-    def _known_field(self, of: _Token) -> Reader:
-        known = OBJECTS[of.text]
-        hint = f"{of.text}. and one of {', '.join(known)}"
+    def _known_field(self, owner: _Token) -> Reader:
+        fields = OBJECTS[owner.text]
+        hint = f"{owner.text}. and one of {', '.join(fields)}"
         if self._take(".") is None:
-            raise ExpressionError(of.position, f"{of.text!r} is not a value by itself", hint)
+            raise ExpressionError(owner.position, f"{owner.text!r} is not a value by itself", hint)
         token = self._next
-        if token.text not in known:
-            what = f"{of.text} has no {token.text!r}" if token.text else "a field is missing"
-            raise ExpressionError(token.position, what, hint)
+        if token.text not in fields:
+            reason = (
+                f"{owner.text} has no {token.text!r}" if token.text else ("a field name is missing")
+            )
+            raise ExpressionError(token.position, reason, hint)
         self._at += 1
-        return known[token.text]
+        return fields[token.text]
 
     def _inner(self, reader: Reader) -> Reader:
-        """What stands further inside, by name or place; null where it does not."""
+        """Parse the field and index lookups after a name. Missing values evaluate to null."""
         keys: list[str | int] = []
         while True:
             if self._take("."):
                 token = self._next
                 if token.kind not in ("name", "keyword"):
-                    raise self._unexpected('a field; names with other signs as ["Content-Type"]')
+                    raise self._unexpected(
+                        'a field name; write names with special characters as ["Content-Type"]'
+                    )
                 self._at += 1
                 keys.append(token.text)
             elif opened := self._take("["):
@@ -344,7 +356,9 @@ class _Parser:
             else:
                 break
         if self._next.text == "(":
-            raise ExpressionError(self._next.position, "there are no functions", "compare a value")
+            raise ExpressionError(
+                self._next.position, "function calls are not supported", "compare a value"
+            )
         return _within(reader, keys) if keys else reader
 
     def _key(self) -> str | int:
@@ -358,7 +372,7 @@ class _Parser:
         raise self._unexpected("a text or a whole number")
 
 
-# ---- what the rules compute ---------------------------------------------------------------------
+# ---- evaluation ---------------------------------------------------------------------------------
 
 
 def _constant(value: Any) -> Reader:
@@ -367,15 +381,15 @@ def _constant(value: Any) -> Reader:
 
 def _within(reader: Reader, keys: list[str | int]) -> Reader:
     def value(view: View) -> Any:
-        found = reader(view)
+        current = reader(view)
         for key in keys:
-            if isinstance(found, Mapping):
-                found = found.get(key)
-            elif isinstance(found, list) and isinstance(key, int) and key < len(found):
-                found = found[key]
+            if isinstance(current, Mapping):
+                current = current.get(key)
+            elif isinstance(current, list) and isinstance(key, int) and key < len(current):
+                current = current[key]
             else:
                 return None
-        return found
+        return current
 
     return value
 
@@ -396,18 +410,24 @@ def _equal(left: Any, right: Any) -> bool:
     return isinstance(left, bool) == isinstance(right, bool) and bool(left == right)
 
 
-def _holds(sign: _Token, whole: Any, part: Any) -> bool:
-    if whole is None:
+def _holds(sign: _Token, container: Any, part: Any) -> bool:
+    if container is None:
         return False
-    if isinstance(whole, list):
-        return any(_equal(item, part) for item in whole)
-    if isinstance(whole, str | Mapping):
+    if isinstance(container, list):
+        return any(_equal(item, part) for item in container)
+    if isinstance(container, str | Mapping):
         if part is None:
             return False
         if isinstance(part, str):
-            return part in whole
-        raise _mismatch(sign, f"looks for {_noun(part)} in {_noun(whole)}", "look for a text")
-    raise _mismatch(sign, f"looks into {_noun(whole)}", "a text, a list or an object")
+            return part in container
+        raise _mismatch(
+            sign,
+            f"looks for {_noun(part)} in {_noun(container)}, which is not supported",
+            "search for a text",
+        )
+    raise _mismatch(
+        sign, f"cannot search in {_noun(container)}", "search in a text, a list or an object"
+    )
 
 
 def _ordered(sign: _Token, left: Any, right: Any) -> bool:
@@ -417,8 +437,10 @@ def _ordered(sign: _Token, left: Any, right: Any) -> bool:
         isinstance(left, str) and isinstance(right, str)
     ):
         return _ORDER[sign.text](left, right)
-    hint = "two numbers or two texts"
-    raise _mismatch(sign, f"orders {_noun(left)} and {_noun(right)}", hint)
+    hint = "compare two numbers or two texts"
+    raise _mismatch(
+        sign, f"orders {_noun(left)} and {_noun(right)}, which cannot be compared", hint
+    )
 
 
 def _chain(first: Reader, rest: list[tuple[_Token, Reader]]) -> Reader:
@@ -436,20 +458,22 @@ def _computed(sign: _Token, left: Any, right: Any) -> Any:
         return None
     if not (_is_number(left) and _is_number(right)):
         odd = right if _is_number(left) else left
-        raise _mismatch(sign, f"computes with {_noun(odd)}", "numbers only")
+        raise _mismatch(sign, f"computes with {_noun(odd)}, which is not a number", "numbers only")
     try:
         result = _bounded(_ARITHMETIC[sign.text](left, right))
     except ZeroDivisionError:
-        raise _mismatch(sign, "divides by zero", "ask first: x != 0 and y / x > 1") from None
+        raise _mismatch(
+            sign, "divides by zero", "check the divisor first: x != 0 and y / x > 1"
+        ) from None
     except OverflowError:
         result = None
     if result is None:
-        raise _mismatch(sign, "becomes too large", "below 1e308")
+        raise _mismatch(sign, "gives a result that is too large", "below 1e308")
     return result
 
 
 def _bounded(value: float) -> float | None:
-    """A number that stays small in memory; None where it is none."""
+    """Convert very large integers to floats, and return None if the number is not finite."""
     if isinstance(value, int) and abs(value) > EXACT_MAX:
         value = _as_decimal(value)
     return value if math.isfinite(value) else None
@@ -480,9 +504,9 @@ def _noun(value: Any) -> str:
     return "a list" if isinstance(value, list) else "an object"
 
 
-def _mismatch(sign: _Token, what: str, hint: str) -> ExpressionError:
-    return ExpressionError(sign.position, f"{sign.text} {what}", hint)
+def _mismatch(sign: _Token, reason: str, hint: str) -> ExpressionError:
+    return ExpressionError(sign.position, f"{sign.text} {reason}", hint)
 
 
 def _unquoted(text: str) -> str:
-    return _ESCAPE.sub(lambda found: _ESCAPED.get(found[1], found[1]), text[1:-1])
+    return _ESCAPE.sub(lambda match: _ESCAPED.get(match[1], match[1]), text[1:-1])

@@ -1,7 +1,7 @@
-"""What was recorded of an execution: the steps of all its attempts in one line, secrets hidden.
+"""The recording of a run: the steps of all its attempts in order, with secrets redacted.
 
-A recording is meant to be looked at by others and handed on, so it hides more than the execution
-itself: also what a target answered.
+Recordings are meant to be shared, so they redact more than the run itself does, including the
+target's responses.
 """
 
 from __future__ import annotations
@@ -26,16 +26,16 @@ KINDS: Final = (
     *("schedule", "prepare", "auth", "request", "response"),
     *("retry", "complete", "error"),
 )
-"""The kinds of steps that are recorded, as they follow one another."""
+"""The kinds of recorded steps, in the order in which they occur."""
 
 FACTS: Final = (
     *("id", "job_id", "job_name", "namespace", "status", "reason", "trigger", "scheduled_time"),
     *("started_at", "completed_at", "duration", "node_id", "replay_of"),
 )
-"""What a recording says of its execution."""
+"""The fields of a run that its recording includes."""
 
 CHECKPOINT_EVERY: Final = 256
-"""A jump takes up at most so many steps after the checkpoint before it."""
+"""Steps between state checkpoints, which limits how many steps a jump has to replay."""
 
 HTTP_FAULT: Final = 400
 
@@ -44,7 +44,7 @@ _PAIR: Final = re.compile(r'("((?:[^"\\]|\\.){1,100})"\s*:\s*)("(?:[^"\\]|\\.)*"
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """How one attempt went; what it did is in the steps."""
+    """The outcome of one recorded attempt. Its actions are recorded as steps."""
 
     number: int
     node_id: str = ""
@@ -56,7 +56,7 @@ class Attempt:
     response: str = ""
 
     def document(self) -> dict[str, Any]:
-        """Its public shape."""
+        """Return the attempt as a JSON-serializable dict."""
         return {
             "attempt": self.number,
             "node_id": self.node_id,
@@ -71,12 +71,12 @@ class Attempt:
 
 @dataclass(frozen=True, eq=False)
 class Recording:
-    """An execution as it can be walked through.
+    """A recorded run that can be replayed step by step.
 
     Attributes:
-        execution: the facts named in `FACTS`.
-        attempts: by number, also those that left no steps.
-        steps: of all attempts, numbered from 1.
+        execution: the run's fields that are listed in `FACTS`.
+        attempts: the attempts in order, including those without steps.
+        steps: the steps of all attempts, numbered from 1.
     """
 
     execution: Mapping[str, Any]
@@ -87,11 +87,11 @@ class Recording:
         return len(self.steps)
 
     def attempt(self, number: int) -> Attempt:
-        """An attempt; a blank one where nothing but its steps is known."""
+        """Return an attempt by number, or a blank one if only its steps were recorded."""
         return self._by_number.get(number) or Attempt(number)
 
     def state_at(self, cursor: int) -> State:
-        """What the first `cursor` steps add up to."""
+        """Return the replay state after the first `cursor` steps."""
         checkpoint = cursor // CHECKPOINT_EVERY
         state = self._checkpoints[checkpoint]
         for step in self.steps[checkpoint * CHECKPOINT_EVERY : cursor]:
@@ -99,32 +99,32 @@ class Recording:
         return state
 
     def prepared(self) -> Recording:
-        """Itself, with all worked out that a jump asks for: the first is as quick as any then."""
+        """Precompute the indexes so that the first jump is as fast as later ones. Returns self."""
         _ = self._checkpoints, self._numbers, self._by_number, self.numbers_of_errors
         return self
 
     def near(self, cursor: int, most: int) -> tuple[Step, ...]:
-        """At most so many steps around a cursor."""
+        """Return up to `most` steps around a cursor position."""
         first = max(0, min(cursor - most // 2, len(self) - most))
         return self.steps[first : first + most]
 
     def numbers_of_kind(self, kind: str) -> list[int]:
-        """The numbers of the steps of a kind, ascending."""
+        """Return the numbers of all steps of one kind, in ascending order."""
         return self._numbers.get(kind, [])
 
     @cached_property
     def numbers_of_errors(self) -> list[int]:
-        """The numbers of the steps that tell of an error, ascending."""
+        """Numbers of the steps that report an error, in ascending order."""
         return [step.number for step in self.steps if tells_error(step)]
 
     @cached_property
     def _checkpoints(self) -> list[State]:
-        state, kept = EMPTY, [EMPTY]
+        state, checkpoints = EMPTY, [EMPTY]
         for step in self.steps:
             state = evolve(state, step)
             if step.number % CHECKPOINT_EVERY == 0:
-                kept.append(state)
-        return kept
+                checkpoints.append(state)
+        return checkpoints
 
     @cached_property
     def _numbers(self) -> dict[str, list[int]]:
@@ -139,7 +139,7 @@ class Recording:
 
 
 def tells_error(step: Step) -> bool:
-    """Whether something went wrong in this step: an error, or an answer from 400 on."""
+    """Return whether a step reports an error or an HTTP status of 400 or above."""
     if step.kind == "error" or step.error:
         return True
     status = step.detail.get("status")
@@ -147,7 +147,7 @@ def tells_error(step: Step) -> bool:
 
 
 def recording_of(execution: Mapping[str, Any]) -> Recording:
-    """The recording of an execution in its public shape, with `attempts_detail`."""
+    """Build a recording from a run in its API format, including `attempts_detail`."""
     rows = execution.get("attempts_detail") or []
     return assemble(
         execution,
@@ -157,7 +157,7 @@ def recording_of(execution: Mapping[str, Any]) -> Recording:
 
 
 def attempt_of(row: Mapping[str, Any]) -> Attempt:
-    """An attempt from its public shape, its answer without what looks secret."""
+    """Build an attempt from its API format, redacting its error and response."""
     return Attempt(
         number=row["attempt"],
         node_id=row.get("node_id") or "",
@@ -173,10 +173,10 @@ def attempt_of(row: Mapping[str, Any]) -> Attempt:
 def assemble(
     facts: Mapping[str, Any], attempts: Iterable[Attempt], rows: Iterable[Mapping[str, Any]]
 ) -> Recording:
-    """A recording of facts, attempts and the public shapes of steps, secrets hidden."""
-    known = tuple(attempts)
-    begun_ms = {one.number: _milliseconds(one.started_at) for one in known}
-    first_ms = next((at for at in begun_ms.values() if at is not None), None)
+    """Build a redacted recording from a run's fields, attempts and steps in API format."""
+    all_attempts = tuple(attempts)
+    begun_ms = {attempt.number: _milliseconds(attempt.started_at) for attempt in all_attempts}
+    first_ms = next((start_ms for start_ms in begun_ms.values() if start_ms is not None), None)
     steps = []
     for number, row in enumerate(rows, 1):
         begun = begun_ms.get(row["attempt"])
@@ -193,11 +193,11 @@ def assemble(
                 detail=hidden_detail(row.get("detail") or {}),
             )
         )
-    return Recording({name: facts.get(name) for name in FACTS}, known, tuple(steps))
+    return Recording({name: facts.get(name) for name in FACTS}, all_attempts, tuple(steps))
 
 
 def hidden_detail(detail: Mapping[str, Any]) -> dict[str, Any]:
-    """A step's detail without what looks secret, whatever stands in it.
+    """Redact everything in a step's detail that looks like a secret, at any depth.
 
     >>> hidden_detail({"url": "http://h/?token=a", "headers": {"Cookie": "b"}, "password": "c"})
     {'url': 'http://h/?token=***', 'headers': {'Cookie': '***'}, 'password': '***'}
@@ -222,7 +222,7 @@ def _hidden(key: str, value: Any) -> Any:
 
 
 def hidden_text(text: str) -> str:
-    r"""Text without the values of sensitive names, also JSON that was cut off in its middle.
+    """Redact the values of sensitive keys in text, including in truncated JSON.
 
     >>> hidden_text('{"user": "bob", "password": "s3cr')
     '{"user": "bob", "password": ***'
@@ -234,11 +234,11 @@ def hidden_text(text: str) -> str:
 
 
 def text_of_pairs(text: str) -> str:
-    """Text with the values behind sensitive names in quotes hidden."""
+    """Redact the values that follow sensitive quoted keys in JSON-like text."""
     return _PAIR.sub(
-        lambda found: f'{found[1]}"{HIDDEN}"' if is_sensitive(found[2]) else found[0], text
+        lambda match: f'{match[1]}"{HIDDEN}"' if is_sensitive(match[2]) else match[0], text
     )
 
 
-def _milliseconds(at: str | None) -> float | None:
-    return datetime.fromisoformat(at).timestamp() * 1000 if at else None
+def _milliseconds(timestamp: str | None) -> float | None:
+    return datetime.fromisoformat(timestamp).timestamp() * 1000 if timestamp else None

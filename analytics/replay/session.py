@@ -1,4 +1,7 @@
-"""A walk through a recording, forth and back. A session never changes: each move is a new one."""
+"""A replay session, which steps forward and backward through a recording.
+
+Sessions are immutable: every move returns a new one.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,7 @@ from analytics.replay.watches import Watched, fault_document, watched
 
 
 class Status(StrEnum):
-    """Where a session stands."""
+    """The status of a replay session."""
 
     INITIALIZED = "initialized"
     RUNNING = "running"
@@ -24,7 +27,7 @@ class Status(StrEnum):
 
 
 class Move(StrEnum):
-    """Ways to go."""
+    """A navigation command in a replay session."""
 
     FORWARD = "forward"
     BACK = "back"
@@ -34,7 +37,7 @@ class Move(StrEnum):
 
 
 class Change(NamedTuple):
-    """What a step changed: a field of the state, before and after it."""
+    """A state field that a replay step changed, with its old and new value."""
 
     name: str
     before: Any
@@ -42,19 +45,19 @@ class Change(NamedTuple):
 
 
 ALWAYS_CHANGING: Final = frozenset({"step", "phase", "elapsed_ms"})
-"""What each step changes, so that to tell it says nothing."""
+"""State fields that every step changes, and that are therefore not reported as changes."""
 
 
 @dataclass(frozen=True, slots=True)
 class Session:
-    """A cursor in a recording, with breakpoints and watches.
+    """A position in a run's recording, with breakpoints and watches.
 
     Attributes:
-        recording: what is walked through.
-        cursor: how many steps were taken: 0 before the first, `len(recording)` at the end.
-        breakpoints: where it stops by itself.
-        watches: expressions to compute at the cursor.
-        playing: whether each step forward is followed by another until something stops it.
+        recording: the recording being replayed.
+        cursor: the number of steps taken, from 0 before the first to `len(recording)` at the end.
+        breakpoints: where the replay stops automatically.
+        watches: expressions to evaluate at the cursor.
+        playing: whether the replay keeps stepping forward until something stops it.
     """
 
     recording: Recording
@@ -64,13 +67,13 @@ class Session:
     playing: bool = False
 
     def __post_init__(self) -> None:
-        assert 0 <= self.cursor <= len(self.recording), "the cursor stands within the recording"
+        assert 0 <= self.cursor <= len(self.recording), "the cursor must be within the recording"
 
-    # ---- looking --------------------------------------------------------------------------------
+    # ---- inspection -----------------------------------------------------------------------------
 
     @property
     def status(self) -> Status:
-        """Where it stands; the end is the end, with a breakpoint on it or not."""
+        """Status of the session. At the last step it is completed, even on a breakpoint."""
         if self.playing:
             return Status.RUNNING
         if not self.cursor:
@@ -81,27 +84,27 @@ class Session:
 
     @property
     def step(self) -> Step | None:
-        """The latest step; None before the first."""
+        """The step at the cursor, or None before the first step."""
         return self.recording.steps[self.cursor - 1] if self.cursor else None
 
     @property
     def state(self) -> State:
-        """What the steps up to the cursor add up to."""
+        """The replay state after all steps up to the cursor."""
         return self.recording.state_at(self.cursor)
 
     @property
     def view(self) -> View:
-        """The step and the state together, as expressions see them."""
+        """The current step and state, as expressions see them."""
         return View.at(self.recording, self.cursor)
 
     @property
     def hits(self) -> tuple[Hit, ...]:
-        """The breakpoints that stop here."""
+        """The breakpoints that are hit at the cursor."""
         return hits(self.view, self.breakpoints) if self.breakpoints else ()
 
     @property
     def changes(self) -> tuple[Change, ...]:
-        """What the latest step changed of the state; none before the first."""
+        """The state fields that the current step changed. Empty before the first step."""
         if not self.cursor:
             return ()
         before = View.at(self.recording, self.cursor - 1).summary()
@@ -112,14 +115,14 @@ class Session:
         )
 
     def watched(self) -> tuple[Watched, ...]:
-        """What the watches say here."""
+        """Evaluate the session's watch expressions at the cursor."""
         view = self.view
         return tuple(watched(expression, view) for expression in self.watches)
 
-    # ---- moving ---------------------------------------------------------------------------------
+    # ---- navigation -----------------------------------------------------------------------------
 
     def forward(self) -> Session:
-        """One step on; at the end it stays. A playing session stops at a breakpoint and the end."""
+        """Step forward unless at the end. Playback pauses at a breakpoint and at the end."""
         if self.cursor == len(self.recording):
             return self.pause()
         moved = replace(self, cursor=self.cursor + 1)
@@ -127,32 +130,32 @@ class Session:
         return moved.pause() if stops else moved
 
     def back(self) -> Session:
-        """One step back; before the first it stays."""
+        """Step back, unless the cursor is already before the first step."""
         return replace(self, cursor=max(0, self.cursor - 1), playing=False)
 
     def go_to(self, cursor: int) -> Session:
-        """Right after a step, however far; 0 is before the first."""
+        """Jump to the position just after step `cursor`. 0 is before the first step."""
         return replace(self, cursor=cursor, playing=False)
 
     def proceed(self, last: int | None = None) -> Session:
-        """On to the next breakpoint, or to `last`, by itself the end: what playing comes to."""
+        """Continue to the next breakpoint, or else to `last`, which defaults to the end."""
         end = len(self.recording) if last is None else last
         return self.go_to(next_stop(self.recording, self.breakpoints, self.cursor, end))
 
     def restart(self) -> Session:
-        """Back before the first step."""
+        """Move the cursor back to before the first step."""
         return self.go_to(0)
 
     def play(self) -> Session:
-        """The session as one that goes on by itself."""
+        """Return the session in playback mode, unless it is at the end."""
         return replace(self, playing=self.cursor < len(self.recording))
 
     def pause(self) -> Session:
-        """The session where it is, at rest."""
+        """Return the session with playback stopped."""
         return replace(self, playing=False)
 
     def moved(self, move: Move, to: int | None = None) -> Session:
-        """The session after a move by its name; `to` is where goto goes and continue ends."""
+        """Apply a navigation command. `to` is the target of goto and the limit of continue."""
         match move:
             case Move.FORWARD:
                 return self.forward()
@@ -166,7 +169,7 @@ class Session:
                 return self.restart()
 
     def document(self, around: int = 0) -> dict[str, Any]:
-        """All that is to be seen at the cursor, and in short at most so many steps around it."""
+        """Return the session at the cursor as a dict, summarizing up to `around` nearby steps."""
         step = self.step
         return {
             "execution": dict(self.recording.execution),
@@ -183,14 +186,14 @@ class Session:
                 }
                 for hit in self.hits
             ],
-            "breakpoints": [one.text for one in self.breakpoints],
-            "watches": [one.document() for one in self.watched()],
-            "around": [_short(one) for one in self.recording.near(self.cursor, around)],
+            "breakpoints": [point.text for point in self.breakpoints],
+            "watches": [watch.document() for watch in self.watched()],
+            "around": [_short(nearby) for nearby in self.recording.near(self.cursor, around)],
         }
 
 
 def _short(step: Step) -> dict[str, Any]:
-    """What a timeline shows of a step."""
+    """Return the summary of a step that a timeline shows."""
     return {
         "number": step.number,
         "attempt": step.attempt,

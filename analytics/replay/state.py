@@ -1,4 +1,4 @@
-"""What the steps up to a cursor add up to; each step takes a state to the next."""
+"""The state of a replayed run, accumulated by applying its steps one at a time."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from typing import Any, Final, NamedTuple
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One recorded moment of an attempt.
+    """One recorded event of an attempt.
 
     Attributes:
-        number: its place in the recording, from 1.
-        attempt: of which attempt, from 1.
-        kind: schedule, prepare, auth, request, response, retry, complete, error.
-        at: RFC 3339, None where the attempt's start is not known.
-        offset_ms: since the attempt's start; negative before it.
-        elapsed_ms: since the start of the first attempt.
-        detail: what else is known.
+        number: its 1-based position in the recording.
+        attempt: the 1-based number of its attempt.
+        kind: schedule, prepare, auth, request, response, retry, complete or error.
+        at: an RFC 3339 timestamp, or None if the attempt's start is unknown.
+        offset_ms: the time since the attempt's start. Negative for earlier events.
+        elapsed_ms: the time since the start of the first attempt.
+        detail: additional data that depends on the kind.
     """
 
     number: int
@@ -31,12 +31,12 @@ class Step:
 
     @property
     def error(self) -> str | None:
-        """The error that this step tells of."""
-        told = self.detail.get("error")
-        return told if isinstance(told, str) and told else None
+        """The error message that this step reports, if any."""
+        message = self.detail.get("error")
+        return message if isinstance(message, str) and message else None
 
     def document(self) -> dict[str, Any]:
-        """Its public shape."""
+        """Return the step as a JSON-serializable dict."""
         return {
             "number": self.number,
             "attempt": self.attempt,
@@ -49,25 +49,25 @@ class Step:
 
 
 class State(NamedTuple):
-    """What is known after a step.
+    """The state of a replayed run after a step.
 
     Attributes:
-        step: how many steps were taken.
-        attempt: the current attempt; 0 before the first step.
+        step: the number of steps taken.
+        attempt: the current attempt, or 0 before the first step.
         phase: the kind of the latest step.
-        elapsed_ms: since the start of the first attempt.
-        late_ms: how long after its fire time the first attempt began.
-        trigger: why the execution came to be.
-        node: which node sends.
-        job_version: which version of the job runs.
-        auth: the type of the credentials.
-        request: the number of the step in which this attempt asked.
-        response: the number of the step in which it was answered.
-        status: the HTTP status of the answer.
-        error: of this attempt.
-        ended: whether this attempt is over.
-        failures: attempts that ended with an error.
-        retries: how often another attempt was decided.
+        elapsed_ms: the time since the start of the first attempt.
+        late_ms: how long after the fire time the first attempt started.
+        trigger: what started the run.
+        node: the node that dispatches the attempt.
+        job_version: the version of the job that runs.
+        auth: the type of credentials used.
+        request: the number of the step in which this attempt sent its request.
+        response: the number of the step in which it received the response.
+        status: the HTTP status of the response.
+        error: the error of this attempt.
+        ended: whether this attempt has finished.
+        failures: the number of attempts that ended with an error.
+        retries: the number of retries scheduled.
     """
 
     step: int = 0
@@ -92,7 +92,7 @@ EMPTY: Final = State()
 
 
 def evolve(state: State, step: Step) -> State:
-    """The state after one more step."""
+    """Return the replay state after applying one more step."""
     changes: dict[str, Any] = {
         "step": step.number,
         "phase": step.kind,

@@ -1,4 +1,4 @@
-"""What can be asked at a cursor, by the names that conditions and watches use."""
+"""The values that replay conditions and watches can read at a cursor, by name."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ Reader = Callable[["View"], Any]
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """A place in a recording: the latest step, None before the first, and the state after it."""
+    """A position in a recording: the current step (None before the first) and the state."""
 
     recording: Recording
     step: Step | None
@@ -22,13 +22,13 @@ class View:
 
     @classmethod
     def at(cls, recording: Recording, cursor: int) -> View:
-        """The view after `cursor` steps."""
+        """Return the view of a recording after `cursor` steps."""
         step = recording.steps[cursor - 1] if cursor else None
         return cls(recording, step, recording.state_at(cursor))
 
     @property
     def outcome(self) -> str:
-        """How the current attempt stands: running, or as it ended; empty before the first."""
+        """The current attempt's outcome: "running", its result, or empty before the first."""
         if not self.state.attempt:
             return ""
         if not self.state.ended:
@@ -40,12 +40,12 @@ class View:
 
     @property
     def request(self) -> Mapping[str, Any] | None:
-        """What the current attempt asked, once it did."""
+        """The current attempt's request, or None if it has not been sent yet."""
         return self._detail(self.state.request)
 
     @property
     def response(self) -> Mapping[str, Any] | None:
-        """What the current attempt was answered, with the body, once it was."""
+        """The current attempt's response with its body, or None if it has not arrived yet."""
         detail = self._detail(self.state.response)
         if detail is None:
             return None
@@ -55,7 +55,7 @@ class View:
         return self.recording.steps[number - 1].detail if number else None
 
     def summary(self) -> dict[str, Any]:
-        """The state as a document; request and response are the numbers of their steps."""
+        """Return the replay state as a dict, with the request and response as step numbers."""
         state = self.state
         return {name: getattr(state, name) for name in _PLAIN} | {
             "outcome": self.outcome,
@@ -64,12 +64,15 @@ class View:
         }
 
     def document(self) -> dict[str, Any]:
-        """The state as a document, with request and response in full."""
+        """Return the replay state as a dict, with the full request and response."""
         return self.summary() | {"request": self.request, "response": self.response}
 
 
 def views(recording: Recording, first: int = 0, last: int | None = None) -> Iterator[View]:
-    """The view at each cursor from `first` to `last`, or to the end; 0 is before the first step."""
+    """Yield the view at each cursor from `first` to `last` (default: the end).
+
+    Cursor 0 is before the first step.
+    """
     view = View.at(recording, first)
     yield view
     state = view.state
@@ -108,11 +111,11 @@ OBJECTS: Final[Mapping[str, Mapping[str, Reader]]] = {
     },
     "execution": {name: _of_execution(name) for name in FACTS},
 }
-"""Names with fields that are known beforehand."""
+"""Names in expressions that refer to objects with a fixed set of fields."""
 
 VALUES: Final[Mapping[str, Reader]] = {
     "detail": lambda view: view.step.detail if view.step is not None else None,
     "attempt": lambda view: view.step.attempt if view.step is not None else None,
     "error": lambda view: view.step.error if view.step is not None else None,
 }
-"""Names that are values themselves; what is in `detail` depends on the step's kind."""
+"""Names in expressions that are values. The contents of `detail` depend on the step's kind."""

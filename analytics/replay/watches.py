@@ -1,4 +1,4 @@
-"""Expressions that are computed wherever the cursor stands."""
+"""Watch expressions, which a replay session evaluates at every cursor position."""
 
 from __future__ import annotations
 
@@ -14,29 +14,29 @@ WATCHES_MAX: Final = 50
 
 @dataclass(frozen=True, slots=True)
 class Watched:
-    """What a watch says at a cursor: its value, or why it has none."""
+    """The result of a watch expression: its value, or the error that it raised."""
 
     expression: str
     value: Any = None
     fault: ExpressionError | None = None
 
     def document(self) -> dict[str, Any]:
-        """Its public shape."""
-        fault = self.fault
+        """Return the watch result as a JSON-serializable dict."""
+        error = self.fault
         return {
             "expression": self.expression,
             "value": dict(self.value) if isinstance(self.value, Mapping) else self.value,
-            "error": fault_document(fault) if fault is not None else None,
+            "error": fault_document(error) if error is not None else None,
         }
 
 
-def fault_document(fault: ExpressionError) -> dict[str, Any]:
-    """Where an expression is at fault, why, and what would be right."""
-    return {"position": fault.position, "reason": fault.reason, "hint": fault.hint}
+def fault_document(error: ExpressionError) -> dict[str, Any]:
+    """Return an expression error's position, reason and hint as a dict."""
+    return {"position": error.position, "reason": error.reason, "hint": error.hint}
 
 
 def watched(expression: str, view: View) -> Watched:
-    """Compute a watch; a fault of it is shown in its place and stops nothing."""
+    """Evaluate a watch expression. An error is returned in the result instead of raised."""
     try:
         return Watched(expression, parse(expression).value(view))
     except ExpressionError as error:

@@ -1,1 +1,1 @@
-"""Reports over the history: facts asked once, one document each, and renderers of it."""
+"""Reports on run history. Each is queried once into a document that renderers format."""

@@ -1,4 +1,4 @@
-"""What a report is asked about: its span, clock, filters and parameters."""
+"""The parameters of a report: its period, time zone, filters and SLO."""
 
 from __future__ import annotations
 
@@ -12,20 +12,24 @@ from engine.history.walls import wall_segments
 
 SLO_DEFAULT: Final = 0.99
 FORMS: Final = ("json", "html", "pdf", "xlsx", "csv", "parquet")
-"""What a report can be rendered as; `forms.py` does it, whose libraries a node need not load."""
+"""Output formats of reports.
+
+Listed here so that a node need not import the renderers' libraries.
+"""
 
 
 class Asked(msgspec.Struct, frozen=True, kw_only=True):
     """The parameters of a report.
 
     Args:
-        since_us, until_us: the span [since, until), microseconds since the epoch.
-        zone: the IANA zone on whose clock days and hours are.
-        namespace, job: only these runs; a job by id or `namespace/name`.
-        tags: key and value that runs' jobs had; the value None stands for any.
-        slo: the share of runs that should succeed, above 0 and below 1.
-        upto: the newest entry of the log whose executions are in it; the same entry gives the same
-            report on every node, as long as the history keeps its runs.
+        since_us, until_us: the period [since, until), in microseconds since the epoch.
+        zone: the IANA time zone that defines days and hours.
+        namespace, job: include only the runs of this namespace or job. A job is given by ID or as
+        `namespace/name`.
+        tags: the keys and values that a run's job must have had. A value of None matches any value.
+        slo: the fraction of runs that should succeed, strictly between 0 and 1.
+        upto: the index of the newest log entry whose runs are included. The same index gives the
+            same report on every node, as long as the history retains the runs.
     """
 
     since_us: Instant
@@ -38,10 +42,12 @@ class Asked(msgspec.Struct, frozen=True, kw_only=True):
     upto: int | None = None
 
     def selection(self) -> dict[str, Any]:
-        """The values of `report_runs.sql`: the span, and as much before it to compare with.
+        """Return the query parameters that select a report's runs.
+
+        They cover the report's period and an equally long period before it, for comparison.
 
         Raises:
-            InvalidDocument: there is no such zone.
+            InvalidDocument: the time zone does not exist.
         """
         before = max(0, 2 * self.since_us - self.until_us)
         pairs = {key: value for key, value in self.tags if value is not None}
@@ -58,13 +64,13 @@ class Asked(msgspec.Struct, frozen=True, kw_only=True):
         }
 
     def heading(self) -> dict[str, Any]:
-        """What the document says of the parameters: since, until, zone, entry, filters."""
+        """Return the report's header fields: period, time zone, log index and filters."""
         tags = ", ".join(key if value is None else f"{key}:{value}" for key, value in self.tags)
-        given = {"namespace": self.namespace, "job": self.job, "tag": tags}
+        filters = {"namespace": self.namespace, "job": self.job, "tag": tags}
         return {
             "since": rfc3339(self.since_us),
             "until": rfc3339(self.until_us),
             "zone": self.zone,
             "upto": self.upto,
-            "filters": {name: value for name, value in given.items() if value},
+            "filters": {name: value for name, value in filters.items() if value},
         }

@@ -1,4 +1,4 @@
-"""What every report becomes: one typed document that renderers draw and programs read."""
+"""The typed document that every report produces, for renderers and API clients."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ import msgspec
 
 Cell: TypeAlias = str | int | float | None
 Unit: TypeAlias = Literal["text", "count", "share", "ms", "number"]
-"""`share` is a part of one; `ms` milliseconds; `number` any other quantity."""
+"""Unit of a report value: `share` is a fraction, `ms` milliseconds, `number` anything else."""
 
 
 class Column(msgspec.Struct, frozen=True):
-    """A column of a table: its key for programs, its title for people."""
+    """A column of a report table, with a machine-readable name and a display title."""
 
     name: str
     title: str
@@ -21,7 +21,7 @@ class Column(msgspec.Struct, frozen=True):
 
 
 class Table(msgspec.Struct, frozen=True, kw_only=True):
-    """Rows under columns; every row has as many cells as there are columns."""
+    """A table in a report. Every row has one cell per column."""
 
     name: str
     title: str
@@ -30,7 +30,7 @@ class Table(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Chart(msgspec.Struct, frozen=True, kw_only=True):
-    """Series over labels; bars stand on one another, lines do not."""
+    """A chart in a report: series of values over labels. Bars are stacked, lines are not."""
 
     title: str
     shape: Literal["bars", "line"]
@@ -41,7 +41,7 @@ class Chart(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Figure(msgspec.Struct, frozen=True, kw_only=True):
-    """One number that leads the report; `note` compares it or explains it."""
+    """A headline number of a report. `note` explains it or compares it with an earlier one."""
 
     title: str
     value: Cell
@@ -50,7 +50,7 @@ class Figure(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Section(msgspec.Struct, frozen=True, kw_only=True):
-    """A heading with prose, charts and tables."""
+    """A titled section of a report, with text, charts and tables."""
 
     title: str
     prose: tuple[str, ...] = ()
@@ -59,9 +59,11 @@ class Section(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Report(msgspec.Struct, frozen=True, kw_only=True):
-    """A whole report; times are on the clock of `zone`, `since` and `until` RFC 3339 in UTC.
+    """A complete report.
 
-    `upto` is the newest entry of the log that is in it: asked for it again, it is the same report.
+    `since` and `until` are RFC 3339 timestamps in UTC, and other times are local to `zone`. `upto`
+    is the index of the newest log entry included. Requesting that index again reproduces the
+    report.
     """
 
     kind: str
@@ -76,7 +78,7 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     sections: tuple[Section, ...]
 
     def tables(self) -> tuple[Table, ...]:
-        """All tables, in their order."""
+        """Return all of the report's tables, in order."""
         return tuple(table for section in self.sections for table in section.tables)
 
 
@@ -86,5 +88,5 @@ def table(
     columns: tuple[Column, ...],
     rows: Sequence[tuple[Cell, ...]],
 ) -> Table:
-    """A table of rows that may be tuples of a database."""
+    """Build a report table from rows, such as the tuples that a database query returns."""
     return Table(name=name, title=title, columns=columns, rows=tuple(tuple(row) for row in rows))

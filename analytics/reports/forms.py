@@ -1,4 +1,4 @@
-"""The forms of a report: media type, file name, and the renderer of each."""
+"""The output formats of reports, each with its media type, file suffix and renderer."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from engine.core.errors import InvalidDocument, Problem
 
 
 class Rendered(NamedTuple):
-    """The bytes of a report, with what a browser wants to know of them."""
+    """A rendered report, with the media type and file suffix needed to download it."""
 
     data: bytes
     media: str
@@ -22,20 +22,20 @@ class Rendered(NamedTuple):
 
 
 class Form(NamedTuple):
-    """A form that is a whole report."""
+    """An output format that holds an entire report."""
 
     media: str
     render: Callable[[Report], bytes]
 
 
 def _pdf(report: Report) -> bytes:
-    from analytics.reports.renderers.pdf import pdf  # most of what a report imports
+    from analytics.reports.renderers.pdf import pdf  # the slowest import of reports
 
     return pdf(report)
 
 
 def _xlsx(report: Report) -> bytes:
-    from analytics.reports.renderers.sheets import xlsx  # as above
+    from analytics.reports.renderers.sheets import xlsx  # slow import
 
     return xlsx(report)
 
@@ -54,19 +54,19 @@ TABLES: Final = {
 
 
 def render(report: Report, form: str, table: str | None = None) -> Rendered:
-    """A report in one of the forms; CSV and Parquet are one table, or a zip of all of them.
+    """Render a report in a format. CSV and Parquet give one table, or a zip of all tables.
 
     Raises:
-        InvalidDocument: there is no such table in the report.
+        InvalidDocument: the report has no table with that name.
     """
     if form in WHOLE:
-        whole = WHOLE[form]
-        return Rendered(whole.render(report), whole.media, form)
+        output_format = WHOLE[form]
+        return Rendered(output_format.render(report), output_format.media, form)
     media, write = TABLES[form]
-    tables = {one.name: one for one in report.tables()}
+    tables = {entry.name: entry for entry in report.tables()}
     if table is None:
         return Rendered(zipped(report, form, write), ZIP, f"{form}.zip")
     if table not in tables:
-        reason = f"{table[:60]!r} is no table of this report"
+        reason = f"this report has no table named {table[:60]!r}"
         raise InvalidDocument([Problem("table", reason, "one of " + ", ".join(tables))])
     return Rendered(write(tables[table]), media, form)

@@ -1,4 +1,4 @@
-"""The kinds of reports: one module each, found by name."""
+"""The registry of report kinds, and the function that generates a report by kind name."""
 
 from __future__ import annotations
 
@@ -12,10 +12,9 @@ from engine.history.reader import Ask, SegmentReader
 
 
 class ReportKind(ABC):
-    """One kind: words for people, and how its document is written.
+    """A kind of report: its title, its description and how its document is built.
 
-    `write` is a function of what it is given alone: the runs that `ask` answers for, and the
-    parameters.
+    `write` must depend only on its arguments: the query function and the report parameters.
     """
 
     title: ClassVar[str]
@@ -24,7 +23,7 @@ class ReportKind(ABC):
     @staticmethod
     @abstractmethod
     def write(ask: Ask, asked: Asked) -> Report:
-        """The document; also where there are no runs."""
+        """Build the report's document. This must also work if there are no runs."""
 
 
 kinds: Final[Registry[type[ReportKind]]] = Registry(
@@ -35,12 +34,12 @@ kinds: Final[Registry[type[ReportKind]]] = Registry(
 )
 
 
-def report(reader: SegmentReader, kind: str, asked: Asked) -> Report:
-    """Write one report over the exported history.
+def report(reader: SegmentReader, kind: str, parameters: Asked) -> Report:
+    """Generate a report from the exported run history.
 
     Raises:
-        UnknownName: there is no such kind.
-        InvalidDocument: there is no such zone.
+        UnknownName: the report kind does not exist.
+        InvalidDocument: the time zone does not exist.
     """
     writer = kinds.get(kind)
-    return reader.choose(asked.selection(), lambda ask: writer.write(ask, asked))
+    return reader.choose(parameters.selection(), lambda query: writer.write(query, parameters))

@@ -1,4 +1,4 @@
-"""A span in one row: what the figures of every report are taken from."""
+"""The totals of a period, from which every report takes its headline numbers."""
 
 from __future__ import annotations
 
@@ -9,7 +9,10 @@ from engine.history.reader import Ask
 
 
 class Totals(NamedTuple):
-    """The columns of `report_totals.sql` after the first; quantiles are in milliseconds."""
+    """Run counts and percentiles for one period. Percentiles are in milliseconds.
+
+    The fields match the columns of the `report_totals` query after the first.
+    """
 
     runs: int = 0
     success: int = 0
@@ -25,21 +28,21 @@ class Totals(NamedTuple):
 
     @property
     def bad(self) -> int:
-        """Runs that failed, and those whose end nobody knows."""
+        """Number of runs that failed or whose outcome is unknown."""
         return self.failed + self.unknown
 
     @property
     def judged(self) -> int:
-        """Runs that tell whether a job works: cancelled ones do not."""
+        """Number of runs that count toward the success rate, which excludes cancelled runs."""
         return self.success + self.bad
 
     @property
     def success_share(self) -> float | None:
-        """Successes among the judged; None where there are none."""
+        """Fraction of the counted runs that succeeded, or None if there are none."""
         return share(self.success, self.judged)
 
 
-def totals(ask: Ask) -> tuple[Totals, Totals]:
-    """The span, and the one of equal length before it."""
-    found = {row[0]: Totals(*row[1:]) for row in ask("report_totals")}
-    return found.get(True, Totals()), found.get(False, Totals())
+def totals(query: Ask) -> tuple[Totals, Totals]:
+    """Return the totals of a report's period and of the equally long period before it."""
+    by_period = {row[0]: Totals(*row[1:]) for row in query("report_totals")}
+    return by_period.get(True, Totals()), by_period.get(False, Totals())

@@ -1,4 +1,4 @@
-"""Numbers of a report in words, the same in every renderer."""
+"""Formats a report's numbers in the same way for every renderer."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ _STEPS: Final = ((86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1000, "s
 
 
 def shown(value: Cell, unit: Unit) -> str:
-    """A cell for people.
+    """Format a report value for display, according to its unit.
 
     >>> shown(0.9912, "share"), shown(90_000, "ms"), shown(12345, "count"), shown(None, "ms")
     ('99.12 %', '1.5 min', '12,345', '-')
@@ -31,20 +31,20 @@ def shown(value: Cell, unit: Unit) -> str:
     return f"{value:,.2f}"
 
 
-def share(part: int, whole: int) -> float | None:
-    """A part of a whole; None where there is no whole."""
-    return part / whole if whole else None
+def share(part: int, total: int) -> float | None:
+    """Return `part` as a fraction of the total, or None if the total is 0."""
+    return part / total if total else None
 
 
 def compared(now: float | None, before: float | None, unit: Unit) -> str:
-    """A figure beside the same of the span before."""
+    """Return a note that gives a headline number's value in the previous period."""
     if now is None or before is None:
-        return "nothing to compare with before"
-    return f"{shown(before, unit)} in the span before"
+        return "no previous period to compare with"
+    return f"{shown(before, unit)} in the previous period"
 
 
 def counted(number: int, noun: str) -> str:
-    """A number with its noun.
+    """Format a count with a noun in the singular or plural.
 
     >>> counted(1, "run"), counted(2000, "run")
     ('1 run', '2,000 runs')

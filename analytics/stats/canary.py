@@ -1,4 +1,4 @@
-"""A new version of a job against the one before: what is known, and what follows by the rule."""
+"""Compares a job's canary version with the previous one and applies the canary's rule."""
 
 from __future__ import annotations
 
@@ -18,17 +18,17 @@ from engine.core.ids import Instant
 from engine.model.canary import Canary
 
 CLEAR: Final = 100.0
-"""So much evidence calls a version worse; one that is as good seldom comes to it."""
+"""Evidence at which a canary is declared worse. An equally good version rarely reaches it."""
 DOUBTFUL: Final = 4.0
-"""More than this, and the version waits for more runs before it gets more of them."""
+"""Evidence above which a canary must complete more runs before its share is increased."""
 NOTHING_MS: Final = 100.0
-"""So much longer is no harm, however short the runs are."""
+"""Slowdown that is always tolerated in a canary, no matter how short the runs are."""
 _FIRST: Final = 8
-"""So many runs tell what is long before any is called so."""
+"""Number of initial runs that establish normal durations before any run counts as slow."""
 
 
 class Interval(NamedTuple):
-    """What was seen, and between what the truth lies, 19 times of 20."""
+    """An observed value with its 95% confidence interval."""
 
     value: float
     low: float
@@ -37,7 +37,7 @@ class Interval(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Side:
-    """The runs of one version: how many went well, and the median of how long these took."""
+    """One job version's run counts, success rate and median duration of successful runs."""
 
     runs: int
     failed: int
@@ -47,12 +47,12 @@ class Side:
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """Both versions.
+    """The comparison of a canary version with the previous version of a job.
 
     Attributes:
-        worse: what is clearly worse of the new one; empty where nothing is.
-        is_doubtful: whether something may well be.
-        good: runs of it that went well since its share is what it is.
+        worse: describes how the new version is clearly worse, or is empty if it is not.
+        is_doubtful: whether the new version may be worse.
+        good: the number of successful canary runs since its share last changed.
     """
 
     before: Side
@@ -63,27 +63,30 @@ class Comparison:
 
     @property
     def words(self) -> str:
-        """What is known, in a sentence."""
+        """One-sentence summary of the canary comparison."""
         if self.worse:
             return f"the new version is worse: {self.worse}"
         if not self.new.runs or not self.before.runs:
-            return "there are not yet runs of both versions"
+            return "both versions must have runs before they can be compared"
         if self.is_doubtful:
-            return "the new version may be worse; more runs will tell"
-        return "nothing speaks against the new version; the ranges say how far that is known"
+            return "the new version may be worse; more runs are needed to be sure"
+        return (
+            "there is no sign that the new version is worse; the confidence intervals show "
+            "how certain that is"
+        )
 
 
 def compare(canary: Canary, table: pa.Table) -> Comparison:
-    """Compare the versions by the history's `tried_runs`."""
+    """Compare a canary with the previous version, using the history's `tried_runs` query."""
     names = "is_new", "went_well", "took_ms", "started_us"
     is_new, went_well, took_ms, started_us = (table[name].to_numpy() for name in names)
     step = np.searchsorted(canary.begun_us, started_us, side="right") - 1
     new, before = (_side(went_well[chosen], took_ms[chosen]) for chosen in (is_new, ~is_new))
     evidence = evidence_of_more(is_new, ~went_well, step)
     if limit := canary.rule.may_take:
-        # Failures count here, too: without them, who fails more would have too few runs.
-        known = np.where(is_new, (took_ms - NOTHING_MS) / limit, took_ms)
-        is_bad = ~went_well | _are_long(known, went_well & ~is_new)
+        # Count failures here too. Otherwise the version that fails more would have too few runs.
+        adjusted_ms = np.where(is_new, (took_ms - NOTHING_MS) / limit, took_ms)
+        is_bad = ~went_well | _are_long(adjusted_ms, went_well & ~is_new)
         evidence = max(evidence, evidence_of_more(*(o[_FIRST:] for o in (is_new, is_bad, step))))
     return Comparison(
         before=before,
@@ -94,45 +97,51 @@ def compare(canary: Canary, table: pa.Table) -> Comparison:
     )
 
 
-def verdict(canary: Canary, found: Comparison, now: Instant) -> tuple[bool, str] | None:
-    """Whether the new version goes on to its next share, or else back, and why; None: neither."""
-    rule, good = canary.rule, found.good
-    if found.worse:
-        return (False, found.worse) if rule.rolls_back else None
-    if found.is_doubtful or not good:
+def verdict(canary: Canary, comparison: Comparison, now: Instant) -> tuple[bool, str] | None:
+    """Decide whether a canary advances to its next share or rolls back.
+
+    Returns (True, reason) to advance, (False, reason) to roll back, or None to keep waiting.
+    """
+    rule, good = canary.rule, comparison.good
+    if comparison.worse:
+        return (False, comparison.worse) if rule.rolls_back else None
+    if comparison.is_doubtful or not good:
         return None
     if rule.good_runs and good >= rule.good_runs:
-        return True, f"{good} runs went well at {canary.percent} %"
+        return True, f"{good} runs succeeded at {canary.percent} %"
     if rule.after_us and now - canary.begun_us[-1] >= rule.after_us:
         lasted = format_duration(rule.after_us)
-        return True, f"it did well for {lasted} at {canary.percent} %, with {good} good runs"
+        return True, (
+            f"the new version was healthy for {lasted} at {canary.percent} %, with {good} "
+            "successful runs"
+        )
     return None
 
 
 def _are_long(took_ms: NDArray[np.float64], is_usual: NDArray[np.bool_]) -> NDArray[np.bool_]:
-    """Which runs took longer than three of four usual ones before them.
+    """Return a mask of the runs slower than the 75th percentile of earlier baseline runs.
 
-    What is long is settled anew whenever there are twice as many, and never looks ahead.
+    The threshold is recomputed each time the number of runs doubles, and never uses later runs.
     """
-    found, known = np.zeros(len(took_ms), dtype=bool), _FIRST
-    while known < len(took_ms):
-        usual = took_ms[:known][is_usual[:known]]
+    is_slow, start = np.zeros(len(took_ms), dtype=bool), _FIRST
+    while start < len(took_ms):
+        usual = took_ms[:start][is_usual[:start]]
         if len(usual):
-            found[known : 2 * known] = took_ms[known : 2 * known] > np.quantile(usual, 0.75)
-        known *= 2
-    return found
+            is_slow[start : 2 * start] = took_ms[start : 2 * start] > np.quantile(usual, 0.75)
+        start *= 2
+    return is_slow
 
 
 def _told(new: Side, before: Side) -> str:
-    """How both did, where one is worse."""
-    said = (
-        f"{new.failed} of its {new.runs} runs failed, "
-        f"and {before.failed} of {before.runs} of the version before"
+    """Describe the failures and durations of both versions when the new one is worse."""
+    text = (
+        f"{new.failed} of its {new.runs} runs failed, compared with {before.failed} of "
+        f"{before.runs} for the previous version"
     )
     if new.median_ms and before.median_ms:
         takes, took = milliseconds(new.median_ms.value), milliseconds(before.median_ms.value)
-        said += f"; a usual run takes {takes}, and took {took}"
-    return said
+        text += f"; the median run takes {takes}, compared with {took} before"
+    return text
 
 
 def _side(went_well: NDArray[np.bool_], took_ms: NDArray[np.float64]) -> Side:
@@ -142,7 +151,7 @@ def _side(went_well: NDArray[np.bool_], took_ms: NDArray[np.float64]) -> Side:
 
 
 def median(values: NDArray[np.float64]) -> Interval | None:
-    """The median with the values between which it lies, by their ranks; None for fewer than six.
+    """Return the median and its rank-based confidence interval, or None below six values.
 
     >>> median(np.arange(100.0))
     Interval(value=49.5, low=39.0, high=60.0)

@@ -1,4 +1,4 @@
-"""Is one group of runs unlike another? Tests that assume no shape of the values."""
+"""Nonparametric tests of whether two groups of runs differ."""
 
 from __future__ import annotations
 
@@ -6,14 +6,14 @@ import math
 from typing import Final
 
 import numpy as np
-import scipy  # its parts load when they are first used
+import scipy  # its submodules are loaded on first use
 from numpy.typing import NDArray
 
 _Z_95: Final = 1.959964
 
 
 def wilson(successes: float, trials: float) -> tuple[float, float]:
-    """The 95 % interval of a share, by Wilson (1927); (0, 1) where nothing was tried.
+    """Return the 95% Wilson (1927) interval of a proportion, or (0, 1) without trials.
 
     >>> [round(bound, 3) for bound in wilson(10, 10)]
     [0.722, 1.0]
@@ -31,9 +31,10 @@ def wilson(successes: float, trials: float) -> tuple[float, float]:
 
 
 def chance_of_larger(values: NDArray[np.float64], others: NDArray[np.float64]) -> float:
-    """How likely values that are not larger than others would look as large as these do.
+    """Return the p-value for `values` being larger than `others`.
 
-    The one-sided p of the rank-sum test (Mann and Whitney, 1947); 1 where either is empty.
+    This is the one-sided rank-sum test (Mann and Whitney, 1947). The result is 1 if either is
+    empty.
 
     >>> chance_of_larger(np.arange(20.0) + 100, np.arange(20.0)) < 1e-6
     True
@@ -45,7 +46,7 @@ def chance_of_larger(values: NDArray[np.float64], others: NDArray[np.float64]) -
 
 
 def chance_of_more(failed: int, runs: int, other_failed: int, other_runs: int) -> float:
-    """How likely a group that fails as others do would fail as often as this; Fisher's exact test.
+    """Return the p-value for one group failing more often than another (Fisher's exact test).
 
     >>> chance_of_more(9, 30, 10, 2000) < 1e-6, chance_of_more(0, 30, 10, 2000)
     (True, 1.0)

@@ -1,4 +1,4 @@
-"""The week in 168 hours."""
+"""Maps instants to the 168 hours of the week."""
 
 from __future__ import annotations
 
@@ -10,17 +10,19 @@ from numpy.typing import NDArray
 from engine.timing.zones import find_zone
 
 _EPOCH_HOUR: Final = 72
-"""1970 began on a Thursday."""
+"""Hour of the week at the Unix epoch, which was a Thursday."""
 
 
 def hours_of_week(at_us: NDArray[np.int64], timezone: str = "UTC") -> NDArray[np.int64]:
-    """The hour of the week of instants (microseconds UTC) in an IANA zone; 0 is Monday 00:00.
+    """Return each instant's hour of the week in an IANA time zone, where 0 is Monday 00:00.
 
-    Raises:
-        InvalidDocument: no such zone.
+    Instants are in microseconds UTC.
 
     >>> hours_of_week(np.array([0, 3_600_000_000]), "Europe/Berlin")  # a Thursday, 01:00 there
     array([73, 74])
+
+    Raises:
+        InvalidDocument: the time zone does not exist.
     """
     seconds = np.asarray(at_us, dtype=np.int64) // 1_000_000
     table = find_zone(timezone).grow(int(seconds.max(initial=0)))

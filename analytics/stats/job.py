@@ -1,4 +1,4 @@
-"""All that statistics say about one job: its whole past, its week, and where it is going."""
+"""Statistics for one job: its all-time totals, recent failure rate and duration trend."""
 
 from __future__ import annotations
 
@@ -19,22 +19,22 @@ from engine.history.profile import HourOfWeek, Sums
 
 DAY_US: Final = 86_400_000_000
 ROLLING_RUNS: Final = 20
-"""Runs of a rolling failure rate; as many as the detector of failure spikes looks at."""
+"""Window of the rolling failure rate, in runs. The failure spike detector uses the same."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class JobStatistics:
-    """What the scheduled runs of a job came to.
+    """Statistics of a job's scheduled runs.
 
     Attributes:
-        runs: runs that ended as success, failed or unknown, of all time.
-        failed: those that did not end as success.
-        duration: of those that began, milliseconds.
-        lateness: of those that began, milliseconds.
-        rates: (fire time in microseconds UTC, share that failed of the twenty runs up to it), for
-            the latest runs, oldest first.
-        drift: the trend of the durations of the latest successful runs, milliseconds a day; None
-            when there are too few.
+        runs: the all-time number of runs that ended as success, failed or unknown.
+        failed: how many of those did not succeed.
+        duration: the moments of the durations of the runs that started, in milliseconds.
+        lateness: the moments of their start delays, in milliseconds.
+        rates: (fire time in microseconds UTC, failure rate of the 20 runs up to it) for the most
+            recent runs, oldest first.
+        drift: the trend in the durations of recent successful runs, in milliseconds per day. None
+            if there are too few.
     """
 
     runs: int
@@ -46,35 +46,35 @@ class JobStatistics:
 
 
 def job_statistics(week: Sequence[HourOfWeek], latest: Runs) -> JobStatistics:
-    """Join the hours of a job's week, and look at its latest runs."""
+    """Compute a job's statistics from its hour-of-week totals and its most recent runs."""
     good = ~latest.failed & ~np.isnan(latest.duration_ms)
     days = (latest.at_us[good] - latest.at_us[0]) / DAY_US if len(latest) else np.array([])
     rates = rolling_rate(latest.failed, ROLLING_RUNS)
-    known = ~np.isnan(rates)
+    has_rate = ~np.isnan(rates)
     return JobStatistics(
         runs=sum(hour.runs for hour in week),
         failed=sum(hour.failed for hour in week),
         duration=_joined([hour.duration for hour in week]),
         lateness=_joined([hour.lateness for hour in week]),
-        rates=list(zip(latest.at_us[known].tolist(), rates[known].tolist(), strict=True)),
+        rates=list(zip(latest.at_us[has_rate].tolist(), rates[has_rate].tolist(), strict=True)),
         drift=trend(days, latest.duration_ms[good]),
     )
 
 
 def drift_words(drift: Trend | None) -> str:
-    """What a trend of durations says, as a sentence."""
+    """Describe a trend in run durations in one sentence."""
     if drift is None:
-        return "Too few successful runs to tell a trend."
+        return "Too few successful runs to detect a trend."
     if not drift.is_significant:
         return "No trend: durations are neither growing nor shrinking."
     verb = "grow" if drift.slope > 0 else "shrink"
     low, high = (shown(abs(end), "ms") for end in sorted((drift.low, drift.high), key=abs))
-    by = shown(abs(drift.slope), "ms")
-    return f"Durations {verb} by {by} a day (95 % sure: between {low} and {high})."
+    amount = shown(abs(drift.slope), "ms")
+    return f"Durations {verb} by {amount} per day (95% confidence interval: {low} to {high})."
 
 
 def moments_of(sums: Sums) -> Moments:
-    """The moments that sums of the history stand for."""
+    """Convert the aggregates stored in the history to `Moments`."""
     return Moments(sums.count, sums.mean or 0.0, sums.m2 or 0.0)
 
 

@@ -1,4 +1,4 @@
-"""Whether values have changed their level for good, and since when."""
+"""Detects whether and when a series shifted to a new level."""
 
 from __future__ import annotations
 
@@ -10,16 +10,16 @@ from numpy.typing import NDArray
 Floats = NDArray[np.float64]
 
 SIZES: Final = (8, 16, 32, 64, 128)
-"""So many of the latest values are compared with those before: a great change shows in eight."""
+"""Sizes of the recent window that is compared with earlier values. A large shift shows in eight."""
 BEFORE_MIN: Final = 20
 BEFORE_MAX: Final = 400
 ERRORS: Final = 4.0
-"""So many standard errors must lie between the two levels."""
+"""Number of standard errors by which two levels must differ."""
 TRIMMED: Final = 0.2
 TRIMMED_ERROR: Final = 1.07
-"""The error of such a mean, beside that of a mean of all, where values are normal."""
+"""Standard error of the trimmed mean relative to that of the plain mean, for normal data."""
 APART_MIN: Final = 0.05
-"""On the log scale: five per cent are a level of their own, where it is sure."""
+"""Smallest log-scale difference, about 5%, that counts as a new level if it is significant."""
 SPREAD_MIN: Final = 0.01
 BLOCKS: Final = (4, 12)
 BLOCKS_MIN: Final = 5
@@ -27,7 +27,7 @@ EDGE: Final = 5
 
 
 def level_of(values: Floats) -> float:
-    """The mean without the fifth at either end: hard to move by wild values, surer than a median.
+    """Return the 20% trimmed mean, which resists outliers and is more precise than a median.
 
     >>> level_of(np.array([1.0, 2.0, 3.0, 4.0, 1000.0]))
     3.0
@@ -37,14 +37,14 @@ def level_of(values: Floats) -> float:
 
 
 def error_of_levels(apart: Floats, size: int) -> float:
-    """The standard error of the difference of two levels, one of `size` values.
+    """Return the standard error of the difference between an earlier and a later level.
 
-    Where blocks of neighbours vary more than they
-    would if each value stood for itself, the values tell less than their number.
+    If blocks of consecutive values vary more than independent values would, the values carry less
+    information than their number suggests, and the error is widened.
 
     Args:
-        apart: the values before, less their level.
-        size: how many later values are compared with them.
+        apart: the earlier values minus their level.
+        size: the number of later values that are compared with them.
     """
     spread = max(SPREAD_MIN, 1.4826 * float(np.median(np.abs(apart))))
     cut = np.clip(apart, -3 * spread, 3 * spread)
@@ -58,14 +58,14 @@ def error_of_levels(apart: Floats, size: int) -> float:
 
 
 def level_since(values: Floats) -> int:
-    """The place from which on the values have the level that they have now.
-
-    Args:
-        values: on the log scale, none missing.
+    """Return the index at which a series reached its current level.
 
     >>> chance = np.random.default_rng(1)
     >>> level_since(np.where(np.arange(200) < 150, 0.0, 1.0) + 0.1 * chance.standard_normal(200))
     150
+
+    Args:
+        values: the series on a log scale, without missing values.
     """
     start = 0
     while (cut := _last_change(values[start:])) > 0:
@@ -82,9 +82,9 @@ def _last_change(values: Floats) -> int:
         apart = abs(level_of(values[-size:]) - usual)
         if apart < APART_MIN or apart < ERRORS * error_of_levels(before - usual, size):
             continue
-        # The cut that leaves the least squared error.
-        places = np.arange(EDGE, len(values) - EDGE)
-        sums = np.cumsum(values)[places - 1]
-        rest = values.sum() - sums
-        return int(places[np.argmax(sums**2 / places + rest**2 / (len(values) - places))])
+        # Choose the split that minimizes the squared error.
+        splits = np.arange(EDGE, len(values) - EDGE)
+        sums = np.cumsum(values)[splits - 1]
+        tail_sums = values.sum() - sums
+        return int(splits[np.argmax(sums**2 / splits + tail_sums**2 / (len(values) - splits))])
     return 0

@@ -1,7 +1,7 @@
-"""Mean and variance that grow by one value, or by those of others, without the values before.
+"""Mean and variance that can be updated and merged without storing the values.
 
-Welford's update (B. P. Welford, Technometrics 4, 1962). Unlike a sum of squares it does not cancel
-when the mean is large beside the deviation.
+This uses Welford's algorithm (B. P. Welford, Technometrics 4, 1962). Unlike a sum of squares, it
+does not lose precision when the mean is large compared with the deviation.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Moments:
-    """Count, mean, and sum of squared deviations from the mean; the unit is the values'."""
+    """The count, mean and sum of squared deviations of a set of values, in their own unit."""
 
     count: int = 0
     mean: float = 0.0
@@ -21,7 +21,7 @@ class Moments:
 
     @classmethod
     def of(cls, values: Iterable[float]) -> Moments:
-        """The moments of some values.
+        """Compute the moments of a sequence of values.
 
         >>> Moments.of([1, 2, 3, 4])
         Moments(count=4, mean=2.5, m2=5.0)
@@ -32,16 +32,16 @@ class Moments:
         return moments
 
     def plus(self, value: float) -> Moments:
-        """These values and one more."""
+        """Return the moments after adding one more value."""
         count = self.count + 1
         delta = value - self.mean
         mean = self.mean + delta / count
         return Moments(count, mean, self.m2 + delta * (value - mean))
 
     def joined(self, other: Moments) -> Moments:
-        """These values and the others.
+        """Return the moments of two sets of values combined.
 
-        By Chan, Golub and LeVeque, The American Statistician 37, 1983.
+        See Chan, Golub and LeVeque, The American Statistician 37, 1983.
 
         >>> Moments.of([1, 2]).joined(Moments.of([3, 4])) == Moments.of([1, 2, 3, 4])
         True
@@ -57,10 +57,10 @@ class Moments:
 
     @property
     def variance(self) -> float:
-        """The sample variance; 0 below two values."""
+        """Sample variance, or 0 for fewer than two values."""
         return self.m2 / (self.count - 1) if self.count > 1 else 0.0
 
     @property
     def deviation(self) -> float:
-        """The sample standard deviation; 0 below two values."""
+        """Sample standard deviation, or 0 for fewer than two values."""
         return math.sqrt(self.variance)

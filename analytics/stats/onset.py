@@ -1,4 +1,4 @@
-"""When a change began: at a step, or at the foot of a slope."""
+"""Estimates when a change in a series began, as either a step or the start of a slope."""
 
 from __future__ import annotations
 
@@ -9,25 +9,25 @@ from numpy.typing import NDArray
 
 TRIED_MAX: Final = 200
 WILD: Final = 0.01
-"""So much of the values at either end is drawn in."""
+"""Fraction of the values that is clipped at each extreme, to limit the effect of outliers."""
 
 
 def onset(x: NDArray[np.float64], y: NDArray[np.float64], usual: float) -> int:
-    """The place at which values leave what is usual, by the better of a step and a slope.
+    """Return the index at which a series departs from its usual level.
 
-    Both begin at `usual`; every place is tried, or two hundred of them, and the one with the least
-    squared error taken.
-
-    Args:
-        x: ascending, such as days.
-        y: at x; the change is still there at the end.
-        usual: the level before.
+    A step and a slope, both starting at `usual`, are fitted at every index (or at 200 evenly spaced
+    ones). The fit with the smallest squared error wins.
 
     >>> days = np.arange(90.0)
     >>> onset(days, np.where(days < 40, 1.0, 2.0), 1.0)
     40
     >>> onset(days, 1 + np.maximum(0, days - 40) / 50, 1.0)
     40
+
+    Args:
+        x: ascending positions, such as days.
+        y: the value at each position. The change must still be present at the end.
+        usual: the level before the change.
     """
     if len(y) < 3:
         return 0
@@ -36,13 +36,13 @@ def onset(x: NDArray[np.float64], y: NDArray[np.float64], usual: float) -> int:
     after = np.arange(len(y)) >= tried[:, None]
     rising = np.maximum(0.0, x - x[tried][:, None])
     errors = [_left(apart, shape) for shape in (after.astype(np.float64), rising)]
-    best = min(errors, key=lambda one: float(one.min()))
+    best = min(errors, key=lambda shape_errors: float(shape_errors.min()))
     return int(tried[np.argmin(best)])
 
 
 def _left(apart: NDArray[np.float64], shapes: NDArray[np.float64]) -> NDArray[np.float64]:
-    """The squared error that each shape leaves at its best height."""
+    """Return the squared error that remains after fitting each shape at its best scale."""
     heights = shapes @ apart
     sizes = np.maximum((shapes**2).sum(axis=1), 1e-12)
-    left: NDArray[np.float64] = (apart**2).sum() - heights**2 / sizes
-    return left
+    residuals: NDArray[np.float64] = (apart**2).sum() - heights**2 / sizes
+    return residuals

@@ -1,4 +1,4 @@
-"""What the hour adds to a value: the rhythm of a day, of the days of a week, of a week's hours."""
+"""Estimates seasonal effects by hour of the day, weekday and hour of the week."""
 
 from __future__ import annotations
 
@@ -9,46 +9,49 @@ import numpy as np
 from numpy.typing import NDArray
 
 PRIOR: Final = 4.0
-"""An hour counts as much as what is known without it once it has so many values."""
+"""Shrinkage of seasonal effects: an hour with this many values counts as much as the prior."""
 DAYS_MIN: Final = 2
-"""What an hour or a weekday adds must have come again; once, it is a change like any other."""
+"""Days on which an effect must occur to count as seasonal. Once is just an ordinary change."""
 STRIDE: Final = 25
-"""It is learned anew after so many values."""
+"""Number of values after which the seasonal effects are re-estimated."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Rhythm:
-    """What each hour of the week adds, `by_week[0]` on Mondays from midnight; 0 where unknown."""
+    """The additive effect of each hour of the week, or 0 where it is unknown.
+
+    `by_week[0]` is the hour that starts on Monday at midnight.
+    """
 
     by_week: NDArray[np.float64]
 
     @classmethod
     def of(cls, values: NDArray[np.float64], week: NDArray[np.int64]) -> Rhythm:
-        """Learn it from values (best logarithms) at hours of the week, oldest first.
+        """Estimate seasonal effects from values (ideally logarithms), oldest first.
 
-        First what the hours of the day add, then the weekdays, then what remains at the hours of
-        the week; each drawn towards 0 while it is known of few values.
+        Hour-of-day effects are fitted first, then weekday effects, then the remainder by hour of
+        the week. Each is shrunk toward 0 if it rests on few values.
         """
-        known = ~np.isnan(values)
-        left, week = values[known], week[known]
+        is_valid = ~np.isnan(values)
+        residuals, week = values[is_valid], week[is_valid]
         by_week, hours = np.zeros(168), np.arange(168)
-        if not len(left):
+        if not len(residuals):
             return cls(by_week)
         days = np.append(0, np.cumsum(np.diff(week // 24) != 0))
         for group in (hours % 24, hours // 24, hours):
-            added = _comes_again(left - np.median(left), group[week], days)[group]
-            left = left - added[week]
+            added = _comes_again(residuals - np.median(residuals), group[week], days)[group]
+            residuals = residuals - added[week]
             by_week += added
         return cls(by_week)
 
     def at(self, week: NDArray[np.int64]) -> NDArray[np.float64]:
-        """What it adds at these hours of the week."""
+        """Return the seasonal effect at each of the given hours of the week."""
         added: NDArray[np.float64] = self.by_week[week]
         return added
 
 
 def rhythm_so_far(values: NDArray[np.float64], week: NDArray[np.int64]) -> NDArray[np.float64]:
-    """What the rhythm adds to each value, as it was known before it."""
+    """Return each value's seasonal effect, estimated only from earlier values."""
     added = np.zeros(len(values))
     for start in range(STRIDE, len(values), STRIDE):
         block = slice(start, start + STRIDE)
@@ -59,22 +62,22 @@ def rhythm_so_far(values: NDArray[np.float64], week: NDArray[np.int64]) -> NDArr
 def _comes_again(
     values: NDArray[np.float64], groups: NDArray[np.int64], days: NDArray[np.int64]
 ) -> NDArray[np.float64]:
-    """What each group adds on its days: the median of their medians; of two, the lesser."""
+    """Return each group's effect: the median of its daily medians, or the weaker of two."""
     size = int(days[-1]) + 1
-    each, by_day, *_ = _medians(values, groups * size + days)
-    known, typical, times, least, most = _medians(by_day, each // size)
+    cells, by_day, *_ = _medians(values, groups * size + days)
+    present, typical, times, least, most = _medians(by_day, cells // size)
     lesser = np.where(least > 0, least, np.minimum(most, 0.0))
     typical = np.where(times == DAYS_MIN, lesser, typical)
-    runs = np.bincount(groups, minlength=168)[known]
+    runs = np.bincount(groups, minlength=168)[present]
     added = np.zeros(168)
-    added[known] = np.where(times < DAYS_MIN, 0.0, typical * runs / (runs + PRIOR))
+    added[present] = np.where(times < DAYS_MIN, 0.0, typical * runs / (runs + PRIOR))
     return added
 
 
 def _medians(
     values: NDArray[np.float64], groups: NDArray[np.int64]
 ) -> tuple[NDArray[Any], NDArray[Any], NDArray[Any], NDArray[Any], NDArray[Any]]:
-    """Of each group that is there: its name, median, count, least and greatest value."""
+    """Return the key, median, count, minimum and maximum of each non-empty group."""
     order = np.lexsort((values, groups))
     values, groups = values[order], groups[order]
     starts = np.flatnonzero(np.append(True, groups[1:] != groups[:-1]))

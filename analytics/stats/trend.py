@@ -1,7 +1,7 @@
-"""A straight line through noisy values, and whether it is more than noise.
+"""Fits a robust linear trend to noisy values and tests its significance.
 
-What scipy.stats computes as `theilslopes` and `kendalltau`, which a test holds it to: loading that
-takes a node two seconds of its processor, and the answer milliseconds.
+This reimplements scipy.stats' `theilslopes` and `kendalltau`, and a test checks that the results
+match. Importing them costs a node two seconds of CPU, while the computation takes milliseconds.
 """
 
 from __future__ import annotations
@@ -14,17 +14,17 @@ import numpy as np
 from numpy.typing import NDArray
 
 Z_95: Final = 1.959963984540054
-"""Of the normal distribution, 95 % lie within so many deviations."""
+"""Number of standard deviations that contain 95% of a normal distribution."""
 POINTS_MIN = 8
 POINTS_MAX = 600
-"""Theil and Sen look at every pair; more points are thinned out evenly."""
+"""Theil-Sen compares every pair of points, so larger samples are thinned evenly to this size."""
 
 
 @dataclass(frozen=True, slots=True)
 class Trend:
-    """A slope per unit of x, the 95 % interval of it, and the chance that there is none.
+    """A linear trend: its slope per unit of x, the slope's 95% interval and a p-value.
 
-    `p_value` is that of Kendall's tau, two-sided.
+    `p_value` comes from the two-sided Kendall's tau test.
     """
 
     slope: float
@@ -35,21 +35,21 @@ class Trend:
 
     @property
     def is_significant(self) -> bool:
-        """Whether the interval leaves out 0 and chance would show it once in a hundred times."""
+        """Whether the slope's interval excludes 0 and the p-value is below 0.01."""
         return self.p_value < 0.01 and (self.low > 0 or self.high < 0)
 
 
 def trend(x: NDArray[np.float64], y: NDArray[np.float64]) -> Trend | None:
-    """The robust line through (x, y), or None for fewer than eight points.
+    """Fit a robust line through (x, y), or return None for fewer than eight points.
 
-    Theil and Sen's slope (Sen, JASA 63, 1968) with Kendall's test (Mann, Econometrica 13, 1945):
-    up to 29 % of the points may be wild without moving it.
+    This uses the Theil-Sen slope (Sen, JASA 63, 1968) with Kendall's test (Mann, Econometrica 13,
+    1945). Up to 29% of the points can be outliers without affecting it.
     """
     if len(x) < POINTS_MIN:
         return None
     if len(x) > POINTS_MAX:
-        kept = np.linspace(0, len(x) - 1, POINTS_MAX).astype(int)
-        x, y = x[kept], y[kept]
+        sample = np.linspace(0, len(x) - 1, POINTS_MAX).astype(int)
+        x, y = x[sample], y[sample]
     above = x[:, None] > x
     slopes = np.sort((y[:, None] - y)[above] / (x[:, None] - x)[above])
     if not len(slopes):
@@ -68,7 +68,7 @@ def trend(x: NDArray[np.float64], y: NDArray[np.float64]) -> Trend | None:
 
 
 def _ties(values: NDArray[np.float64]) -> tuple[float, float, float]:
-    """Of the groups of equal values: their pairs, their triples, and Kendall's term of each."""
+    """Return the tie corrections for Kendall's test: pairs, triples and the variance term."""
     _, counts = np.unique(values, return_counts=True)
     size = counts[counts > 1].astype(np.float64)
     pairs = size * (size - 1)
@@ -80,7 +80,7 @@ def _ties(values: NDArray[np.float64]) -> tuple[float, float, float]:
 
 
 def _interval(slopes: NDArray[np.float64], points: int, ties: float) -> tuple[float, float]:
-    """The slopes between which the true one lies, 95 times in a hundred."""
+    """Return the 95% confidence interval of the Theil-Sen slope."""
     count = len(slopes)
     reach = Z_95 * math.sqrt((points * (points - 1) * (2 * points + 5) - ties) / 18)
     low = max(round((count - reach) / 2) - 1, 0)
@@ -93,7 +93,7 @@ def _chance(
     ties_x: tuple[float, float, float],
     ties_y: tuple[float, float, float],
 ) -> float:
-    """How likely unrelated values stand in as much order as these; 1 where all are equal."""
+    """Return the p-value of Kendall's test, or 1 if all values are equal."""
     pairs = points * (points - 1)
     variance = (
         (pairs * (2 * points + 5) - ties_x[2] - ties_y[2]) / 18

@@ -1,4 +1,4 @@
-"""What the last few values say, at each value; never a look ahead."""
+"""Rolling window statistics that never use later values."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from numpy.typing import NDArray
 
 
 def looks(at_us: NDArray[np.int64], stride: int) -> NDArray[np.int64]:
-    """Where to look at what came before, about every `stride` values: how many there were.
+    """Return the indexes at which to re-evaluate a series, about every `stride` values.
 
-    The same moments whichever value is the first, as long as their pace is: blocks of time since
-    the epoch of a length that is a power of two.
+    They are the boundaries of time blocks since the epoch whose length is a power of two. As long
+    as the pace of the values is the same, they therefore do not depend on where the series starts.
 
     >>> looks(np.arange(0, 100, 10), 3)  # blocks of 32
     array([4, 7])
@@ -23,9 +23,9 @@ def looks(at_us: NDArray[np.int64], stride: int) -> NDArray[np.int64]:
 
 
 def rolling_rate(flags: NDArray[np.bool_], size: int) -> NDArray[np.float64]:
-    """The share of true flags among the last `size`, the current one included.
+    """Return the fraction of true flags among the last `size`, including the current one.
 
-    Nan until `size` flags are there.
+    The result is NaN until there are `size` flags.
 
     >>> rolling_rate(np.array([True, False, False, True]), 2)
     array([nan, 0.5, 0. , 0.5])
@@ -38,12 +38,12 @@ def rolling_rate(flags: NDArray[np.bool_], size: int) -> NDArray[np.float64]:
 
 
 def rolling_median(values: NDArray[np.float64], size: int, least: int) -> NDArray[np.float64]:
-    """The median of up to `size` values before each; nan where there are fewer than `least`.
+    """Return the median of up to `size` values before each one, or NaN if under `least`.
 
     >>> rolling_median(np.array([1.0, 5.0, 2.0, 9.0]), 3, 2)
     array([nan, nan,  3.,  2.])
     """
-    import pandas as pd  # takes a second; a node starts without it
+    import pandas as pd  # takes a second to import, so keep it out of node startup
 
     return pd.Series(values).rolling(size, min_periods=least).median().shift(1).to_numpy()
 
@@ -51,9 +51,9 @@ def rolling_median(values: NDArray[np.float64], size: int, least: int) -> NDArra
 def rolling_deviation(
     values: NDArray[np.float64], centre: NDArray[np.float64], size: int, least: int
 ) -> NDArray[np.float64]:
-    """A robust standard deviation of up to `size` values before each, around their own centres.
+    """Return a robust standard deviation of up to `size` values before each one.
 
-    The median of the distances, times 1.4826, which makes it the standard deviation where the
-    values are normal.
+    It is the median distance of the values from their own `centre`, times 1.4826. That factor makes
+    it equal to the standard deviation for normal data.
     """
     return 1.4826 * rolling_median(np.abs(values - centre), size, least)

@@ -1,1 +1,1 @@
-"""What a workflow's steps and their usual durations say of its runs."""
+"""Predicts the timing of workflow runs from the typical durations of their steps."""

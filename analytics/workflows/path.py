@@ -1,7 +1,7 @@
-"""When each step of a workflow begins and ends, which path decides its end, and what to quicken.
+"""Critical path analysis of a workflow: when each step runs and which to speed up.
 
-All goes well, and both ways behind a condition are taken. Durations are microseconds, and so are
-moments, from the beginning of the run.
+The analysis assumes that every step succeeds and that both branches of a condition run. Durations
+are in microseconds, and times are microseconds since the start of the run.
 """
 
 from __future__ import annotations
@@ -14,19 +14,19 @@ from typing import Final
 from engine.model.targets.workflow import WorkflowSteps
 
 ALONE_MAX: Final = 5
-"""How many steps are looked at, the longest first, whether one of them would do."""
+"""Number of steps, longest first, that are checked for meeting a deadline if sped up alone."""
 _HALVINGS: Final = 20
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PlannedStep:
-    """A step before it runs.
+    """A workflow step as input to the critical path analysis.
 
     Attributes:
-        takes: how long.
-        after: the steps that it follows.
-        is_any: whether it begins once one of them has ended, and not all.
-        is_fixed: whether nobody can quicken it, as a delay.
+        takes: its duration.
+        after: the steps that it depends on.
+        is_any: whether it starts when any of those steps has finished, instead of all of them.
+        is_fixed: whether it cannot be sped up, like a delay.
     """
 
     takes: int
@@ -37,7 +37,10 @@ class PlannedStep:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Planned:
-    """When a step runs; it may be `spare` longer before the end moves."""
+    """When a workflow step runs.
+
+    `spare` is how much longer it can take without delaying the end.
+    """
 
     begins: int
     ends: int
@@ -46,12 +49,12 @@ class Planned:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Plan:
-    """A run as it usually is.
+    """The timeline of a typical workflow run.
 
     Attributes:
-        steps: in an order that holds.
-        critical: the path whose steps decide the end, from the first to the last.
-        ends: when all is over.
+        steps: the timing of each step, in topological order.
+        critical: the steps on the critical path, from first to last.
+        ends: when the whole run finishes.
     """
 
     steps: Mapping[str, Planned]
@@ -61,13 +64,14 @@ class Plan:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Quicker:
-    """What it takes to be done in time.
+    """The speedup that a workflow needs to meet a deadline.
 
     Attributes:
-        excess: how much too long the run is; zero where it is done in time.
-        alone: single steps that would do, and how long each may take then.
-        share: how long all steps may take, of what they take now, if all are quickened alike; None
-            where even that does not do.
+        excess: the time by which the run misses the deadline, or 0 if it meets it.
+        alone: the steps that would be enough to speed up on their own, each with its allowed
+            duration.
+        share: the fraction of their current duration that steps may take if all are sped up
+            equally. None if even that is not enough.
     """
 
     excess: int
@@ -76,7 +80,7 @@ class Quicker:
 
 
 def plan(steps: Mapping[str, PlannedStep]) -> Plan:
-    """When each step runs, if each begins as soon as it may.
+    """Compute a workflow's timeline, assuming that each step starts as early as possible.
 
     >>> found = plan({"a": PlannedStep(takes=5), "b": PlannedStep(takes=2),
     ...               "c": PlannedStep(takes=1, after=["a", "b"])})
@@ -89,15 +93,16 @@ def plan(steps: Mapping[str, PlannedStep]) -> Plan:
     latest = dict.fromkeys(order, end)
     for name in reversed(order):
         begins = latest[name] - steps[name].takes
-        # The last of all decides when it begins; the first of any, where one is enough.
-        for one in [decided[name]] if steps[name].is_any else steps[name].after:
-            if one is not None:
-                latest[one] = min(latest[one], begins)
+        # A step's start depends on all its predecessors, or only on the first to finish if any will
+        # do.
+        for predecessor in [decided[name]] if steps[name].is_any else steps[name].after:
+            if predecessor is not None:
+                latest[predecessor] = min(latest[predecessor], begins)
     path: list[str] = []
-    at = max(order, key=ends.__getitem__, default=None)
-    while at is not None:
-        path.append(at)
-        at = decided[at]
+    current = max(order, key=ends.__getitem__, default=None)
+    while current is not None:
+        path.append(current)
+        current = decided[current]
     planned = {
         name: Planned(
             begins=ends[name] - steps[name].takes, ends=ends[name], spare=latest[name] - ends[name]
@@ -108,9 +113,9 @@ def plan(steps: Mapping[str, PlannedStep]) -> Plan:
 
 
 def quicker(steps: Mapping[str, PlannedStep], within: int) -> Quicker:
-    """What it takes to be done within so long."""
-    order, found = _order(steps), plan(steps)
-    excess = max(0, found.ends - within)
+    """Work out how to speed up a workflow so that it finishes within `within`."""
+    order, timeline = _order(steps), plan(steps)
+    excess = max(0, timeline.ends - within)
     if not excess:
         return Quicker(excess=0, alone={}, share=1.0)
 
@@ -118,8 +123,8 @@ def quicker(steps: Mapping[str, PlannedStep], within: int) -> Quicker:
         return max(_run(changed, order)[0].values()) <= within
 
     alone = {}
-    could = [name for name in found.critical if not steps[name].is_fixed]
-    for name in sorted(could, key=lambda one: -steps[one].takes)[:ALONE_MAX]:
+    could = [name for name in timeline.critical if not steps[name].is_fixed]
+    for name in sorted(could, key=lambda candidate: -steps[candidate].takes)[:ALONE_MAX]:
         takes = steps[name].takes - excess
         if takes >= 0 and holds({**steps, name: replace(steps[name], takes=takes)}):
             alone[name] = takes
@@ -127,11 +132,11 @@ def quicker(steps: Mapping[str, PlannedStep], within: int) -> Quicker:
 
 
 def steps_of(workflow: WorkflowSteps, takes: Mapping[str, int]) -> dict[str, PlannedStep]:
-    """The steps that run where none fails.
+    """Return the workflow steps that run if no step fails.
 
     Args:
-        workflow: the graph.
-        takes: how long each usually takes; what is not named takes no time.
+        workflow: the workflow's graph.
+        takes: each step's typical duration. Steps that are not listed take no time.
     """
     after: dict[str, list[str]] = {name: [] for name in workflow.nodes}
     all_after: dict[str, list[str]] = {name: [] for name in workflow.nodes}
@@ -142,7 +147,7 @@ def steps_of(workflow: WorkflowSteps, takes: Mapping[str, int]) -> dict[str, Pla
     steps: dict[str, PlannedStep] = {}
     for name in _in_order(all_after):
         node = workflow.nodes[name]
-        before = [one for one in after[name] if one in steps]
+        before = [predecessor for predecessor in after[name] if predecessor in steps]
         is_any = node.condition.startswith("any")
         runs = bool(before) if is_any else len(before) == len(all_after[name])
         if not node.compensates and (runs or not all_after[name]):
@@ -160,8 +165,8 @@ def _share(
 ) -> float | None:
     def scaled(share: float) -> dict[str, PlannedStep]:
         return {
-            name: one if one.is_fixed else replace(one, takes=int(one.takes * share))
-            for name, one in steps.items()
+            name: step if step.is_fixed else replace(step, takes=int(step.takes * share))
+            for name, step in steps.items()
         }
 
     if not holds(scaled(0.0)):
@@ -176,22 +181,22 @@ def _share(
 def _run(
     steps: Mapping[str, PlannedStep], order: Sequence[str]
 ) -> tuple[dict[str, int], dict[str, str | None]]:
-    """When each ends, and by the end of which other it begins."""
+    """Return each step's finish time and the predecessor that determines its start."""
     ends: dict[str, int] = {}
     decided: dict[str, str | None] = {}
     for name in order:
         step = steps[name]
         choose = min if step.is_any else max
         decided[name] = choose(step.after, key=ends.__getitem__, default=None)
-        one = decided[name]
-        ends[name] = step.takes + (ends[one] if one is not None else 0)
+        predecessor = decided[name]
+        ends[name] = step.takes + (ends[predecessor] if predecessor is not None else 0)
     return ends, decided
 
 
 def _order(steps: Mapping[str, PlannedStep]) -> list[str]:
-    return _in_order({name: one.after for name, one in steps.items()})
+    return _in_order({name: step.after for name, step in steps.items()})
 
 
 def _in_order(after: Mapping[str, Sequence[str]]) -> list[str]:
-    """Each behind all that it follows."""
+    """Sort steps topologically, so that each comes after its dependencies."""
     return list(TopologicalSorter(after).static_order())

@@ -1,1 +1,1 @@
-"""How many workers are needed when: known fire times, convolved with learned durations."""
+"""Forecasts the workers needed by convolving known fire times with learned durations."""

@@ -1,4 +1,7 @@
-"""Would it have paid? Each day of the past is planned from the days before, and played through."""
+"""Backtests autoscaling strategies by simulating each past day.
+
+Each day is planned using only the days before it.
+"""
 
 from __future__ import annotations
 
@@ -16,16 +19,16 @@ from analytics.advice.capacity.pool import Day, Played, played
 DAY_S: Final = 24 * HOUR_S
 DAY_MIN: Final = DAY_S // MINUTE_S
 LEARNED_DAYS: Final = 14
-"""Older runs say nothing of what jobs do by now."""
+"""Days of history used to learn run durations. Older runs no longer reflect current behavior."""
 COMPARED_DAYS: Final = 7
-"""Of so many days, what was needed is laid beside what the habits would have foretold."""
+"""Days over which actual demand is compared with predicted demand, to calibrate the forecast."""
 COMPARED_MIN: Final = 60
-"""Minutes with something to compare; of fewer, nothing is learned."""
+"""Minimum number of minutes with comparable demand needed to calibrate the forecast."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Judged:
-    """A day, played through by each strategy."""
+    """The result of simulating one day with each autoscaling strategy."""
 
     begin_s: int
     runs: int
@@ -33,18 +36,18 @@ class Judged:
 
 
 def known_demand(habits: Habits, past: Past, begin_s: float, minutes: int, wait_s: float) -> Demand:
-    """The demand of what is known to be due from a moment on."""
-    known = past.only(past.is_known)
+    """Return the slot demand of the runs whose fire times were known, from `begin_s` on."""
+    scheduled_runs = past.only(past.is_known)
     coming = Coming(
-        due_s=known.due_s - begin_s,
-        habit=habits.of(known.job, known.due_s),
+        due_s=scheduled_runs.due_s - begin_s,
+        habit=habits.of(scheduled_runs.job, scheduled_runs.due_s),
         took_s=habits.took_s,
     )
     return demand(coming, minutes, wait_s, habits.shares)
 
 
 def learned_before(past: Past, begin_s: float, wait_s: float) -> Habits:
-    """The habits that were known at a moment, and how far the demand was off what they foretell."""
+    """Learn run durations from the runs before `begin_s`, and measure their forecast error."""
     before = _within(past, begin_s - LEARNED_DAYS * DAY_S, begin_s)
     before = before.only(before.due_s + before.took_s <= begin_s)
     habits = learned(before)
@@ -52,14 +55,14 @@ def learned_before(past: Past, begin_s: float, wait_s: float) -> Habits:
     first = begin_s - COMPARED_DAYS * DAY_S
     minutes = COMPARED_DAYS * DAY_MIN
     foretold = known_demand(habits, before, first, minutes, wait_s)
-    known = before.only(before.is_known)
+    scheduled_runs = before.only(before.is_known)
     really = Coming(
-        due_s=known.due_s - first,
-        habit=np.arange(len(known.due_s)),
-        took_s=known.took_s[:, None],
+        due_s=scheduled_runs.due_s - first,
+        habit=np.arange(len(scheduled_runs.due_s)),
+        took_s=scheduled_runs.took_s[:, None],
     )
     needed = demand(really, minutes, wait_s).mean
-    # Of less than a place, a single run is many times as much.
+    # Skip minutes with less than one predicted slot, where a single run would distort the ratio.
     shares = (needed / np.maximum(1.0, foretold.mean))[foretold.mean >= 1.0]
     if len(shares) < COMPARED_MIN:
         return habits
@@ -69,7 +72,10 @@ def learned_before(past: Past, begin_s: float, wait_s: float) -> Habits:
 def backtest(
     past: Past, days: int, bounds: Mapping[Strategy, Bounds], wait_s: float
 ) -> Iterator[Judged]:
-    """The last days, the oldest first; only whole ones that have another day before them."""
+    """Yield simulation results for the most recent `days` days, oldest first.
+
+    Only complete days that are preceded by another day of history are simulated.
+    """
     if not len(past.due_s):
         return
     end = int(past.due_s[-1] // DAY_S) * DAY_S
@@ -85,11 +91,11 @@ def backtest(
         )
         looked_at = _within(past, begin - BEFORE * MINUTE_S, begin + DAY_S)
         needs = known_demand(habits, looked_at, begin, DAY_MIN, wait_s)
-        found = {
-            strategy: played(day, strategy, one, planned(needs, one), wait_s)
-            for strategy, one in bounds.items()
+        results = {
+            strategy: played(day, strategy, limits, planned(needs, limits), wait_s)
+            for strategy, limits in bounds.items()
         }
-        yield Judged(begin_s=begin, runs=len(runs.due_s), by=found)
+        yield Judged(begin_s=begin, runs=len(runs.due_s), by=results)
 
 
 def _within(past: Past, since: float, until: float) -> Past:
@@ -98,16 +104,16 @@ def _within(past: Past, since: float, until: float) -> Past:
 
 
 def summed(parts: Sequence[tuple[int, Played]]) -> Played:
-    """Several days as one; each with its number of runs."""
+    """Merge the simulation results of several days, each given with its number of runs."""
     runs = max(1, sum(count for count, _ in parts))
 
     def mean(name: str) -> float:
-        return sum(count * float(getattr(one, name)) for count, one in parts) / runs
+        return sum(count * float(getattr(result, name)) for count, result in parts) / runs
 
     return Played(
-        worker_hours=sum(one.worker_hours for _, one in parts),
+        worker_hours=sum(result.worker_hours for _, result in parts),
         wait_mean_s=mean("wait_mean_s"),
         wait_p95_s=mean("wait_p95_s"),
         late=mean("late"),
-        changes=sum(one.changes for _, one in parts),
+        changes=sum(result.changes for _, result in parts),
     )

@@ -1,8 +1,8 @@
-"""How many runs need a place at once, minute by minute: fire times convolved with durations.
+"""Estimates slot demand per minute by convolving fire times with run durations.
 
-A run that takes longer than it may wait for a worker needs a place of its own. Shorter ones share
-one: of runs of ten seconds that may wait a minute, six do with one place. So each run needs a
-place, or a part of one, for as long as it takes, and at least for as long as it may wait.
+A run that takes longer than the allowed wait for a worker needs its own slot. Shorter runs share
+one: six 10-second runs that may each wait a minute need only one slot. Each run therefore occupies
+a slot, or a fraction of one, for its duration or the allowed wait, whichever is longer.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ from scipy.special import ndtri
 
 MINUTE_S: Final = 60
 STEP_S: Final = 15
-"""So often a number of workers is decided, as Kubernetes does."""
+"""Interval between decisions on the worker count. Kubernetes uses the same interval."""
 LENGTHS: Final = np.unique([*range(1, 16), *np.geomspace(16, 2880, 56).round().astype(int)])
-"""Minutes for which a place is needed: each one of the first, then steps of a tenth."""
+"""Buckets for the minutes that a slot is occupied: every minute at first, then 10% steps."""
 BEFORE: Final = int(LENGTHS[-1])
-"""Runs that were due so many minutes before may still be under way."""
+"""How many minutes after its due time a run may still be running."""
 CHUNK: Final = 16_384
 
 Floats = NDArray[np.float64]
@@ -31,13 +31,14 @@ ONE: Final = np.ones(1)
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Coming:
-    """Runs that are due, and how long runs like them took.
+    """Upcoming runs and the durations of similar past runs.
 
     Attributes:
-        due_s: when each is due, from the first minute on that is asked for; those before may still
-            be under way then.
-        habit: which row of `took_s` each takes after.
-        took_s: earlier durations in seconds, equally likely, a row for each habit; shape (n, m).
+        due_s: each run's due time, relative to the first minute of the forecast. Runs that are due
+            earlier may still be running then.
+        habit: for each run, the row of `took_s` that describes its duration.
+        took_s: equally likely past durations in seconds, one row per duration profile. Shape (n,
+            m).
     """
 
     due_s: Floats
@@ -47,16 +48,16 @@ class Coming:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Demand:
-    """Places that are needed in each minute.
+    """The number of concurrency slots needed in each minute.
 
     Attributes:
-        mean: on average.
-        deviation: the standard deviation of that, if runs are independent of each other.
-        most: if all runs took as long as the longest like them.
-        due: for the runs that have become due since the step before, of `STEP_S`, if all took as
-            long as the longest like them.
-        shares: of the mean, what was really needed before: its quantiles, as many as there are, at
-            equal distances from 0 to 1.
+        mean: the expected demand.
+        deviation: the standard deviation of the demand, assuming that runs are independent.
+        most: the demand if every run takes as long as the longest similar run.
+        due: for each step of `STEP_S`, the slots needed by runs that became due since the previous
+            step, if each takes as long as the longest similar run.
+        shares: evenly spaced quantiles, from 0 to 1, of the past ratio of actual to expected
+            demand.
     """
 
     mean: Floats
@@ -66,41 +67,42 @@ class Demand:
     shares: Floats
 
     def quantile(self, chance: float) -> Floats:
-        """What is enough with such a chance.
+        """Return the number of slots per minute that is sufficient with probability `chance`.
 
-        Few runs differ by themselves; many do together, as they did before.
+        With few runs, their independent variation dominates. With many, the correlated variation
+        seen in the past does.
         """
         alone = self.mean + float(ndtri(chance)) * self.deviation
-        place = np.linspace(0.0, 1.0, len(self.shares))
-        together = self.mean * np.interp(chance, place, self.shares)
+        levels = np.linspace(0.0, 1.0, len(self.shares))
+        together = self.mean * np.interp(chance, levels, self.shares)
         wider = np.maximum if chance > 0.5 else np.minimum
         return np.asarray(np.maximum(0.0, wider(alone, together)), dtype=np.float64)
 
 
 def places(took_s: Floats, wait_s: float) -> Floats:
-    """How many places a run needs that takes so long, and may wait so long: 1 at the most."""
+    """Return the fraction of a slot, at most 1, that a run needs given its allowed wait."""
     return np.clip(took_s / max(wait_s, MINUTE_S), 1e-3, 1.0)
 
 
 def demand(coming: Coming, minutes: int, wait_s: float, shares: Floats = ONE) -> Demand:
-    """The demand of so many minutes.
+    """Compute the slot demand of upcoming runs for each of the next `minutes` minutes.
 
     Args:
-        coming: what is due.
-        minutes: see above.
-        wait_s: how long a run may wait for a worker; a minute at the least.
-        shares: as in `Demand`.
+        coming: the upcoming runs.
+        minutes: the length of the forecast.
+        wait_s: how long a run may wait for a worker. Values below one minute count as one minute.
+        shares: quantiles of the past ratio of actual to expected demand; see `Demand`.
     """
     begun_in = (coming.due_s // MINUTE_S).astype(np.int64)
-    kept = (begun_in >= -BEFORE) & (begun_in < minutes)
-    minute, habit = begun_in[kept] + BEFORE, coming.habit[kept]
+    in_range = (begun_in >= -BEFORE) & (begun_in < minutes)
+    minute, habit = begun_in[in_range] + BEFORE, coming.habit[in_range]
     wait_s = max(wait_s, MINUTE_S)
     length = _length(np.maximum(coming.took_s, wait_s))
     part = places(coming.took_s, wait_s)
-    step = np.ceil(coming.due_s[kept] / STEP_S).astype(np.int64)
+    step = np.ceil(coming.due_s[in_range] / STEP_S).astype(np.int64)
     due = np.zeros(minutes * MINUTE_S // STEP_S + 1)
     np.add.at(due, np.maximum(0, step), part.max(axis=1, initial=0.0)[habit] * (step >= 0))
-    # Short habits first: they fill few columns.
+    # Sort profiles with short durations first, because they fill fewer columns.
     order = np.argsort(length.max(axis=1, initial=0), kind="stable")
     rank = np.empty(len(order), dtype=np.int64)
     rank[order] = np.arange(len(order))
@@ -115,33 +117,34 @@ def demand(coming: Coming, minutes: int, wait_s: float, shares: Floats = ONE) ->
             (np.ones(high - low), (minute[low:high], rank[low:high] - first)),
             shape=(BEFORE + minutes, len(chosen)),
         )
-        for total, one in zip(begun, added, strict=True):
-            total[:, : one.shape[1]] += counts @ one
+        for total, contribution in zip(begun, added, strict=True):
+            total[:, : contribution.shape[1]] += counts @ contribution
     mean, variance, most = (_lasting(total)[BEFORE:] for total in begun)
     deviation = np.sqrt(np.maximum(0.0, variance))
     return Demand(mean=mean, deviation=deviation, most=most, due=due[:-1], shares=shares)
 
 
 def _length(seconds: Floats) -> Places:
-    """Which of `LENGTHS` is nearest to a duration, whole minutes at the least."""
-    whole = np.ceil(seconds / MINUTE_S - 1e-9)
+    """Return the index in `LENGTHS` nearest to each duration, rounded up to whole minutes."""
+    whole_minutes = np.ceil(seconds / MINUTE_S - 1e-9)
     between = np.sqrt(LENGTHS[:-1] * LENGTHS[1:])
-    return np.asarray(np.searchsorted(between, whole), dtype=np.int64)
+    return np.asarray(np.searchsorted(between, whole_minutes), dtype=np.int64)
 
 
 def _added(length: Places, part: Floats) -> tuple[Floats, Floats, Floats]:
-    """What a run of each habit adds to the mean, the variance and the most, by length.
+    """Return what a run of each profile adds to the mean, variance and maximum demand.
 
-    What it needs so long after it was due is a step function for each of its durations, and so are
-    the mean of those, the mean of their squares and the square of their mean.
+    The results are indexed by duration bucket. For each possible duration, a run's demand is a step
+    function of the time since it was due. So are the mean of these functions, the mean of their
+    squares and the square of their mean.
     """
     habits, drawn = length.shape
     columns = int(length.max(initial=0)) + 1
     cell = (np.arange(habits)[:, None] * columns + length).ravel()
 
     def summed(weight: Floats) -> Floats:
-        found = np.bincount(cell, weight.ravel(), habits * columns) / drawn
-        return np.asarray(found.reshape(habits, columns), dtype=np.float64)
+        totals = np.bincount(cell, weight.ravel(), habits * columns) / drawn
+        return np.asarray(totals.reshape(habits, columns), dtype=np.float64)
 
     mean, squares = summed(part), summed(part * part)
     still = np.cumsum(mean[:, ::-1], axis=1)[:, ::-1] ** 2
@@ -152,7 +155,10 @@ def _added(length: Places, part: Floats) -> tuple[Floats, Floats, Floats]:
 
 
 def _lasting(begun: Floats) -> Floats:
-    """What is needed in each minute, of what begins in each and lasts for `LENGTHS`."""
+    """Return the demand in each minute, given the demand that starts in each minute.
+
+    `begun` has one column for each duration in `LENGTHS`.
+    """
     so_far = np.concatenate([np.zeros((1, begun.shape[1])), np.cumsum(begun, axis=0)])
     minutes = np.arange(1, len(so_far))[:, None]
     earlier = np.maximum(0, minutes - LENGTHS[None, :])

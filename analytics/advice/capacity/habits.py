@@ -1,4 +1,4 @@
-"""How long runs take, learned from earlier ones: by job, and by hour where there are enough."""
+"""Learns run durations per job, and per hour of the day where there are enough runs."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from numpy.typing import NDArray
 from analytics.advice.capacity.demand import MINUTE_S, ONE, Floats, Places, places
 
 DRAWN: Final = 8
-"""Durations that stand for all of a job."""
+"""Number of sample durations that represent a job's duration distribution."""
 HOURLY_MIN: Final = 10
-"""So many runs in an hour of the day tell how long they take then."""
+"""Minimum number of runs in an hour of the day needed to learn separate durations for it."""
 HOUR_S: Final = 60 * MINUTE_S
 _NONE: Final = np.iinfo(np.int64).max
 _AT: Final = (np.arange(DRAWN) + 0.5) / DRAWN
@@ -21,13 +21,13 @@ _AT: Final = (np.arange(DRAWN) + 0.5) / DRAWN
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Past:
-    """Runs that are over; arrays of equal length, ordered by when they were due.
+    """Finished runs as arrays of equal length, ordered by due time.
 
     Attributes:
-        job: a number for each job, from 0.
-        due_s: since 1970.
-        took_s: how long each took.
-        is_known: whether its fire time was known before.
+        job: the zero-based number of each run's job.
+        due_s: each run's due time, in seconds since the Unix epoch.
+        took_s: each run's duration.
+        is_known: whether each run's fire time was known in advance.
     """
 
     job: Places
@@ -36,19 +36,19 @@ class Past:
     is_known: NDArray[np.bool_]
 
     @staticmethod
-    def joined(one: Past, other: Past) -> Past:
-        """The runs of both."""
-        due_s = np.concatenate([one.due_s, other.due_s])
+    def joined(first: Past, second: Past) -> Past:
+        """Merge two sets of past runs, ordered by due time."""
+        due_s = np.concatenate([first.due_s, second.due_s])
         order = np.argsort(due_s, kind="stable")
         return Past(
-            job=np.concatenate([one.job, other.job])[order],
+            job=np.concatenate([first.job, second.job])[order],
             due_s=due_s[order],
-            took_s=np.concatenate([one.took_s, other.took_s])[order],
-            is_known=np.concatenate([one.is_known, other.is_known])[order],
+            took_s=np.concatenate([first.took_s, second.took_s])[order],
+            is_known=np.concatenate([first.is_known, second.is_known])[order],
         )
 
     def only(self, mask: NDArray[np.bool_] | slice) -> Past:
-        """Some of them."""
+        """Return the runs selected by a mask or slice."""
         return Past(
             job=self.job[mask],
             due_s=self.due_s[mask],
@@ -59,13 +59,14 @@ class Past:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Habits:
-    """Durations by habit, and which habit a job has in an hour of the day.
+    """Learned run duration profiles, per job and per job and hour of the day.
 
     Attributes:
-        keys: `24 * job + hour` of the habits of an hour, and `-1 - job` of those of whole jobs;
-            ascending.
-        took_s: eight durations of each, equally likely; a last row is for jobs that nobody knows.
-        shares: of the demand that they foretell, what was really needed; as in `Demand`.
+        keys: the profile keys in ascending order: `24 * job + hour` for an hourly profile and
+            `-1 - job` for a profile of the whole job.
+        took_s: eight equally likely durations per profile. An extra last row is used for jobs
+            without history.
+        shares: quantiles of the ratio of actual to predicted demand; see `Demand`.
     """
 
     keys: Places
@@ -73,28 +74,28 @@ class Habits:
     shares: Floats
 
     def of(self, job: Places, due_s: Floats | None = None) -> Places:
-        """The rows of `took_s` for runs of jobs, by the hour if it is said."""
-        found = np.full(len(job), len(self.keys), dtype=np.int64)
+        """Return the row of `took_s` for each run, using hourly profiles if `due_s` is given."""
+        rows = np.full(len(job), len(self.keys), dtype=np.int64)
         keys = np.append(self.keys, _NONE)
-        for wanted in (-1 - job, *(() if due_s is None else (24 * job + _hour(due_s),))):
-            place = np.searchsorted(self.keys, wanted)
-            found = np.where(keys[place] == wanted, place, found)
-        return found
+        for wanted_keys in (-1 - job, *(() if due_s is None else (24 * job + _hour(due_s),))):
+            index = np.searchsorted(self.keys, wanted_keys)
+            rows = np.where(keys[index] == wanted_keys, index, rows)
+        return rows
 
     def places(self, wait_s: float) -> Floats:
-        """How many places a run of each habit may need, as far as is known before it has run."""
+        """Return the most slots that a run of each duration profile is expected to need."""
         return np.asarray(places(self.took_s, wait_s).max(axis=1), dtype=np.float64)
 
 
 def learned(past: Past) -> Habits:
-    """The habits of jobs; who has none takes what runs take on the whole."""
+    """Learn each job's run durations. Jobs without history use the durations of all runs."""
     keys = np.concatenate([24 * past.job + _hour(past.due_s), -1 - past.job])
     took = np.concatenate([past.took_s, past.took_s])
     order = np.lexsort((took, keys))
     keys, took = keys[order], took[order]
     names, first, count = np.unique(keys, return_index=True, return_counts=True)
-    kept = (names < 0) | (count >= HOURLY_MIN)
-    names, first, count = names[kept], first[kept], count[kept]
+    has_enough_runs = (names < 0) | (count >= HOURLY_MIN)
+    names, first, count = names[has_enough_runs], first[has_enough_runs], count[has_enough_runs]
     rows = took[first[:, None] + (count[:, None] * _AT).astype(np.int64)]
     unknown = np.quantile(past.took_s, _AT) if len(past.took_s) else np.full(DRAWN, MINUTE_S)
     return Habits(keys=names, took_s=np.vstack([rows.reshape(-1, DRAWN), unknown]), shares=ONE)

@@ -1,4 +1,4 @@
-"""From places to workers: limits, the start of a worker, and no coming and going."""
+"""Converts slot demand to worker counts, allowing for limits, startup time and cooldown."""
 
 from __future__ import annotations
 
@@ -14,17 +14,19 @@ from analytics.advice.capacity.demand import MINUTE_S, STEP_S, Demand, Floats
 
 Workers = NDArray[np.int64]
 ENOUGH: Final = 0.75
-"""The chance that the planned workers are enough in a minute; more follow where more is open."""
+"""Probability that the planned workers suffice in a given minute. More are added on demand."""
 BAND: Final = (0.05, 0.95)
 CHANCES: Final = (0.5, 0.999)
-"""Between these a price may move that."""
+"""Range within which prices may adjust the probability that the planned workers suffice."""
 
 
 class Strategy(StrEnum):
-    """What a number of workers follows.
+    """The method that an autoscaler uses to choose the worker count.
 
-    `reactive`: what runs and waits. `scheduled`: the plan. `predictive`: the plan, and more where
-    more is open than that foresaw. `cost_optimized`: the same, as likely enough as is worth it.
+    `reactive` follows the running and waiting runs. `scheduled` follows the plan. `predictive`
+    follows the plan and adds workers when more runs are open than planned. `cost_optimized` works
+    like `predictive`, but plans for the probability of having enough workers that is most
+    economical.
     """
 
     REACTIVE = "reactive"
@@ -35,14 +37,14 @@ class Strategy(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Bounds:
-    """What a number of workers keeps to.
+    """Limits and parameters for planning worker counts.
 
     Attributes:
-        runs_per_worker: so many runs one takes at once.
-        least, most: workers.
-        startup_min: minutes from asking for a worker until it is there.
-        cooldown_min: a worker that is needed again within so many minutes is kept.
-        enough: the chance that the planned workers are enough.
+        runs_per_worker: the number of runs that one worker handles concurrently.
+        least, most: the minimum and maximum number of workers.
+        startup_min: minutes from requesting a worker until it is ready.
+        cooldown_min: a worker is kept if it is needed again within this many minutes.
+        enough: the target probability that the planned workers suffice.
     """
 
     runs_per_worker: int = 1
@@ -53,22 +55,22 @@ class Bounds:
     enough: float = ENOUGH
 
     def clipped(self, workers: Workers) -> Workers:
-        """Within the limits."""
+        """Clamp worker counts to the minimum and maximum."""
         return np.clip(workers, self.least, self.most)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Plan:
-    """Workers by the minute.
+    """Planned worker counts for each minute.
 
     Attributes:
-        workers: how many to ask for.
-        soon: by steps of `STEP_S`, places for the runs that will be due before a worker is there
-            who is asked for at the next one.
-        later: the same for one who is asked for within the cool-down, as far as they can need them
-            at once.
-        mean: are needed on average, with a fraction; without limits.
-        low, high: between these the need lies nine times of ten; likewise.
+        workers: the number of workers to request.
+        soon: for each step of `STEP_S`, the slots for runs that become due before a worker
+            requested at the next step is ready.
+        later: like `soon`, but for a worker requested within the cooldown, and capped at the slots
+            that those runs can need at the same time.
+        mean: the expected number of workers needed, fractional and ignoring the limits.
+        low, high: the 90% interval of the workers needed, also fractional and ignoring the limits.
     """
 
     workers: Workers
@@ -80,9 +82,9 @@ class Plan:
 
 
 def worth_it(price: float, wait_price: float, runs_per_worker: int) -> float:
-    """The chance of being enough at which one more worker costs as much as it saves.
+    """Return the probability of having enough workers at which one more breaks even.
 
-    It saves the waiting of the runs that it takes, whenever they would wait.
+    An extra worker saves the waiting cost of its runs whenever they would otherwise have to wait.
 
     >>> worth_it(0.10, 1.00, 1), worth_it(0.10, 1.00, 4)
     (0.9, 0.975)
@@ -92,16 +94,16 @@ def worth_it(price: float, wait_price: float, runs_per_worker: int) -> float:
 
 
 def planned(demand: Demand, bounds: Bounds) -> Plan:
-    """The workers for a demand.
+    """Plan the number of workers in each minute for a forecast slot demand.
 
-    Each is there when it is needed. None is let go that is needed again within the cool-down; so
-    what falls does not rise again before that is over.
+    Workers are requested early enough to be ready when needed. A worker that is needed again within
+    the cooldown is kept, so after the count falls it does not rise until the cooldown has passed.
     """
     size = bounds.runs_per_worker
-    # Places are whole: half of one is nobody's. Where anything is due, there is one.
-    places = np.minimum(demand.quantile(bounds.enough), demand.most) - 0.5
-    wanted = np.maximum(np.ceil(places / size), demand.mean > 0).astype(np.int64)
-    begin = most_ahead(bounds.clipped(wanted), bounds.startup_min)
+    # Round to whole slots, but plan at least one worker whenever any run is due.
+    slots = np.minimum(demand.quantile(bounds.enough), demand.most) - 0.5
+    needed_workers = np.maximum(np.ceil(slots / size), demand.mean > 0).astype(np.int64)
+    begin = most_ahead(bounds.clipped(needed_workers), bounds.startup_min)
     lead = 1 + bounds.startup_min * MINUTE_S // STEP_S
     within = bounds.startup_min + bounds.cooldown_min + 1
     at_once = most_ahead(np.ceil(demand.most).astype(np.int64), within).repeat(MINUTE_S // STEP_S)
@@ -117,7 +119,7 @@ def planned(demand: Demand, bounds: Bounds) -> Plan:
 
 
 def sum_behind(values: Floats, count: int) -> Floats:
-    """The sum of so many values behind each.
+    """Return, for each element, the sum of the next `count` elements.
 
     >>> sum_behind(np.array([1.0, 2.0, 4.0]), 2).tolist()
     [6.0, 4.0, 0.0]
@@ -128,18 +130,18 @@ def sum_behind(values: Floats, count: int) -> Floats:
 
 
 def most_ahead(workers: Workers, minutes: int) -> Workers:
-    """The most of each minute and so many that follow."""
+    """Return, for each minute, the maximum of that minute and the next `minutes` minutes."""
     drawn = np.pad(workers, (0, minutes))
     return np.asarray(sliding_window_view(drawn, minutes + 1).max(axis=1), dtype=np.int64)
 
 
 def steady(workers: Workers, cooldown_min: int) -> Workers:
-    """The same without the gaps that are shorter than the cool-down.
+    """Fill in dips in the worker count that are shorter than the cooldown.
 
     >>> steady(np.array([2, 0, 0, 2, 0, 0, 0, 1]), 3).tolist()
     [2, 2, 2, 2, 0, 0, 0, 1]
     """
-    # Closing, as pictures know it: each gap is as long as the cool-down, or is none.
+    # Morphological closing, as in image processing: no remaining dip is shorter than the cooldown.
     if cooldown_min < 2:
         return workers
     reach = cooldown_min - 1

@@ -1,6 +1,6 @@
-"""A pool of workers, played through: what a rule would have cost, and how long runs had waited.
+"""Simulates a worker pool to measure the cost and wait times of a scaling strategy.
 
-The same rules decide here and for the workers that really are: `Asking` is both.
+The simulation and the real autoscaler both make their decisions with `Asking`.
 """
 
 from __future__ import annotations
@@ -18,18 +18,18 @@ from analytics.advice.capacity.demand import MINUTE_S, STEP_S, Floats
 from analytics.advice.capacity.planning import Bounds, Plan, Strategy
 
 STEPS: Final = MINUTE_S // STEP_S
-"""In a minute."""
+"""Number of scaling decisions per minute."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Day:
-    """Runs of a day, in the order in which they were due.
+    """One day's runs, ordered by due time, as input to the worker pool simulation.
 
     Attributes:
-        due_s: since its first minute.
-        took_s: how long each took.
-        places: how many each needs, as is known before it has run; see `demand.py`.
-        is_known: whether a schedule knew it.
+        due_s: each run's due time, relative to the start of the day.
+        took_s: each run's duration.
+        places: the slots that each run is expected to need, estimated before it runs.
+        is_known: whether each run was known in advance from a schedule.
     """
 
     due_s: Floats
@@ -40,13 +40,13 @@ class Day:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Played:
-    """What came of a rule.
+    """The cost and wait times that a scaling strategy produced in a simulation.
 
     Attributes:
-        worker_hours: from asking for each worker until it was let go.
+        worker_hours: total worker time, from each worker's request until its release.
         wait_mean_s, wait_p95_s: how long runs waited for a worker.
-        late: the share that waited for longer than a run may.
-        changes: how often the number of workers was changed.
+        late: the fraction of runs that waited longer than allowed.
+        changes: the number of times that the worker count changed.
     """
 
     worker_hours: float
@@ -56,35 +56,35 @@ class Played:
     changes: int
 
 
-def workers_for(places: float, bounds: Bounds) -> int:
-    """How many workers have so many places."""
-    return math.ceil(places / bounds.runs_per_worker - 1e-6)
+def workers_for(slots: float, bounds: Bounds) -> int:
+    """Return the number of workers needed to provide a given number of slots."""
+    return math.ceil(slots / bounds.runs_per_worker - 1e-6)
 
 
 def moments_of(bounds: Bounds) -> int:
-    """How many moments the cool-down has at which a number is decided; one at the least."""
+    """Return the number of scaling decisions in one cooldown period, at least 1."""
     return max(1, bounds.cooldown_min * STEPS)
 
 
 def looked_back(bounds: Bounds) -> int:
-    """So many moments tell what to ask for at the last of them."""
+    """Return how many past scaling steps determine the worker count at the latest step."""
     return 3 * moments_of(bounds) + 2 * bounds.startup_min * STEPS
 
 
 class Asking:
-    """How many workers to ask for, moment by moment.
+    """Decides how many workers to request at each scaling step.
 
-    A plan is for runs that may last long: once they are over, no more are kept than the next ones
-    need. Nor is one let go that may be needed again within the cool-down: so what falls does not
-    rise before that is over. And those of runs that no schedule knew stay for so long, since others
-    may follow.
+    The plan allows for runs that may take long. Once they finish, only the workers that upcoming
+    runs need are kept. A worker that may be needed again within the cooldown is also kept, so after
+    the count falls it does not rise until the cooldown has passed. Workers for unscheduled runs are
+    kept for one cooldown, because more such runs may follow.
 
-    Whoever follows for `looked_back` moments comes to the same number, wherever they begin.
+    Replaying the last `looked_back` steps gives the same count regardless of the starting point.
 
     Args:
-        strategy: what the number follows.
-        bounds: its limits.
-        plan: by steps from its first minute on.
+        strategy: the scaling strategy.
+        bounds: the limits on the worker count.
+        plan: the worker plan. Steps are counted from its first minute.
     """
 
     def __init__(self, strategy: Strategy, bounds: Bounds, plan: Plan):
@@ -96,23 +96,23 @@ class Asking:
         self._others = deque[float](maxlen=moments_of(bounds))
 
     def at(self, step: int, known: float, others: float) -> int:
-        """The number for a step, which follows the one that was asked about before.
+        """Return the worker count for a step. Steps must be passed in consecutive order.
 
         Args:
-            step: of the plan.
-            known: places that the open runs of schedules need.
-            others: those of runs that no schedule knew; for `reactive`, of all.
+            step: the index of the step in the plan.
+            known: the slots needed by open scheduled runs.
+            others: the slots needed by open unscheduled runs, or by all open runs for `reactive`.
         """
         planned, bounds = self._workers[step // STEPS], self._bounds
         if self._strategy is Strategy.SCHEDULED:
             return int(planned)
         self._others.append(others)
-        places = max(self._others)
+        slots = max(self._others)
         if self._strategy is not Strategy.REACTIVE:
             foreseen = min(planned * bounds.runs_per_worker, known + self._soon[step])
             self._kept = max(known, foreseen, min(self._kept, known + self._later[step]))
-            places += self._kept
-        return min(max(workers_for(places, bounds), bounds.least), bounds.most)
+            slots += self._kept
+        return min(max(workers_for(slots, bounds), bounds.least), bounds.most)
 
 
 def played(
@@ -122,21 +122,21 @@ def played(
     plan: Plan,
     wait_s: float,
 ) -> Played:
-    """Play through the runs of a day on a pool, first come, first served.
+    """Simulate one day's runs on a worker pool, first come, first served.
 
     Args:
-        day: its runs.
-        strategy: what the number of workers follows.
-        bounds: its limits.
-        plan: as long as the day is; `reactive` does not look at it.
-        wait_s: how long a run may wait.
+        day: the runs to simulate.
+        strategy: the scaling strategy.
+        bounds: the limits on the worker count.
+        plan: the worker plan, which must cover the day. `reactive` ignores its values.
+        wait_s: how long a run may wait for a worker.
     """
     pool = _Pool(day, bounds, is_reactive=strategy is Strategy.REACTIVE)
-    asking = Asking(strategy, bounds, plan)
+    policy = Asking(strategy, bounds, plan)
     for step in range(len(plan.workers) * STEPS):
         pool.go_on(step * STEP_S)
-        others, known = pool.places_at(step * STEP_S, wait_s)
-        pool.ask(step * STEP_S, asking.at(step, known, others))
+        unscheduled_slots, scheduled_slots = pool.places_at(step * STEP_S, wait_s)
+        pool.ask(step * STEP_S, policy.at(step, scheduled_slots, unscheduled_slots))
     waited = pool.ended(len(plan.workers) * MINUTE_S)
     return Played(
         worker_hours=pool.paid_s / 3600,
@@ -148,20 +148,20 @@ def played(
 
 
 class _Pool:
-    """Workers, those that start, and runs that wait or are under way."""
+    """Simulation state: the ready and starting workers, and the waiting and running runs."""
 
     def __init__(self, day: Day, bounds: Bounds, *, is_reactive: bool):
         self._due, self._took = day.due_s.tolist(), day.took_s.tolist()
         self._places = (np.ones(len(day.due_s)) if is_reactive else day.places).tolist()
         self._is_known = (day.is_known & (not is_reactive)).tolist()
         self._open = [0.0, 0.0]
-        """Places for the runs that were due until a moment, and are not over: others, and known."""
+        """Slots needed by runs that are due and not finished, as [unscheduled, scheduled]."""
         self._seen = 0
         self._long = 0
         self._is_over = [False] * len(day.due_s)
         self._bounds = bounds
         self._begun = 0
-        """Runs begin in the order in which they are due."""
+        """Number of runs started so far. Runs start in order of due time."""
         self._ends: list[tuple[float, int]] = []
         self._starting: deque[float] = deque()
         self._ready = bounds.least
@@ -171,7 +171,7 @@ class _Pool:
         self.changes = 0
 
     def go_on(self, until: float) -> None:
-        """Let time pass."""
+        """Advance the simulation to the time `until`."""
         while True:
             is_free = len(self._ends) < self._ready * self._bounds.runs_per_worker
             due = self._due[self._begun] if self._begun < len(self._due) else float("inf")
@@ -196,22 +196,22 @@ class _Pool:
         self._pay(until)
 
     def ended(self, now: float) -> Floats:
-        """How long each run waited; those that have not begun by then, until then."""
+        """End the simulation and return each run's wait, up to `now` for unstarted runs."""
         self.go_on(now)
         waits = self._due[self._begun :]
         self.waited[self._begun :] = np.maximum(0.0, now - np.array(waits))
         return self.waited
 
     def _pay(self, until: float) -> None:
-        """A worker that is let go ends once its runs have."""
+        """Add up worker time. A released worker is paid for until its runs finish."""
         busy = -(-len(self._ends) // self._bounds.runs_per_worker)
         self.paid_s += (max(self._ready, busy) + len(self._starting)) * (until - self._now)
         self._now = until
 
     def places_at(self, now: float, wait_s: float) -> tuple[float, float]:
-        """What the runs need that wait or are under way: those that no schedule knew, and others.
+        """Return the slots that waiting and running runs need, as (unscheduled, scheduled).
 
-        After `wait_s` each needs a whole place.
+        A run needs a whole slot once `wait_s` has passed since it was due.
         """
         while self._seen < len(self._due) and self._due[self._seen] <= now:
             self._open[self._is_known[self._seen]] += self._places[self._seen]
@@ -224,12 +224,12 @@ class _Pool:
         return self._open[False], self._open[True]
 
     def ask(self, now: float, workers: int) -> None:
-        """Have so many workers; those that start are let go first."""
-        known = self._ready + len(self._starting)
-        self.changes += workers != known
-        for _ in range(known, workers):
+        """Set the worker count. Workers that are still starting are released first."""
+        current_workers = self._ready + len(self._starting)
+        self.changes += workers != current_workers
+        for _ in range(current_workers, workers):
             self._starting.append(now + self._bounds.startup_min * MINUTE_S)
-        for _ in range(workers, known):
+        for _ in range(workers, current_workers):
             if self._starting:
                 self._starting.pop()
             else:

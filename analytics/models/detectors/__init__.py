@@ -1,1 +1,1 @@
-"""One detector a module; each registers itself by name."""
+"""Built-in anomaly detectors. Each module defines one and registers it by name."""

@@ -1,4 +1,4 @@
-"""Runs that did not come, or came too often."""
+"""Detects runs that were missed or that came too often."""
 
 from __future__ import annotations
 
@@ -14,49 +14,48 @@ from analytics.stats.hours import hours_of_week
 
 WINDOW = 300
 WIDE = 3.0
-"""A gap of three times the widest usual one, or a third of the narrowest, is too much."""
+"""A gap is abnormal at this multiple of the longest usual gap, or this fraction of the shortest."""
 
 HOUR_SLACK = 1.5
 HOUR_LEAST = 3
-"""An hour of the day that has been seen so often knows its own widest gap: a night, a lunch."""
+"""With this many runs, an hour of the day gets its own gap limit, which allows for breaks."""
 
 
 @detectors.register("cadence")
 class Cadence:
-    """The time between two runs beside the usual gaps, or those before this hour of the day."""
+    """Compares the time between two runs with the usual gaps, overall or at that hour."""
 
     signal: ClassVar[Signal] = Signal.CADENCE
     title: ClassVar[str] = "Missed or too frequent"
     explanation: ClassVar[str] = (
-        "The gap before the run is three times the widest, or a third of the narrowest, that is "
-        "usual."
+        "The gap before a run is three times the longest usual gap, or a third of the shortest."
     )
     least: ClassVar[int] = 30
     runs: ClassVar[int] = RUNS
 
     def judge(self, runs: Runs) -> Judgement:
-        """See `Detector.judge`; gaps in seconds."""
+        """Score the gap before each run, in seconds."""
         gaps = np.diff(runs.at_us, prepend=np.nan) / 1e6
-        # A changed job may have another schedule: the gap before its first run says nothing.
+        # A new job version may have a different schedule, so ignore the gap before its first run.
         gaps[1:][np.diff(runs.version) != 0] = np.nan
         if runs.follows_experiment is not None:
             gaps[runs.follows_experiment] = np.nan
         series = pd.Series(gaps)
         rolling = series.rolling(WINDOW, min_periods=self.least)
         usual = rolling.median().shift(1).to_numpy()
-        # A schedule has few gaps (a minute, a night, a weekend): its extremes of a while ago are
-        # usual, and the newest few are not yet.
+        # A schedule has only a few distinct gaps (a minute, a night, a weekend). Extremes seen a
+        # while ago count as normal, but the few newest ones do not yet.
         low = rolling.quantile(0.01).shift(1).to_numpy() / WIDE
         high = rolling.quantile(0.99).shift(1).to_numpy() * WIDE
-        seen = _widest_at_this_hour(runs, gaps)
-        high = np.where(np.isnan(seen), high, seen * HOUR_SLACK)
+        hourly_limit = _widest_at_this_hour(runs, gaps)
+        high = np.where(np.isnan(hourly_limit), high, hourly_limit * HOUR_SLACK)
         with np.errstate(invalid="ignore", divide="ignore"):
             score = np.maximum(gaps / high, low / gaps)
         return Judgement(unit="s", value=gaps, expected=usual, low=low, high=high, score=score)
 
 
 def _widest_at_this_hour(runs: Runs, gaps: NDArray[np.float64]) -> NDArray[np.float64]:
-    """The widest gap before earlier runs of the same hour of the day; nan below three of them."""
+    """Return the longest gap before earlier runs in the same hour, or NaN if under three."""
     hours = hours_of_week(runs.at_us, runs.timezone) % 24
     widest = (
         pd.Series(gaps)

@@ -1,4 +1,4 @@
-"""Slower and slower, or faster and faster: too slow a change for any single run to tell."""
+"""Detects run durations that change too gradually for any single run to stand out."""
 
 from __future__ import annotations
 
@@ -18,39 +18,39 @@ from analytics.stats.windows import looks
 WINDOW = 300
 STRIDE = 10
 GROWTH_MIN = 0.2
-"""On the log scale over one window: less than about 20 % is not worth a word."""
+"""Minimum log-scale growth over one window. Changes below about 20% are not reported."""
 PART_MIN = 0.5
-"""Either half is at least so steep, beside the whole: where one is flat it was a jump."""
+"""Minimum ratio of each half's slope to the overall slope. A flat half means a jump, not drift."""
 
 
 @detectors.register("drift")
 class Drift:
-    """The robust slope of the last three hundred runs, and of either half of them alone.
+    """Detects drift from the robust slope of the last 300 run durations and of each half.
 
-    One jump makes a slope too, but not in both halves. It is looked at after about every ten
-    runs; those between keep the last answer.
+    A single jump also produces a slope, but not in both halves. The slope is recomputed about every
+    ten runs, and the runs in between keep the previous result.
     """
 
     signal: ClassVar[Signal] = Signal.DURATION
     title: ClassVar[str] = "Drift"
     explanation: ClassVar[str] = (
-        "Over the last three hundred runs the duration grows or shrinks steadily, by a fifth or "
-        "more, whatever the hour."
+        "Over the last 300 runs, the duration grows or shrinks steadily by 20% or more, "
+        "regardless of the time of day."
     )
     least: ClassVar[int] = WINDOW
     runs: ClassVar[int] = RUNS
 
     def judge(self, runs: Runs) -> Judgement:
-        """See `Detector.judge`; `value` and the band are growth in per cent a window."""
+        """Score the trend in durations. Values and ranges are percent growth per window."""
         values = np.log1p(runs.duration_ms)
         week = hours_of_week(runs.at_us, runs.timezone)
         growth, score = np.full(len(runs), np.nan), np.full(len(runs), np.nan)
         ends = [int(end) for end in looks(runs.at_us, STRIDE) if end >= WINDOW]
         for end, following in pairwise([*ends, len(runs) + 1]):
-            answered = slice(end - 1, following - 1)
+            rows = slice(end - 1, following - 1)
             window = slice(end - WINDOW, end)
             added = Rhythm.of(values[:end], week[:end]).at(week[window])
-            growth[answered], score[answered] = _growth(values[window] - added)
+            growth[rows], score[rows] = _growth(values[window] - added)
         none = np.where(np.isnan(growth), np.nan, 0.0)
         return Judgement(
             unit="%",
@@ -63,18 +63,18 @@ class Drift:
 
 
 def _growth(values: NDArray[np.float64]) -> tuple[float, float]:
-    """The growth over the window, and its score; below 1 unless both halves share it."""
+    """Return the growth over a window and its score, which is below 1 unless both halves agree."""
     x = np.arange(WINDOW, dtype=np.float64)
-    there = ~np.isnan(values)
-    early = there & (x < WINDOW // 2)
-    late = there & (x >= WINDOW // 2)
-    lines = [trend(x[some], values[some]) for some in (there, early, late)]
+    is_valid = ~np.isnan(values)
+    early = is_valid & (x < WINDOW // 2)
+    late = is_valid & (x >= WINDOW // 2)
+    lines = [trend(x[mask], values[mask]) for mask in (is_valid, early, late)]
     if any(line is None for line in lines):
         return np.nan, np.nan
-    whole, first, second = (line for line in lines if line is not None)
-    growth = whole.slope * WINDOW
-    steady = all(line.is_significant for line in (whole, first, second)) and (
-        min(first.slope / whole.slope, second.slope / whole.slope) >= PART_MIN
+    overall, first, second = (line for line in lines if line is not None)
+    growth = overall.slope * WINDOW
+    steady = all(line.is_significant for line in (overall, first, second)) and (
+        min(first.slope / overall.slope, second.slope / overall.slope) >= PART_MIN
     )
     score = abs(growth) / GROWTH_MIN
     return growth, score if steady else min(score, 0.99)

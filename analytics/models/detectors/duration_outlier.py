@@ -1,4 +1,4 @@
-"""Far from the median of the latest runs, in units that outliers do not stretch."""
+"""Detects run durations far from the recent median, using an outlier-resistant spread."""
 
 from __future__ import annotations
 
@@ -13,23 +13,27 @@ from analytics.stats.windows import rolling_deviation, rolling_median
 WINDOW = 200
 DEVIATIONS = 4.5
 SPREAD_MIN = 0.05
-"""On the log scale: runs within about five per cent of each other are alike."""
+"""Minimum log-scale spread, so that durations within about 5% of each other count as equal."""
 
 
 @detectors.register("duration_outlier")
 class DurationOutlier:
-    """Median and median absolute deviation of up to 200 runs before, on a log scale."""
+    """Compares a duration with the median and median absolute deviation of earlier runs.
+
+    It uses up to 200 runs, on a log scale.
+    """
 
     signal: ClassVar[Signal] = Signal.DURATION
     title: ClassVar[str] = "Duration outlier"
     explanation: ClassVar[str] = (
-        "More than four and a half robust deviations from the median of the 200 runs before."
+        "The run's duration is more than 4.5 robust deviations from the median of the "
+        "previous 200 runs."
     )
     least: ClassVar[int] = 20
     runs: ClassVar[int] = RUNS
 
     def judge(self, runs: Runs) -> Judgement:
-        """See `Detector.judge`; in milliseconds."""
+        """Score each run's duration, in milliseconds."""
         values = np.log1p(runs.duration_ms)
         expected = rolling_median(values, WINDOW, self.least)
         spread = rolling_deviation(values, expected, WINDOW, self.least)

@@ -1,4 +1,4 @@
-"""Unusual for this hour of the week."""
+"""Detects run durations that are unusual for their hour of the week."""
 
 from __future__ import annotations
 
@@ -19,21 +19,23 @@ SPREAD_MIN = 0.05
 
 @detectors.register("duration_seasonal")
 class DurationSeasonal:
-    """The overall median and what the hour, the weekday and the hour of the week add to it.
+    """Compares a run's duration with the expected duration for its hour of the week.
 
-    What remains is judged as `duration_outlier` judges the runs themselves.
+    The expectation is the overall median plus the effects of the hour, the weekday and the hour of
+    the week. The residuals are scored in the same way as in `duration_outlier`.
     """
 
     signal: ClassVar[Signal] = Signal.DURATION
     title: ClassVar[str] = "Unusual for the hour"
     explanation: ClassVar[str] = (
-        "More than four and a half robust deviations from what this hour of the week is like."
+        "The run's duration is more than 4.5 robust deviations from the usual duration "
+        "at this hour of the week."
     )
     least: ClassVar[int] = 100
     runs: ClassVar[int] = RUNS
 
     def judge(self, runs: Runs) -> Judgement:
-        """See `Detector.judge`; in milliseconds."""
+        """Score each run's duration, in milliseconds."""
         values = np.log1p(runs.duration_ms)
         overall = rolling_median(values, WINDOW, self.least)
         week = hours_of_week(runs.at_us, runs.timezone)

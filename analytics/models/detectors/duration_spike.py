@@ -1,4 +1,4 @@
-"""The plain baseline: a z-score above 3."""
+"""Baseline detector that flags run durations with a z-score above 3."""
 
 from __future__ import annotations
 
@@ -15,24 +15,28 @@ Z_MAX = 3.0
 
 @detectors.register("duration_spike")
 class DurationSpike:
-    """Mean and standard deviation of all earlier runs, by Welford's update."""
+    """Compares a duration with the mean and standard deviation of all earlier runs.
+
+    Both are updated with Welford's algorithm.
+    """
 
     signal: ClassVar[Signal] = Signal.DURATION
     title: ClassVar[str] = "Duration spike"
     explanation: ClassVar[str] = (
-        "The run is more than three standard deviations away from the mean of all before it."
+        "The run's duration is more than three standard deviations from the mean of all "
+        "earlier runs."
     )
     least: ClassVar[int] = 30
     runs: ClassVar[int] = RUNS
 
     def judge(self, runs: Runs) -> Judgement:
-        """See `Detector.judge`; in milliseconds."""
+        """Score each run's duration, in milliseconds."""
         values = runs.duration_ms
         expected, half = np.full(len(runs), np.nan), np.full(len(runs), np.nan)
         past = Moments()
-        for place, value in enumerate(values):
+        for index, value in enumerate(values):
             if past.count >= self.least:
-                expected[place], half[place] = past.mean, Z_MAX * past.deviation
+                expected[index], half[index] = past.mean, Z_MAX * past.deviation
             if not np.isnan(value):
                 past = past.plus(float(value))
         return banded(values, expected, half, "ms")

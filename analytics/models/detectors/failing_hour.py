@@ -1,4 +1,4 @@
-"""Fails again and again at one hour of the day."""
+"""Detects jobs that fail repeatedly at one hour of the day."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from analytics.stats.windows import looks
 from engine.core.ids import Instant
 
 DAYS: Final = 28
-"""What is longer ago no longer counts."""
+"""Number of days of history in which failures are counted."""
 DAY_US: Final = 86_400_000_000
 HOURS: Final = 24
 FAILED_MIN: Final = 4
@@ -27,26 +27,26 @@ SHARE_MIN: Final = 0.25
 CHANCE_MAX: Final = 1e-6 / HOURS
 OVER_MIN: Final = 5
 OVER_CHANCE: Final = 0.01
-"""It ends with so many good runs in a row at that hour that luck would hardly give them."""
+"""The anomaly ends once a streak of successes at that hour is this unlikely to be luck."""
 
 
 @detectors.register("failing_hour")
 class FailingHour:
-    """The failures at each hour of the day beside those at all other hours (Fisher's exact test).
+    """Compares each hour's failure rate with that of all other hours (Fisher's exact test).
 
-    Looked at about once a day; runs between keep the last answer.
+    The test is repeated about once a day, and the runs in between keep the previous result.
     """
 
     signal: ClassVar[Signal] = Signal.FAILURES
     title: ClassVar[str] = "Fails at one hour"
     explanation: ClassVar[str] = (
-        "At one hour of the day far more runs fail than at the others, day after day."
+        "Day after day, far more runs fail at one hour of the day than at the other hours."
     )
     least: ClassVar[int] = 40
     runs: ClassVar[int] = 1_500
 
     def judge(self, runs: Runs) -> Judgement:
-        """See `Detector.judge`; the share of failures at the worst hour, beside the other hours."""
+        """Score the failure rate in the worst hour of the day against that of the other hours."""
         hours = hours_of_week(runs.at_us, runs.timezone) % HOURS
         columns = np.full((4, len(runs)), np.nan)
         lasting: list[Lasting] = []
@@ -55,13 +55,18 @@ class FailingHour:
         ends = [int(end) for end in looks(runs.at_us, _runs_a_day(runs)) if end >= self.least]
         for end, following in pairwise([*ends, len(runs) + 1]):
             since = int(np.searchsorted(runs.at_us, runs.at_us[end - 1] - DAYS * DAY_US))
-            seen = _worst(hours[since:end], runs.failed[since:end], worst)
-            if worst is None and seen.score >= 1:
+            candidate = _worst(hours[since:end], runs.failed[since:end], worst)
+            if worst is None and candidate.score >= 1:
                 first = end - 1
-            elif worst is not None and seen.score < 1:
+            elif worst is not None and candidate.score < 1:
                 lasting.append(_lasting(runs, hours, worst, first, end - 1, is_over=True))
-            worst = seen if seen.score >= 1 else None
-            numbers = (seen.share, seen.others, max(SHARE_MIN, seen.others), seen.score)
+            worst = candidate if candidate.score >= 1 else None
+            numbers = (
+                candidate.share,
+                candidate.others,
+                max(SHARE_MIN, candidate.others),
+                candidate.score,
+            )
             columns[:, end - 1 : following - 1] = np.array(numbers)[:, None]
         if worst is not None:
             lasting.append(_lasting(runs, hours, worst, first, len(runs) - 1, is_over=False))
@@ -79,7 +84,7 @@ class FailingHour:
 
 @dataclass(frozen=True, slots=True)
 class _Hour:
-    """An hour of the day: its share of failures, that of the others, and how unlikely that is."""
+    """One hour's failure rate, the rate of the other hours, and a significance score."""
 
     hour: int
     share: float
@@ -92,48 +97,54 @@ def _runs_a_day(runs: Runs) -> int:
     return max(1, round(DAY_US / max(1.0, gap_us)))
 
 
-def _worst(hours: NDArray[np.int64], failed: NDArray[np.bool_], known: _Hour | None) -> _Hour:
-    """The hour that fails least by chance; one that is known already stays while it fails."""
+def _worst(hours: NDArray[np.int64], failed: NDArray[np.bool_], flagged: _Hour | None) -> _Hour:
+    """Return the hour whose failures are least likely to be chance.
+
+    An hour that was already flagged keeps its score as long as it keeps failing.
+    """
     counts = np.bincount(hours, minlength=HOURS)
     failures = np.bincount(hours, weights=failed, minlength=HOURS).astype(np.int64)
-    found = _Hour(0, 0.0, 0.0, 0.0)
+    worst = _Hour(0, 0.0, 0.0, 0.0)
     for hour in np.flatnonzero(failures >= FAILED_MIN):
-        here, total = int(failures[hour]), int(failures.sum())
-        seen = np.flatnonzero(failed[hours == hour])
-        share = here / (int(seen[-1] - seen[0]) + 1)  # since it fails, which may be some days only
-        good = int(counts[hour]) - 1 - int(seen[-1])
-        if share < SHARE_MIN or _is_over(good, here / (int(seen[-1] - seen[0]) + 2)):
+        hour_failures, total = int(failures[hour]), int(failures.sum())
+        failed_indexes = np.flatnonzero(failed[hours == hour])
+        # only since the failures began, maybe a few days ago
+        share = hour_failures / (int(failed_indexes[-1] - failed_indexes[0]) + 1)
+        good = int(counts[hour]) - 1 - int(failed_indexes[-1])
+        if share < SHARE_MIN or _is_over(
+            good, hour_failures / (int(failed_indexes[-1] - failed_indexes[0]) + 2)
+        ):
             continue
-        others, rest = total - here, int(counts.sum() - counts[hour])
-        if known is None or known.hour != hour:
-            chance = chance_of_more(here, int(counts[hour]), others, rest)
+        other_failures, other_runs = total - hour_failures, int(counts.sum() - counts[hour])
+        if flagged is None or flagged.hour != hour:
+            chance = chance_of_more(hour_failures, int(counts[hour]), other_failures, other_runs)
             score = math.log(max(chance, 1e-300)) / math.log(CHANCE_MAX)
         else:
-            score = known.score
-        if score > found.score:
-            found = _Hour(int(hour), share, others / max(1, rest), score)
-    return found
+            score = flagged.score
+        if score > worst.score:
+            worst = _Hour(int(hour), share, other_failures / max(1, other_runs), score)
+    return worst
 
 
 def _is_over(good: int, share: float) -> bool:
-    """Whether so many good runs in a row are more than luck where such a share fails."""
+    """Return whether `good` successes in a row are unlikely at the failure rate `share`."""
     return good >= OVER_MIN and (1 - share) ** good < OVER_CHANCE
 
 
 def _lasting(
     runs: Runs, hours: NDArray[np.int64], worst: _Hour, first: int, last: int, *, is_over: bool
 ) -> Lasting:
-    """The hour in words, since the first failure at it that the last month knows."""
-    here = np.flatnonzero(hours[: last + 1] == worst.hour)
-    recent = here[runs.at_us[here] >= runs.at_us[first] - DAYS * DAY_US]
+    """Describe a failing hour, dated from its first failure in the four weeks before detection."""
+    in_hour = np.flatnonzero(hours[: last + 1] == worst.hour)
+    recent = in_hour[runs.at_us[in_hour] >= runs.at_us[first] - DAYS * DAY_US]
     failed = recent[runs.failed[recent]]
     since_us: Instant = int(runs.at_us[failed[0]])
     seen_us = int(runs.at_us[-1])
     day = day_of(since_us, runs.timezone, seen_us)
     runs_since = int((recent >= failed[0]).sum())
     clock = f"{worst.hour:02}:00 to {(worst.hour + 1) % HOURS:02}:00"
-    words = f"{clock}: {len(failed)} of {runs_since} runs failed since {day}"
+    description = f"{clock}: {len(failed)} of {runs_since} runs failed since {day}"
     if is_over:
-        words += f" until {day_of(int(runs.at_us[failed[-1]]), runs.timezone, seen_us)}"
-    words += f"; at other hours {100 * worst.others:.2g} %"
-    return Lasting(first=first, last=last, since_us=since_us, is_over=is_over, words=words)
+        description += f" until {day_of(int(runs.at_us[failed[-1]]), runs.timezone, seen_us)}"
+    description += f"; at other hours {100 * worst.others:.2g} %"
+    return Lasting(first=first, last=last, since_us=since_us, is_over=is_over, words=description)

@@ -1,4 +1,4 @@
-"""Too many of the latest runs failed."""
+"""Detects a high failure rate in a job's most recent runs."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ RATE_MAX = 0.3
 
 @detectors.register("failure_spike")
 class FailureSpike:
-    """The share of failures among the last twenty runs."""
+    """Flags a high failure rate over the last 20 runs."""
 
     signal: ClassVar[Signal] = Signal.FAILURES
     title: ClassVar[str] = "Failure spike"
@@ -25,10 +25,10 @@ class FailureSpike:
     runs: ClassVar[int] = RUNS
 
     def judge(self, runs: Runs) -> Judgement:
-        """See `Detector.judge`; as a share of runs."""
+        """Score the rolling failure rate, as a fraction of runs."""
         rate = rolling_rate(runs.failed, WINDOW)
         usual = np.where(np.isnan(rate), np.nan, 0.0)
-        # One above the bound is the first that is too many: 7 of 20.
+        # The score reaches 1 at the first count above the limit: 7 failures out of 20.
         edge = RATE_MAX + 1 / WINDOW
         return Judgement(
             unit="share",

@@ -1,4 +1,4 @@
-"""Odd in several signals at once, where each alone would pass."""
+"""Detects runs with an unusual combination of signals that each look normal alone."""
 
 from __future__ import annotations
 
@@ -22,38 +22,38 @@ SEED = 7
 
 @detectors.register("isolation")
 class Isolation:
-    """An isolation forest over duration, lateness, attempts, failure rate and time of day.
+    """An isolation forest over duration, start delay, attempts, failure rate and time of day.
 
-    F. T. Liu, K. M. Ting and Z.-H. Zhou, ICDM 2008. Learned anew after every 200 runs from the
-    1,000 before; the bound is what one in a thousand of those reached.
+    See F. T. Liu, K. M. Ting and Z.-H. Zhou, ICDM 2008. The forest is retrained every 200 runs on
+    the previous 1,000. The threshold is the 99.9th percentile of their scores.
     """
 
     signal: ClassVar[Signal] = Signal.MIXED
     title: ClassVar[str] = "Odd combination"
     explanation: ClassVar[str] = (
-        "Duration, lateness, attempts, failure rate and time of day together are rarer than one "
-        "run in a thousand."
+        "The combination of duration, start delay, attempts, failure rate and time of "
+        "day occurs in fewer than one run in a thousand."
     )
     least: ClassVar[int] = 200
     runs: ClassVar[int] = RUNS
 
     def judge(self, runs: Runs) -> Judgement:
-        """See `Detector.judge`; in the forest's own score."""
+        """Score each run. Values are the isolation forest's own anomaly scores."""
         table = _features(runs)
         value, high = np.full(len(runs), np.nan), np.full(len(runs), np.nan)
         usual = np.full(len(runs), np.nan)
         for start in range(self.least, len(runs), STRIDE):
             past = table[max(0, start - LEARN) : start]
             from sklearn.ensemble import (
-                IsolationForest,  # takes seconds; few nodes ever judge by it
+                IsolationForest,  # takes seconds to import, and few nodes use it
             )
 
             forest = IsolationForest(n_estimators=TREES, random_state=SEED).fit(past)
-            known = -forest.score_samples(past)
+            training_scores = -forest.score_samples(past)
             end = min(start + STRIDE, len(runs))
             value[start:end] = -forest.score_samples(table[start:end])
-            usual[start:end] = np.median(known)
-            high[start:end] = np.quantile(known, QUANTILE) + 0.02
+            usual[start:end] = np.median(training_scores)
+            high[start:end] = np.quantile(training_scores, QUANTILE) + 0.02
         with np.errstate(invalid="ignore"):
             score = np.maximum(0.0, value - usual) / (high - usual)
         return Judgement(
@@ -67,7 +67,7 @@ class Isolation:
 
 
 def _features(runs: Runs) -> NDArray[np.float64]:
-    # Where a run failed, the last good duration: how fast it failed is not odd.
+    # Give failed runs the last successful duration, so that failing fast does not look unusual.
     took = pd.Series(np.where(runs.succeeded, runs.duration_ms, np.nan)).ffill().to_numpy()
     hour = 2 * np.pi * hours_of_week(runs.at_us, runs.timezone) / 24
     columns = [

@@ -1,4 +1,4 @@
-"""Slower for good, or far faster: from some day on, and still."""
+"""Detects a persistent slowdown, or a large persistent speedup, of a job's runs."""
 
 from __future__ import annotations
 
@@ -31,36 +31,37 @@ Floats = NDArray[np.float64]
 STRIDE: Final = 4
 SLOWER: Final = float(np.log(1.25))
 FASTER: Final = float(np.log(2.0))
-"""What takes less than half as long may have nothing left to do; less is good news."""
+"""A run that takes under half as long may have no work left. Smaller speedups are not reported."""
 TURNS: Final = 3
 BACK: Final = 32
-"""The median of so many of the latest values tells whether what was usual is back."""
+"""Number of recent durations whose median decides whether the job is back to normal."""
 LEVEL: Final = 48
-"""The new level is the median of so many of the latest values."""
+"""Number of recent durations whose median is reported as the new level."""
 DAY_US: Final = 86_400_000_000
 KNOWN_DAYS: Final = 14
-"""So long before it nothing is a change: two weekends tell the rhythm of a week."""
+"""Days of history needed before a change is reported. Two weekends reveal the weekly pattern."""
 
 
 @detectors.register("lasting_change")
 class LastingChange:
-    """The median of the latest values beside that of up to 400 before, at several sizes.
+    """Compares the median of recent durations with that of up to 400 earlier ones.
 
-    Neighbouring values are alike: the error of a median is widened by how much blocks of them
-    vary. What was usual is kept while a change lasts, so that it ends only when that comes back.
+    Several window sizes are tried. Consecutive durations are correlated, so the standard error of
+    the median is widened by the variation between blocks of runs. The baseline is frozen while a
+    change lasts, so the anomaly only ends when durations return to it.
     """
 
     signal: ClassVar[Signal] = Signal.DURATION
     title: ClassVar[str] = "Lasting change"
     explanation: ClassVar[str] = (
-        "Runs take at least a quarter longer, or less than half as long, than they did before, and "
-        "that has not come back."
+        "Runs take at least 25% longer than before, or less than half as long, and have "
+        "not returned to normal."
     )
     least: ClassVar[int] = BEFORE_MIN + SIZES[0]
     runs: ClassVar[int] = 1_500
 
     def judge(self, runs: Runs) -> Judgement:
-        """See `Detector.judge`; `value` is the median of the latest, `high` ends what is usual."""
+        """Score the median of recent durations (`value`) against the normal range (`high`)."""
         values = np.log1p(runs.duration_ms)
         values = values - rhythm_so_far(values, hours_of_week(runs.at_us, runs.timezone))
         is_usual = np.ones(len(runs), dtype=np.bool_)
@@ -71,19 +72,19 @@ class LastingChange:
         ends = [int(end) for end in looks(runs.at_us, STRIDE) if end >= self.least]
         for end, following in pairwise([*ends, len(runs) + 1]):
             if change is None:
-                seen = _compare(values[:end], is_usual[:end], runs.at_us)
-                if seen is None:
+                comparison = _compare(values[:end], is_usual[:end], runs.at_us)
+                if comparison is None:
                     continue
-                if seen.score >= 1:
-                    change, first = seen.kept(), end - 1
-                    seen = change
+                if comparison.score >= 1:
+                    change, first = comparison.kept(), end - 1
+                    comparison = change
             else:
-                seen = change.now(values[first + 1 - change.size : end])
-                if seen.score < 1:
+                comparison = change.now(values[first + 1 - change.size : end])
+                if comparison.score < 1:
                     lasting.append(_lasting(runs, values, is_usual, change, first, end - 1, True))
                     is_usual[max(0, first + 1 - change.size) : end - BACK // 2] = False
                     change = None
-            columns[:, end - 1 : following - 1] = np.array(seen.numbers())[:, None]
+            columns[:, end - 1 : following - 1] = np.array(comparison.numbers())[:, None]
         if change is not None:
             last = len(runs) - 1
             lasting.append(_lasting(runs, values, is_usual, change, first, last, False))
@@ -101,7 +102,7 @@ class LastingChange:
 
 @dataclass(frozen=True, slots=True)
 class _Compared:
-    """The median of the latest `size` values beside the usual one, on a log scale."""
+    """The median of the latest `size` durations compared with the baseline, on a log scale."""
 
     size: int
     latest: float
@@ -111,52 +112,52 @@ class _Compared:
 
     @property
     def score(self) -> float:
-        """1 at the edge of what is usual."""
+        """Distance from the baseline, where 1 is the edge of the expected range."""
         apart = self.latest - self.usual
         return apart / self.slower if apart >= 0 else -apart / self.faster
 
     def numbers(self) -> tuple[float, float, float, float, float]:
-        """Value, expected, low, high and score."""
+        """Return the value, expected value, lower bound, upper bound and score."""
         low, high = self.usual - self.faster, self.usual + self.slower
         return self.latest, self.usual, low, high, self.score
 
     def kept(self) -> _Compared:
-        """What is usual while the change lasts: half the way back ends it."""
+        """Halve the expected range, so that an ongoing change ends only halfway back to normal."""
         return replace(self, slower=self.slower / 2, faster=self.faster / 2)
 
     def beyond(self, error: float) -> _Compared:
-        """With a band of so many errors, where that is wider."""
+        """Widen the expected range to `ERRORS` standard errors, if it is narrower than that."""
         least = ERRORS * error
         return replace(self, slower=max(self.slower, least), faster=max(self.faster, least))
 
     def now(self, since: Floats) -> _Compared:
-        """The same with the latest of the values since the change."""
+        """Return a copy that uses the median of the latest durations since the change."""
         return replace(self, latest=level_of(since[-BACK:]))
 
 
 def _compare(
     values: Floats, is_usual: NDArray[np.bool_], at_us: NDArray[np.int64]
 ) -> _Compared | None:
-    """The size that shows the greatest change; None while there is too little before it."""
-    kept = np.flatnonzero(is_usual)
-    found: _Compared | None = None
+    """Compare at the window size with the largest change. None if history is too short."""
+    normal_rows = np.flatnonzero(is_usual)
+    best: _Compared | None = None
     apart = np.empty(0)
     for size in SIZES:
-        if len(kept) - size < BEFORE_MIN:
+        if len(normal_rows) - size < BEFORE_MIN:
             break
-        latest, before = kept[-size:], values[kept[:-size][-BEFORE_MAX:]]
-        if at_us[latest[0]] - at_us[kept[0]] < KNOWN_DAYS * DAY_US:
+        latest, before = normal_rows[-size:], values[normal_rows[:-size][-BEFORE_MAX:]]
+        if at_us[latest[0]] - at_us[normal_rows[0]] < KNOWN_DAYS * DAY_US:
             break
         usual = level_of(before)
-        seen = _Compared(size, level_of(values[latest]), usual, SLOWER, FASTER)
+        comparison = _Compared(size, level_of(values[latest]), usual, SLOWER, FASTER)
         if (
-            seen.score >= 1
-            and (surer := seen.beyond(error_of_levels(before - usual, size))).score >= 1
+            comparison.score >= 1
+            and (surer := comparison.beyond(error_of_levels(before - usual, size))).score >= 1
         ):
             return surer
-        if found is None or seen.score > found.score:
-            found, apart = seen, before - usual
-    return found and found.beyond(error_of_levels(apart, found.size))
+        if best is None or comparison.score > best.score:
+            best, apart = comparison, before - usual
+    return best and best.beyond(error_of_levels(apart, best.size))
 
 
 def _lasting(
@@ -168,21 +169,26 @@ def _lasting(
     last: int,
     is_over: bool,
 ) -> Lasting:
-    """The change in words, with the day on which it began."""
-    known = np.flatnonzero(is_usual[: last + 1])
-    usual, place = change.usual, first
+    """Describe a persistent change in duration, including the day on which it began."""
+    normal_rows = np.flatnonzero(is_usual[: last + 1])
+    usual, onset_index = change.usual, first
     for _ in range(TURNS):
-        # What grew slowly was taken for usual at first: the level before the foot of the slope is.
-        place = int(known[onset(runs.at_us[known] / DAY_US, values[known], usual)])
-        before = known[known < place][-BEFORE_MAX:]
+        # The start of a slow increase was counted as normal, so re-estimate the baseline from
+        # before it.
+        onset_index = int(
+            normal_rows[onset(runs.at_us[normal_rows] / DAY_US, values[normal_rows], usual)]
+        )
+        before = normal_rows[normal_rows < onset_index][-BEFORE_MAX:]
         if len(before) < BEFORE_MIN:
             break
         usual = level_of(values[before])
-    new = runs.duration_ms[place if is_over else max(place, last + 1 - LEVEL) : last + 1]
-    since_us: Instant = int(runs.at_us[min(place, first)])
+    new = runs.duration_ms[
+        onset_index if is_over else max(onset_index, last + 1 - LEVEL) : last + 1
+    ]
+    since_us: Instant = int(runs.at_us[min(onset_index, first)])
     seen_us = int(runs.at_us[-1])
-    words = from_to(float(np.expm1(usual)), float(np.median(new)))
-    words += f", since {day_of(since_us, runs.timezone, seen_us)}"
+    description = from_to(float(np.expm1(usual)), float(np.median(new)))
+    description += f", since {day_of(since_us, runs.timezone, seen_us)}"
     if is_over:
-        words += f" until {day_of(int(runs.at_us[last]), runs.timezone, seen_us)}"
-    return Lasting(first=first, last=last, since_us=since_us, is_over=is_over, words=words)
+        description += f" until {day_of(int(runs.at_us[last]), runs.timezone, seen_us)}"
+    return Lasting(first=first, last=last, since_us=since_us, is_over=is_over, words=description)

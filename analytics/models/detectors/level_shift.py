@@ -1,4 +1,4 @@
-"""From one run to the next everything is slower, or faster, and stays so."""
+"""Detects a sudden, persistent increase or decrease in run duration."""
 
 from __future__ import annotations
 
@@ -20,25 +20,23 @@ SPREAD_MIN = 0.05
 
 @detectors.register("level_shift")
 class LevelShift:
-    """The median of the last eight runs beside the hundred before them.
+    """Compares the median duration of the last eight runs with the 100 runs before them.
 
-    A single wild run does not move a median of eight; five of them do. What the hour and the
-    weekday add is taken away first, so that a weekend is no change.
+    One outlier does not move a median of eight, but five do. Hourly and weekday effects are removed
+    first, so that a weekend does not count as a shift.
     """
 
     signal: ClassVar[Signal] = Signal.DURATION
     title: ClassVar[str] = "Level shift"
     explanation: ClassVar[str] = (
-        "The median of the last eight runs is three robust deviations from the hundred before."
+        "The median duration of the last eight runs is three robust deviations from that "
+        "of the previous 100."
     )
     least: ClassVar[int] = 30
     runs: ClassVar[int] = RUNS
 
     def judge(self, runs: Runs) -> Judgement:
-        """See `Detector.judge`; `value` is the median of the last eight less what their hours add.
-
-        In milliseconds.
-        """
+        """Score the median of the last eight durations, minus hourly effects, in milliseconds."""
         values = np.log1p(runs.duration_ms)
         week = hours_of_week(runs.at_us, runs.timezone)
         values = values - rhythm_so_far(values, week)
@@ -49,7 +47,7 @@ class LevelShift:
         spread = rolling_deviation(values, centre, BEFORE, self.least)
         expected, half = np.full(len(runs), np.nan), np.full(len(runs), np.nan)
         if len(runs) > AFTER:
-            # What came before the last eight, not before the last one.
+            # Compare with the runs before the last eight, not just before the last one.
             expected[AFTER - 1 :] = centre[: len(runs) - AFTER + 1]
             half[AFTER - 1 :] = spread[: len(runs) - AFTER + 1]
         judged = banded(latest, expected, DEVIATIONS * np.maximum(half, SPREAD_MIN), "ms")

@@ -1,4 +1,4 @@
-"""The durations go another way than before."""
+"""Detects a change in the trend of a job's run durations."""
 
 from __future__ import annotations
 
@@ -16,27 +16,28 @@ from analytics.stats.windows import looks
 WINDOW = 50
 STRIDE = 10
 GROWTH_MIN = 0.2
-"""On the log scale over one window: less than about 20 % is not worth a word."""
+"""Minimum log-scale growth over one window. Changes below about 20% are not reported."""
 
 
 @detectors.register("pattern_change")
 class PatternChange:
-    """The robust slope of the last fifty runs beside that of the fifty before them.
+    """Compares the robust slope of the last 50 run durations with that of the previous 50.
 
-    What the hour and the weekday add is taken away first. It is looked at after about every ten
-    runs; those between have no answer.
+    Hourly and weekday effects are removed first. The slopes are computed about every ten runs, and
+    the runs in between get no score.
     """
 
     signal: ClassVar[Signal] = Signal.DURATION
     title: ClassVar[str] = "Pattern change"
     explanation: ClassVar[str] = (
-        "Over the last fifty runs the duration grows or shrinks significantly, and unlike before."
+        "Over the last 50 runs, the duration grows or shrinks significantly, and the "
+        "trend differs from before."
     )
     least: ClassVar[int] = 2 * WINDOW
     runs: ClassVar[int] = RUNS
 
     def judge(self, runs: Runs) -> Judgement:
-        """See `Detector.judge`; `value` and the band are growth in per cent a window."""
+        """Score the change in trend. Values and ranges are percent growth per window."""
         durations = np.log1p(runs.duration_ms)
         week = hours_of_week(runs.at_us, runs.timezone)
         growth, usual = np.full(len(runs), np.nan), np.full(len(runs), np.nan)
@@ -65,7 +66,7 @@ class PatternChange:
 
 
 def _score(now: Trend, then: Trend) -> float:
-    """The change over the smallest that matters, unless chance alone may have made it."""
+    """Return the change in slope relative to the threshold, kept below 1 if not significant."""
     apart = now.low > then.high or now.high < then.low
     change = abs(now.slope - then.slope) * WINDOW / GROWTH_MIN
     return change if now.is_significant and apart else min(change, 0.99)

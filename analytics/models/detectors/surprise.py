@@ -1,4 +1,4 @@
-"""Nothing like it for a long while: value, rhythm, level and restlessness taken together."""
+"""Detects record deviations in duration, daily pattern, level and volatility combined."""
 
 from __future__ import annotations
 
@@ -17,36 +17,38 @@ DAYS = 7
 DAY_S = 86_400.0
 LEAST = 50
 DISTANCE_MAX = 20.0
-"""One distance alone must not drown the others."""
+"""Cap on each distance, so that one cannot dominate the others."""
 
 RECORD = 400
-"""A run counts only if it is farther out than everything in so many runs before it."""
+"""A run is only flagged if its distance exceeds that of all of this many previous runs."""
 
 EDGE = 4.0
-"""In standard deviations, as a mean of the four distances."""
+"""Threshold for the mean of the four distances, in standard deviations."""
 
 
 @detectors.register("surprise")
 class Surprise:
-    """The mean of four distances, each in standard deviations of its own past.
+    """Scores each run by the mean of four distances, each in its own standard deviations.
 
-    How far the value is from the mean; from the same time on the last seven days; the last twelve
-    runs from the day before them; the jumps between the last runs from usual jumps. A record that
-    stands keeps later ones quiet, so that one event is told once.
+    The distances compare the duration with the mean, the duration with the same time on the last
+    seven days, the last twelve runs with the day before them, and recent run-to-run changes with
+    the usual ones. A run must set a new record to be flagged, so that one event is reported only
+    once.
     """
 
     signal: ClassVar[Signal] = Signal.MIXED
     title: ClassVar[str] = "Surprise"
     explanation: ClassVar[str] = (
-        "Value, time of day, level and restlessness together are farther out than in 400 runs."
+        "Duration, daily pattern, level and volatility together deviate more than in any "
+        "of the previous 400 runs."
     )
     least: ClassVar[int] = 300
     runs: ClassVar[int] = 2_000
 
     def judge(self, runs: Runs) -> Judgement:
-        """See `Detector.judge`; in standard deviations."""
+        """Score each run's combined distance, in standard deviations."""
         value = pd.Series(np.where(runs.succeeded, runs.duration_ms, np.nan)).ffill()
-        # What has hardly varied so far has no meaningful deviation: a thousandth of its range.
+        # A nearly constant series has no meaningful deviation, so use at least 1/1000 of its range.
         floor = 1e-3 * (value.expanding().max() - value.expanding().min()).clip(lower=1e-9)
         distances = np.column_stack(
             [
@@ -88,7 +90,7 @@ def _from_mean(value: pd.Series[float], floor: pd.Series[float]) -> pd.Series[fl
 def _from_days(
     value: pd.Series[float], floor: pd.Series[float], runs_a_day: int
 ) -> pd.Series[float]:
-    """The same time on earlier days; nothing where a day has too few runs to have a rhythm."""
+    """Return the distance from the same time on earlier days, or 0 if runs are too sparse."""
     if runs_a_day < LEAST or len(value) <= runs_a_day:
         return pd.Series(np.zeros(len(value)))
     smooth = value.rolling(5, min_periods=1).median()

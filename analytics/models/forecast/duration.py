@@ -1,8 +1,8 @@
-"""How long the coming runs of a job take, with intervals, by the time of day at which they fire.
+"""Forecasts the duration of a job's upcoming runs by time of day, with intervals.
 
-A job's fires of one day are its slots: minutes of the day where they are few, hours where they are
-many. A slot's value is the median of what ran in it, so that days of equal length follow each other
-and a season is a day or a week of slots. Where nothing ran is no value, and nothing is judged.
+A day is divided into time slots: the job's fire minutes if there are few, or hours if there are
+many. A slot's value is the median duration of its runs. This gives every day the same length, so a
+season is a day or a week of slots. Slots without runs have no value and are not scored.
 """
 
 from __future__ import annotations
@@ -23,26 +23,26 @@ MINUTES: Final = 1440
 DAYS_MIN: Final = 14
 DAYS_MAX: Final = 56
 DAILY_DAYS_MAX: Final = 224
-"""A job with one slot a day is looked at for longer."""
+"""Days of history used for a job with only one time slot per day."""
 SLOTS_MAX: Final = 24
 SLOT_SHARE: Final = 0.5
-"""A minute of the day is a slot if the job ran in it on half of the days."""
+"""A minute of the day becomes a time slot if the job ran in it on this fraction of days."""
 COVERED_SHARE: Final = 0.8
-"""So much of the runs must lie in slots; else hours of the day are taken, and then whole days."""
+"""Fraction of runs that the minute slots must cover. Otherwise hours are used, then whole days."""
 FILLED_SHARE: Final = 0.4
-"""So many slots must have a run: a job that runs Monday to Friday fills five of seven."""
+"""Fraction of time slots that must contain a run. A weekday-only job fills five in seven."""
 RUNS_MAX: Final = 6_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Slots:
-    """A job's durations on a grid of days and slots.
+    """A job's run durations on a grid of days and time slots.
 
     Attributes:
-        minutes: the minute of the day, UTC, at which each slot begins, ascending.
-        first_day: the first day, counted from 1970-01-01.
-        values: milliseconds, day after day, slot after slot; nan where nothing ran.
-        days: how many days there are.
+        minutes: the UTC minute of the day at which each slot begins, in ascending order.
+        first_day: the first day, in days since 1970-01-01.
+        values: durations in milliseconds, ordered by day and then by slot. NaN if nothing ran.
+        days: the number of days.
     """
 
     minutes: NDArray[np.int64]
@@ -51,12 +51,12 @@ class Slots:
 
     @property
     def days(self) -> int:
-        """How many days the grid has."""
+        """Number of days in the grid."""
         return len(self.values) // len(self.minutes)
 
 
 def slots_of(runs: Runs) -> Slots | None:
-    """The grid of a job's runs; None where they are too few or too irregular for one."""
+    """Arrange a job's durations by day and time slot. None if runs are too few or irregular."""
     at_us, took_ms = runs.at_us[runs.succeeded], runs.duration_ms[runs.succeeded]
     if not len(at_us):
         return None
@@ -68,23 +68,26 @@ def slots_of(runs: Runs) -> Slots | None:
     for minutes in (usual, np.arange(0, MINUTES, 60), np.zeros(1, dtype=np.int64)):
         if not 1 <= len(minutes) <= SLOTS_MAX:
             continue
-        kept = day > day[-1] - DAILY_DAYS_MAX if len(minutes) == 1 else recent
-        grid = _grid(day[kept], minute[kept], took_ms[kept], minutes)
+        in_range = day > day[-1] - DAILY_DAYS_MAX if len(minutes) == 1 else recent
+        grid = _grid(day[in_range], minute[in_range], took_ms[in_range], minutes)
         if np.isfinite(grid).sum() >= POINTS_MIN and np.isfinite(grid).mean() >= FILLED_SHARE:
-            return Slots(minutes=minutes, first_day=int(day[kept][0]), values=grid.ravel())
+            return Slots(minutes=minutes, first_day=int(day[in_range][0]), values=grid.ravel())
     return None
 
 
 def _usual(day: NDArray[np.int64], minute: NDArray[np.int64]) -> NDArray[np.int64]:
-    """The minutes of the day in which the job runs on most days; none where they cover too few."""
-    found, counts = np.unique(minute, return_counts=True)
-    usual = found[counts >= SLOT_SHARE * (day[-1] - day[0] + 1)]
+    """Return the minutes in which a job runs on most days, or none if they cover few runs."""
+    distinct, counts = np.unique(minute, return_counts=True)
+    usual = distinct[counts >= SLOT_SHARE * (day[-1] - day[0] + 1)]
     covered = np.isin(minute, usual).mean()
     return np.asarray(usual if covered >= COVERED_SHARE else usual[:0], dtype=np.int64)
 
 
 def place_of(minutes: NDArray[np.int64], minute: NDArray[np.int64]) -> NDArray[np.int64]:
-    """The slot of each minute of the day: the last that begins at it or before, else the first."""
+    """Return the index of the time slot that contains each minute of the day.
+
+    Minutes before the first slot belong to the first slot.
+    """
     return np.maximum(0, np.searchsorted(minutes, minute, side="right") - 1)
 
 
@@ -94,7 +97,7 @@ def _grid(
     took_ms: NDArray[np.float64],
     minutes: NDArray[np.int64],
 ) -> NDArray[np.float64]:
-    """The median of each day and slot; nan where nothing ran."""
+    """Return the median duration for each day and time slot, or NaN if nothing ran."""
     cell = (day - day[0]) * len(minutes) + place_of(minutes, minute)
     grid = np.full((int(day[-1] - day[0]) + 1) * len(minutes), np.nan)
     order = np.argsort(cell, kind="stable")
@@ -104,13 +107,13 @@ def _grid(
 
 
 def duration_forecast(slots: Slots, days: int) -> Forecast:
-    """The durations of the slots of the coming days, milliseconds."""
+    """Forecast the run duration in each time slot of the next `days` days, in milliseconds."""
     count = len(slots.minutes)
     series = Series(values=slots.values, periods=(count, 7 * count), in_log=True)
     return forecast(series, days * count, horizon=max(count, 7), thorough=False)
 
 
 def step_of(minutes: NDArray[np.int64], first_day: int, fire_us: Instant) -> int:
-    """Which step of a forecast that begins on `first_day` a fire falls into; may lie outside."""
+    """Return a fire time's step in a forecast starting on `first_day`. May be out of range."""
     minute = np.array([fire_us % DAY_US // MINUTE_US])
     return (fire_us // DAY_US - first_day) * len(minutes) + int(place_of(minutes, minute)[0])

@@ -1,6 +1,6 @@
-"""The load of the coming hours: runs, or seconds that runs take, of a job or of the cluster.
+"""Forecasts hourly load, as run counts or busy seconds, for a job or the whole cluster.
 
-Hours are UTC's, so that after a change of the clocks a zone's habits are learned anew within days.
+Hours are in UTC. After a daylight saving change, local patterns are relearned within days.
 """
 
 from __future__ import annotations
@@ -19,20 +19,20 @@ DAY: Final = 24
 WEEK: Final = 168
 HOURS_MIN: Final = 14 * DAY
 HOURS_MAX: Final = 56 * DAY
-"""Older hours are not looked at."""
+"""Maximum hours of history used for a load forecast."""
 HORIZON: Final = DAY
-"""The back-test looks a day ahead."""
+"""Number of hours ahead that the backtest forecasts."""
 GAP_HOURS_MIN: Final = 3
 EMPTY_SHARE_MAX: Final = 0.1
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Hours:
-    """A value for each hour, the hours in which nothing ran included.
+    """An hourly time series, including the hours in which nothing ran.
 
     Attributes:
-        first: the first hour, counted from 1970-01-01T00:00Z.
-        values: of that hour and those that follow.
+        first: the first hour, in hours since 1970-01-01T00:00Z.
+        values: one value per hour, starting with `first`.
     """
 
     first: int
@@ -40,22 +40,22 @@ class Hours:
 
     @property
     def since_us(self) -> Instant:
-        """Where the first hour begins."""
+        """Start of the first hour."""
         return self.first * HOUR_US
 
     @property
     def until_us(self) -> Instant:
-        """Where the last hour ends."""
+        """End of the last hour."""
         return (self.first + len(self.values)) * HOUR_US
 
 
 def hours_of(hours: NDArray[np.int64], values: NDArray[np.float64], now_us: Instant) -> Hours:
-    """The hours from the first to the last in which something ran; the running hour is left out.
+    """Build an hourly series from the first to the last active hour, excluding the current.
 
     Args:
-        hours: in which something ran, counted from 1970, ascending.
-        values: what was measured in them.
-        now_us: the present.
+        hours: the hours in which something ran, in hours since 1970 and ascending order.
+        values: the measurement for each of these hours.
+        now_us: the current time.
     """
     over = hours < now_us // HOUR_US
     hours, values = hours[over], values[over]
@@ -68,10 +68,10 @@ def hours_of(hours: NDArray[np.int64], values: NDArray[np.float64], now_us: Inst
 
 
 def without_gaps(values: NDArray[np.float64]) -> NDArray[np.float64]:
-    """The values with hours in which nothing could run taken from the week or day before.
+    """Fill scheduler outages in an hourly series with the values of a week or day earlier.
 
-    Where something runs in nearly every hour, several empty hours in a row are a standstill, not
-    a habit; kept, they would put a hole into every coming day.
+    If something runs in nearly every hour, several empty hours in a row are an outage and not a
+    pattern. Left in, they would put a gap into every forecast day.
 
     >>> without_gaps(np.array([1.0, 2.0] * 24 + [0.0] * 4 + [1.0, 2.0] * 10))[48:52]
     array([1., 2., 1., 2.])
@@ -88,15 +88,15 @@ def without_gaps(values: NDArray[np.float64]) -> NDArray[np.float64]:
         return values
     filled = values.copy()
     for begin, end in stretches:
-        for place in range(begin, end):
-            back = WEEK if place >= WEEK else DAY
-            if place >= back:
-                filled[place] = filled[place - back]
+        for hour in range(begin, end):
+            back = WEEK if hour >= WEEK else DAY
+            if hour >= back:
+                filled[hour] = filled[hour - back]
     return filled
 
 
 def load_forecast(hours: Hours, steps: int, *, thorough: bool) -> Forecast | None:
-    """The hours that follow; None with less than two weeks of hours."""
+    """Forecast the next `steps` hours, or return None with under two weeks of history."""
     if len(hours.values) < HOURS_MIN:
         return None
     series = Series(values=without_gaps(hours.values), periods=(DAY, WEEK))

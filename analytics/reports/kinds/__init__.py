@@ -1,1 +1,1 @@
-"""One kind of report a module; each registers itself by name."""
+"""Built-in report kinds. Each module defines one and registers it by name."""

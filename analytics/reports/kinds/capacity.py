@@ -1,4 +1,4 @@
-"""Capacity: when the load comes, how much runs at once, and how it grows."""
+"""The capacity report: when load occurs, peak concurrency and growth."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ LATE = Column("lateness_p95_ms", "Lateness P95", "ms")
 
 @kinds.register("capacity")
 class Capacity(ReportKind):
-    """See the module."""
+    """Report on load by hour, the busiest minutes, peak concurrency and growth."""
 
     title = "Capacity"
-    explanation = "Load by hour, the busiest minutes, how much ran at once, and the growth."
+    explanation = "Load by hour, the busiest minutes, peak concurrency and growth."
 
     @staticmethod
     def write(ask: Ask, asked: Asked) -> Report:
-        """The document; the growth is the least-squares slope of runs over whole days."""
+        """Build the capacity report. Growth is the least-squares slope of runs per full day."""
         now, before = totals(ask)
         days, hours, minutes = ask("report_days"), ask("report_hours"), ask("report_minutes")
         levels = ask("report_concurrency")
@@ -39,7 +39,7 @@ class Capacity(ReportKind):
                     unit="count",
                     note=compared(now.runs, before.runs, "count"),
                 ),
-                Figure(title="Most at once", value=most, unit="count", note="runs under way"),
+                Figure(title="Most at once", value=most, unit="count", note="concurrent runs"),
                 Figure(
                     title="Busiest minute",
                     value=minutes[0][1] if minutes else None,
@@ -50,13 +50,13 @@ class Capacity(ReportKind):
                     title="Growth",
                     value=growth,
                     unit="number",
-                    note="runs a day more each day, over whole days",
+                    note="daily increase in runs per day, over full days",
                 ),
             ),
             sections=(
                 Section(
                     title="Load by hour",
-                    prose=(f"Hours are those of {asked.zone}.",),
+                    prose=(f"Hours are in the time zone {asked.zone}.",),
                     charts=(
                         Chart(
                             title="Runs by hour of the day",
@@ -83,11 +83,14 @@ class Capacity(ReportKind):
                 ),
                 Section(
                     title="Busiest minutes",
-                    prose=("Where many fires share a minute, lateness shows whether it hurts.",),
+                    prose=(
+                        "When many runs are due in the same minute, the lateness shows "
+                        "whether that causes delays.",
+                    ),
                     tables=(
                         table(
                             "minutes",
-                            "Minutes in which most runs began",
+                            "Minutes with the most run starts",
                             (
                                 Column("minute", "Minute", "text"),
                                 Column("runs", "Runs"),
@@ -102,7 +105,7 @@ class Capacity(ReportKind):
                     title="At once",
                     charts=(
                         Chart(
-                            title="Most runs at one moment, by day",
+                            title="Peak concurrent runs by day",
                             shape="line",
                             unit="count",
                             labels=tuple(row[0] for row in levels),
@@ -113,7 +116,7 @@ class Capacity(ReportKind):
                     tables=(
                         table(
                             "concurrency",
-                            "Most at one moment",
+                            "Peak concurrency",
                             (
                                 Column("day", "Day", "text"),
                                 Column("most", "Most at once"),
@@ -141,7 +144,7 @@ class Capacity(ReportKind):
 
 
 def slope(values: list[float]) -> float | None:
-    """The least-squares slope of equally spaced values; None of fewer than three.
+    """Return the least-squares slope of evenly spaced values, or None for fewer than three.
 
     >>> slope([1.0, 3.0, 5.0]), slope([1.0, 2.0])
     (2.0, None)
@@ -149,21 +152,21 @@ def slope(values: list[float]) -> float | None:
     if len(values) < 3:
         return None
     middle, mean = (len(values) - 1) / 2, sum(values) / len(values)
-    spread = sum((place - middle) ** 2 for place in range(len(values)))
-    return sum((place - middle) * (one - mean) for place, one in enumerate(values)) / spread
+    spread = sum((index - middle) ** 2 for index in range(len(values)))
+    return sum((index - middle) * (value - mean) for index, value in enumerate(values)) / spread
 
 
 def _summary(hours: Rows, most: int) -> str:
     if not hours:
-        return "Nothing ran in this span."
+        return "Nothing ran in this period."
     peak = max(hours, key=lambda row: row[1])
     return (
-        f"Most runs begin between {peak[0]:02}:00 and {(peak[0] + 1) % 24:02}:00 "
-        f"({peak[1]:,} of them); at most {counted(most, 'run')} were under way at once."
+        f"Most runs start between {peak[0]:02}:00 and {(peak[0] + 1) % 24:02}:00 "
+        f"({peak[1]:,} of them); concurrency peaked at {counted(most, 'run')}."
     )
 
 
 def _growth(growth: float | None) -> str:
     if growth is None:
-        return "Three whole days are needed to tell a trend."
-    return f"Each day had {shown(growth, 'number')} runs more than the one before, on the whole."
+        return "At least three full days are needed to show a trend."
+    return f"On average, each day had {shown(growth, 'number')} more runs than the day before."

@@ -1,4 +1,4 @@
-"""Failures: what failed, grouped by cause, host, status code and job, with first and last seen."""
+"""The failures report: failed runs grouped by cause, host, status code and job."""
 
 from __future__ import annotations
 
@@ -15,18 +15,20 @@ GROUPS = {"cause": "Cause", "host": "Host", "status_code": "Status"}
 
 @kinds.register("failures")
 class Failures(ReportKind):
-    """See the module."""
+    """Report on failed runs by cause, host, status code and job, with first and last seen."""
 
     title = "Failures"
-    explanation = "What failed, by cause, host, status code and job, with first and last seen."
+    explanation = (
+        "Failed runs by cause, host, status code and job, with their first and last occurrence."
+    )
 
     @staticmethod
     def write(ask: Ask, asked: Asked) -> Report:
-        """The document; a failure is a run that failed or whose end is unknown."""
+        """Build the failures report. Runs with an unknown outcome count as failures."""
         now, before = totals(ask)
         days = ask("report_days")
-        told = ask("report_failures")
-        grouped = {name: [row[1:] for row in told if row[0] == name] for name in GROUPS}
+        failure_rows = ask("report_failures")
+        grouped = {name: [row[1:] for row in failure_rows if row[0] == name] for name in GROUPS}
         worst = ask("report_failures_by_job")
         part = share(now.bad, now.judged)
         chart = Chart(
@@ -58,13 +60,13 @@ class Failures(ReportKind):
                     title="Jobs with failures",
                     value=len(worst),
                     unit="count",
-                    note="50 are listed at most",
+                    note="at most 50 are listed",
                 ),
                 Figure(
                     title="Unknown ends",
                     value=now.unknown,
                     unit="count",
-                    note="no node could tell how they ended",
+                    note="no node could determine the outcome of these runs",
                 ),
             ),
             sections=(
@@ -85,7 +87,7 @@ def _summary(bad: int, judged: int, causes: Rows) -> str:
         return f"None of {counted(judged, 'run')} failed."
     commonest = causes[0]
     return (
-        f"{bad:,} of {counted(judged, 'run')} failed; the commonest cause, "
+        f"{bad:,} of {counted(judged, 'run')} failed; the most common cause, "
         f"“{commonest[0]}”, accounts for {shown(commonest[1] / bad, 'share')}."
     )
 
@@ -94,7 +96,7 @@ def _of(worst: Rows) -> tuple[str, ...]:
     if not worst:
         return ("No job had a failure.",)
     job, failures, ended = worst[0][:3]
-    return (f"{job} failed most: {failures:,} of its {counted(ended, 'run')}.",)
+    return (f"{job} failed most often: {failures:,} of its {counted(ended, 'run')}.",)
 
 
 def _worst(rows: Rows) -> Table:

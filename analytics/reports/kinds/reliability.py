@@ -1,7 +1,8 @@
-"""Reliability: each job and the whole against an objective, and what is left of the error budget.
+"""The reliability report: success rates against an SLO, and the remaining error budget.
 
-The budget of a span is the failures that the objective allows: judged runs times (1 - SLO). What is
-spent is failures over budget, by "The Site Reliability Workbook" (2018), chapter 2.
+A period's error budget is the number of failures that the SLO allows: the counted runs times (1 -
+SLO). The budget spent is failures divided by budget. See "The Site Reliability Workbook" (2018),
+chapter 2.
 """
 
 from __future__ import annotations
@@ -26,14 +27,16 @@ COLUMNS = (
 
 @kinds.register("reliability")
 class Reliability(ReportKind):
-    """See the module."""
+    """Report on success rates against an SLO, by day and by job, with the error budget."""
 
     title = "Reliability"
-    explanation = "Success against an objective (SLO), by day and by job, and the error budget."
+    explanation = (
+        "Success rates against an objective (SLO), by day and by job, and the error budget."
+    )
 
     @staticmethod
     def write(ask: Ask, asked: Asked) -> Report:
-        """The document; cancelled and skipped runs are not judged."""
+        """Build the reliability report. Cancelled and skipped runs are not counted."""
         now, before = totals(ask)
         days = [(row[0], *against(row[2], row[3], asked.slo)) for row in ask("report_days")]
         jobs = [(row[0], *against(row[2], row[3], asked.slo)) for row in ask("report_jobs")]
@@ -43,11 +46,11 @@ class Reliability(ReportKind):
         runs, bad, reached, budget, spent = against(now.success, now.bad, asked.slo)
         burnt = list(accumulate(int(row[2]) for row in days))
         chart = Chart(
-            title="Error budget spent, since the span began",
+            title="Error budget spent since the start of the period",
             shape="line",
             unit="share",
             labels=tuple(str(row[0]) for row in days),
-            series={"spent": tuple(one / budget if budget else None for one in burnt)},
+            series={"spent": tuple(failures / budget if budget else None for failures in burnt)},
             tones=("bad",),
         )
         goal = shown(asked.slo, "share")
@@ -62,7 +65,7 @@ class Reliability(ReportKind):
                     unit="share",
                     note=compared(reached, before.success_share, "share"),
                 ),
-                Figure(title="Objective", value=asked.slo, unit="share", note="the SLO asked for"),
+                Figure(title="Objective", value=asked.slo, unit="share", note="the requested SLO"),
                 Figure(
                     title="Failures",
                     value=bad,
@@ -80,8 +83,8 @@ class Reliability(ReportKind):
                 Section(
                     title="Error budget",
                     prose=(
-                        f"With an objective of {goal}, {counted(runs, 'judged run')} allow "
-                        f"{budget:,.1f} failures; {bad:,} happened.",
+                        f"With an objective of {goal}, {counted(runs, 'judged run')} "
+                        f"allow {budget:,.1f} failures; {bad:,} occurred.",
                     ),
                     charts=(chart,),
                     tables=(table("days", "Days", (Column("day", "Day", "text"), *COLUMNS), days),),
@@ -108,7 +111,7 @@ class Reliability(ReportKind):
 def against(
     success: int, bad: int, slo: float
 ) -> tuple[int, int, float | None, float, float | None]:
-    """Judged runs, failures, share of success, budget in failures, and share of it spent.
+    """Return the runs, failures, success rate, allowed failures and fraction of budget spent.
 
     >>> against(98, 2, 0.99)[:3], round(against(98, 2, 0.99)[4], 6)
     ((100, 2, 0.98), 2.0)
@@ -120,7 +123,7 @@ def against(
 
 def _summary(reached: Cell, slo: float, runs: int) -> str:
     if not isinstance(reached, float):
-        return "No run ended in this span, so there is nothing to judge."
+        return "No run finished in this period, so there is nothing to evaluate."
     met = "met" if reached >= slo else "missed"
     return (
         f"The objective of {shown(slo, 'share')} was {met}: {shown(reached, 'share')} of "

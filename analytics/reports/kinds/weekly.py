@@ -1,4 +1,4 @@
-"""Weekly operations: what ran, how it went against the span before, and who needs a look."""
+"""The weekly operations report: what ran, how it compares, and which jobs need attention."""
 
 from __future__ import annotations
 
@@ -32,14 +32,16 @@ DAY_COLUMNS = (
 
 @kinds.register("weekly")
 class Weekly(ReportKind):
-    """See the module."""
+    """Report on a period's runs compared with the previous period, by day and by job."""
 
     title = "Weekly operations"
-    explanation = "What ran, how it went against the span before, and which jobs need a look."
+    explanation = (
+        "What ran, how it compares with the previous period, and which jobs need attention."
+    )
 
     @staticmethod
     def write(ask: Ask, asked: Asked) -> Report:
-        """The document; a failed run is one that failed or whose end is unknown."""
+        """Build the weekly operations report. Runs with an unknown outcome count as failed."""
         now, before = totals(ask)
         days, jobs = ask("report_days"), ask("report_jobs")
         chart = Chart(
@@ -54,8 +56,8 @@ class Weekly(ReportKind):
             tones=("calm", "bad"),
         )
         failing = [row[0] for row in jobs if row[3]]
-        said = (
-            f"{counted(len(failing), 'job')} had failures, above all {', '.join(failing[:3])}."
+        failures_text = (
+            f"{counted(len(failing), 'job')} had failures, mainly {', '.join(failing[:3])}."
             if failing
             else "No job had a failure."
         )
@@ -73,7 +75,7 @@ class Weekly(ReportKind):
                 ),
                 Section(
                     title="Jobs",
-                    prose=(said, _cut(len(jobs))),
+                    prose=(failures_text, _cut(len(jobs))),
                     tables=(
                         table("jobs", "Jobs, most failures first", JOB_COLUMNS, jobs[:JOBS_SHOWN]),
                     ),
@@ -85,12 +87,12 @@ class Weekly(ReportKind):
 
 def _summary(now: Totals, before: Totals) -> str:
     if not now.runs:
-        return "Nothing ran in this span."
+        return "Nothing ran in this period."
     change = share(now.runs - before.runs, before.runs)
-    trend = "" if change is None else f" ({change:+.1%} against the span before)"
+    trend = "" if change is None else f" ({change:+.1%} compared with the previous period)"
     return (
         f"{counted(now.runs, 'run')} of {counted(now.jobs, 'job')}{trend}; "
-        f"{shown(now.success_share, 'share')} of those that ended succeeded."
+        f"{shown(now.success_share, 'share')} of the finished runs succeeded."
     )
 
 
@@ -128,4 +130,8 @@ def _skipped(now: Totals) -> str:
 
 
 def _cut(jobs: int) -> str:
-    return f"The first {JOBS_SHOWN} of {jobs:,} are listed." if jobs > JOBS_SHOWN else "All listed."
+    return (
+        f"The first {JOBS_SHOWN} of {jobs:,} jobs are listed."
+        if jobs > JOBS_SHOWN
+        else ("All jobs are listed.")
+    )

@@ -1,1 +1,1 @@
-"""One form of a report a module; `render` in `analytics/reports/forms.py` chooses."""
+"""Report renderers, one module per output format. `render` selects among them."""

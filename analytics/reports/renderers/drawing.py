@@ -1,6 +1,6 @@
-"""How an HTML report draws: plotly.js, compressed into the file, and the script that unpacks it.
+"""Embeds charts in HTML reports, with a compressed plotly.js and a script to unpack it.
 
-It is 4.8 MB, and 2.2 MB in the file. The figures are those of the console's pages.
+The library is 4.8 MB, or 2.2 MB as embedded. The figures are the same as in the console.
 """
 
 from __future__ import annotations
@@ -21,31 +21,31 @@ from analytics.reports.document import Chart
 from engine.core.extras import explain
 
 _LEVEL: Final = 2
-"""Takes 35 ms; zlib's best is 11 % smaller after 350 ms."""
+"""This compression level takes 35 ms. zlib's best is 11% smaller but takes 350 ms."""
 _ALONE: Final = {
     "responsive": True,
     "modeBarButtonsToRemove": [*CONFIG["modeBarButtonsToRemove"], "select2d"],
 }
-"""In a file there is nothing that a choice of runs could lead to."""
+"""Plotly settings for standalone files, in which selecting runs would lead nowhere."""
 _BUTTONS: Final = {"bgcolor": "#0000", "color": GREY, "activecolor": ACCENT}
 
 
 class Drawing(NamedTuple):
-    """What a file with charts has more than one without."""
+    """The additional content that an HTML report needs in order to show charts."""
 
     sources: str = ""
-    """The rest of its policy."""
+    """Directives to append to the file's Content-Security-Policy."""
     scripts: str = ""
     without: str = ""
-    """What is said where no script runs."""
+    """Notice that is shown if scripts cannot run."""
 
 
 def place(chart: Chart) -> str:
-    """A chart's title, and the place where its figure is drawn."""
+    """Return the HTML for one chart: its title and a container with the figure's data."""
     figure = reported(msgspec.to_builtins(chart))
     figure["layout"]["modebar"] = _BUTTONS
     figure["config"] = CONFIG | _ALONE
-    # No text in it may end the script.
+    # Escape "<" so that no text in the data can close the script element.
     data = msgspec.json.encode(figure).decode().replace("<", "\\u003c")
     return (
         f"<figure><figcaption>{escape(chart.title)}</figcaption>"
@@ -54,11 +54,11 @@ def place(chart: Chart) -> str:
 
 
 def drawing() -> Drawing:
-    """The scripts; where plotly is not installed, the sentence that says so."""
+    """Return the scripts that draw charts, or a notice if plotly is not installed."""
     try:
-        from plotly.offline import get_plotlyjs  # 40 ms
+        from plotly.offline import get_plotlyjs  # takes 40 ms to import
     except ModuleNotFoundError as error:
-        return Drawing(without=_said(f"No charts: {explain(error)}."))
+        return Drawing(without=_said(f"Charts are unavailable: {explain(error)}."))
     library = get_plotlyjs()
     packed = base64.b64encode(isal_zlib.compress(library.encode(), _LEVEL)).decode()
     script = (files("analytics.reports.renderers") / "drawing.js").read_text(encoding="utf-8")
@@ -70,6 +70,6 @@ def drawing() -> Drawing:
     )
 
 
-def _said(words: str) -> str:
+def _said(message: str) -> str:
     hidden = "<style>figure{display:none}</style>"
-    return f'{hidden}<p class="meta">{escape(words)} The tables hold their numbers.</p>'
+    return f'{hidden}<p class="meta">{escape(message)} The tables contain the same numbers.</p>'

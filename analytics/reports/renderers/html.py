@@ -1,4 +1,4 @@
-"""A report as one HTML file: opens offline, follows the reader's light or dark, prints well."""
+"""Renders a report as one HTML file that works offline, in dark mode and in print."""
 
 from __future__ import annotations
 
@@ -10,8 +10,10 @@ from analytics.reports.renderers.drawing import Drawing, drawing, place
 from analytics.reports.wording import shown
 
 POLICY: Final = "default-src 'none'; style-src 'unsafe-inline'; img-src data: blob:"
-"""What the file may load: nothing; a report holds text that others wrote. Its own scripts are added
-by their digests; a chart is saved through an image of itself."""
+"""Content-Security-Policy that blocks all loading, because reports contain untrusted text.
+
+The report's own scripts are allowed by hash. Data and blob images are needed to save a chart.
+"""
 STYLE: Final = """
 :root{color-scheme:light dark;--bg:#fff;--soft:#f4f6fa;--text:#111827;--grey:#5b6678;
 --line:#e2e6ee}
@@ -42,9 +44,9 @@ thead{display:table-header-group}.modebar{display:none}}
 
 
 def html(report: Report) -> bytes:
-    """The file, UTF-8; all that people or targets wrote is escaped."""
+    """Render a report as UTF-8 HTML, escaping all text that came from users or targets."""
     filters = "".join(f" · {name} {value}" for name, value in report.filters.items())
-    meta = f"{report.since} to {report.until} (UTC), days and hours of {report.zone}{filters}"
+    meta = f"{report.since} to {report.until} (UTC), days and hours in {report.zone}{filters}"
     charts = any(chart.labels for section in report.sections for chart in section.charts)
     drawn = drawing() if charts else Drawing()
     parts = [
@@ -80,17 +82,17 @@ def _section(section: Section) -> str:
 def _table(table: Table) -> str:
     title = f"<h3>{escape(table.title)}</h3>"
     if not table.rows:
-        return f'{title}<p class="meta">None in this span.</p>'
+        return f'{title}<p class="meta">None in this period.</p>'
     looks = ["" if column.unit == "text" else ' class="n"' for column in table.columns]
     head = "".join(
-        f'<th scope="col"{look}>{escape(column.title)}</th>'
-        for look, column in zip(looks, table.columns, strict=True)
+        f'<th scope="col"{css_class}>{escape(column.title)}</th>'
+        for css_class, column in zip(looks, table.columns, strict=True)
     )
     body = "".join(
         "<tr>"
         + "".join(
-            f"<td{look}>{escape(shown(cell, column.unit))}</td>"
-            for look, column, cell in zip(looks, table.columns, row, strict=True)
+            f"<td{css_class}>{escape(shown(cell, column.unit))}</td>"
+            for css_class, column, cell in zip(looks, table.columns, row, strict=True)
         )
         + "</tr>"
         for row in table.rows

@@ -1,4 +1,4 @@
-"""A report as PDF, A4: the same prose, figures, charts and tables."""
+"""Renders a report as an A4 PDF with its text, headline numbers, charts and tables."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ NUMBER: Final = ParagraphStyle("number", CELL, alignment=2)
 
 
 def pdf(report: Report) -> bytes:
-    """The file; equal reports give equal bytes. Letters outside Latin-1 read as a question mark."""
+    """Render a report as a reproducible PDF. Characters outside Latin-1 become "?"."""
     sink = io.BytesIO()
     frame = SimpleDocTemplate(
         sink,
@@ -54,7 +54,10 @@ def pdf(report: Report) -> bytes:
     filters = "".join(f" · {name} {value}" for name, value in report.filters.items())
     story: list[Flowable] = [
         _said(report.title, TITLE),
-        _said(f"{report.since} to {report.until} (UTC), clock of {report.zone}{filters}", META),
+        _said(
+            f"{report.since} to {report.until} (UTC), days and hours in {report.zone}{filters}",
+            META,
+        ),
         _said(report.summary, TEXT),
         Spacer(1, 6),
         _figures(report),
@@ -65,12 +68,12 @@ def pdf(report: Report) -> bytes:
     return sink.getvalue()
 
 
-def _said(text: str, look: ParagraphStyle) -> Paragraph:
-    return Paragraph(escape(_printable(text)), look)
+def _said(text: str, style: ParagraphStyle) -> Paragraph:
+    return Paragraph(escape(_printable(text)), style)
 
 
 def _printable(text: str) -> str:
-    """What the standard fonts can draw."""
+    """Replace the characters that the standard PDF fonts cannot draw."""
     return text.replace("“", '"').replace("”", '"').encode("latin-1", "replace").decode("latin-1")
 
 
@@ -102,15 +105,18 @@ def _section(section: Section) -> list[Flowable]:
 
 def _grid(table: Table) -> Flowable:
     if not table.rows:
-        return _said("None in this span.", META)
+        return _said("None in this period.", META)
     looks = [CELL if column.unit == "text" else NUMBER for column in table.columns]
     shares = [3.0 if column.unit == "text" else 1.5 for column in table.columns]
     lines = [
-        [_said(column.title, look) for column, look in zip(table.columns, looks, strict=True)],
+        [
+            _said(column.title, cell_style)
+            for column, cell_style in zip(table.columns, looks, strict=True)
+        ],
         *(
             [
-                _said(shown(cell, column.unit), look)
-                for cell, column, look in zip(row, table.columns, looks, strict=True)
+                _said(shown(cell, column.unit), cell_style)
+                for cell, column, cell_style in zip(row, table.columns, looks, strict=True)
             ]
             for row in table.rows
         ),
@@ -122,7 +128,7 @@ def _grid(table: Table) -> Flowable:
         ("TOPPADDING", (0, 0), (-1, -1), 1),
         ("BOTTOMPADDING", (0, 0), (-1, -1), 3),
     ]
-    widths = [WIDE * one / sum(shares) for one in shares]
+    widths = [WIDE * share / sum(shares) for share in shares]
     return Grid(lines, colWidths=widths, repeatRows=1, splitInRow=1, style=TableStyle(style))
 
 
@@ -133,21 +139,21 @@ def _drawing(chart: Chart) -> Drawing:
         y = 14 + mark / top * (HIGH - 10)
         drawing.add(Line(LEFT, y, WIDE, y, strokeColor=RULE, strokeWidth=0.5))
         drawing.add(_label(LEFT - 4, y - 2, shown(mark, chart.unit), "end"))
-    for place in range(0, len(chart.labels), _step_of(len(chart.labels))):
-        drawing.add(_label(LEFT + wide * (place + 0.5), 3, chart.labels[place], "middle"))
+    for index in range(0, len(chart.labels), _step_of(len(chart.labels))):
+        drawing.add(_label(LEFT + wide * (index + 0.5), 3, chart.labels[index], "middle"))
     floor = [14.0] * len(chart.labels)
     for tone, values in zip(chart.tones, chart.series.values(), strict=True):
         color, points = INKS[tone], []
-        for place, value in enumerate(values):
-            high, x = (value or 0) / top * (HIGH - 10), LEFT + wide * (place + 0.5)
+        for index, value in enumerate(values):
+            high, x = (value or 0) / top * (HIGH - 10), LEFT + wide * (index + 0.5)
             if chart.shape == "bars" and not high:
-                continue  # a box of no height is drawn as a line
+                continue  # a bar of zero height would be drawn as a line
             if chart.shape == "bars":
                 bar = min(wide * 0.7, 24)
-                box = Rect(x - bar / 2, floor[place], bar, high)
+                box = Rect(x - bar / 2, floor[index], bar, high)
                 box.fillColor, box.strokeColor = color, None
                 drawing.add(box)
-                floor[place] += high
+                floor[index] += high
             elif value is not None:
                 points += [x, 14 + high]
         if len(points) > 2:
@@ -156,17 +162,17 @@ def _drawing(chart: Chart) -> Drawing:
 
 
 def _top_of(chart: Chart) -> float:
-    """The value at the chart's top: the largest column or point, never 0."""
+    """Return the top of a chart's y-axis: just above the largest bar or point, and never 0."""
     values = list(chart.series.values())
     if chart.shape == "bars":
-        heights = [sum(one or 0 for one in column) for column in zip(*values, strict=True)]
+        heights = [sum(value or 0 for value in column) for column in zip(*values, strict=True)]
     else:
-        heights = [one for series in values for one in series if one is not None]
+        heights = [value for series in values for value in series if value is not None]
     return max(heights, default=0) * 1.08 or 1.0
 
 
 def _step_of(labels: int) -> int:
-    """Every so many labels one is written, so that they do not touch."""
+    """Return the interval at which axis labels are drawn so that they do not overlap."""
     return max(1, -(-labels // LABELS_MAX))
 
 

@@ -1,4 +1,7 @@
-"""A report as an Excel workbook: a summary, then a sheet for each table, numbers as numbers."""
+"""Renders a report as an Excel workbook with a summary sheet and one sheet per table.
+
+Numbers are stored as numbers.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,7 @@ FORMATS: Final[dict[Unit, str]] = {
 }
 WIDTH_MAX: Final = 60
 NAME_MAX: Final = 31
-"""Excel allows a sheet's name so many characters."""
+"""Maximum length of a sheet name in Excel."""
 SAFE: Final = {
     "in_memory": True,
     "strings_to_formulas": False,
@@ -31,12 +34,14 @@ SAFE: Final = {
 
 
 def xlsx(report: Report) -> bytes:
-    """The workbook; text stays text, whatever it begins with."""
+    """Render a report as an Excel workbook. Text is never interpreted as a formula."""
     sink = io.BytesIO()
     with xlsxwriter.Workbook(sink, SAFE) as book:
         bold = book.add_format({"bold": True, "bottom": 1})
         _summary(book, report, bold)
-        formats = {unit: book.add_format({"num_format": look}) for unit, look in FORMATS.items()}
+        formats = {
+            unit: book.add_format({"num_format": pattern}) for unit, pattern in FORMATS.items()
+        }
         for table in report.tables():
             _sheet(book, table, bold, formats)
     return sink.getvalue()
@@ -49,13 +54,13 @@ def _summary(book: Workbook, report: Report, bold: Format) -> None:
     sheet.write_string(0, 0, report.title, bold)
     span = f"{report.since} to {report.until}"
     head = {"Summary": report.summary, "Span (UTC)": span, "Clock": report.zone, **report.filters}
-    for place, (name, value) in enumerate(head.items(), 1):
-        sheet.write_string(place, 0, name)
-        sheet.write_string(place, 1, value)
-    for place, figure in enumerate(report.figures, len(head) + 2):
-        sheet.write_string(place, 0, figure.title)
-        sheet.write_string(place, 1, shown(figure.value, figure.unit))
-        sheet.write_string(place, 2, figure.note)
+    for row, (name, value) in enumerate(head.items(), 1):
+        sheet.write_string(row, 0, name)
+        sheet.write_string(row, 1, value)
+    for row, figure in enumerate(report.figures, len(head) + 2):
+        sheet.write_string(row, 0, figure.title)
+        sheet.write_string(row, 1, shown(figure.value, figure.unit))
+        sheet.write_string(row, 2, figure.note)
 
 
 def _sheet(book: Workbook, table: Table, bold: Format, formats: dict[Unit, Format]) -> None:
@@ -64,14 +69,14 @@ def _sheet(book: Workbook, table: Table, bold: Format, formats: dict[Unit, Forma
     for across, column in enumerate(table.columns):
         title = f"{column.title} (ms)" if column.unit == "ms" else column.title
         sheet.write_string(0, across, title, bold)
-        look, longest = formats[column.unit], len(title)
+        cell_format, longest = formats[column.unit], len(title)
         for down, row in enumerate(table.rows, 1):
             cell = row[across]
             longest = max(longest, len(str(cell)) if isinstance(cell, str) else 10)
             if isinstance(cell, str):
-                sheet.write_string(down, across, cell, look)
+                sheet.write_string(down, across, cell, cell_format)
             elif cell is not None:
-                sheet.write_number(down, across, cell, look)
+                sheet.write_number(down, across, cell, cell_format)
         sheet.set_column(across, across, min(WIDTH_MAX, longest + 2))
     if table.rows:
         sheet.autofilter(0, 0, len(table.rows), len(table.columns) - 1)

@@ -1,4 +1,4 @@
-"""Tables as CSV and Parquet: values as they are, for programs."""
+"""Renders report tables as CSV and Parquet, with unformatted values for programs."""
 
 from __future__ import annotations
 
@@ -17,18 +17,19 @@ _TYPES: Final[dict[Unit, pa.DataType]] = {"text": pa.string(), "count": pa.int64
 
 
 def csv(table: Table) -> bytes:
-    """RFC 4180 with a header, UTF-8; text that a spreadsheet would run begins with an apostrophe.
+    """Render a report table as UTF-8 CSV (RFC 4180) with a header row.
 
-    Shares are parts of one, durations milliseconds.
+    Text that a spreadsheet would run as a formula is prefixed with an apostrophe. Shares are
+    fractions and durations are milliseconds.
     """
     return rows_to_csv([[column.name for column in table.columns], *table.rows])
 
 
 def parquet(table: Table) -> bytes:
-    """One Parquet file: text, int64 counts, and doubles for all else."""
+    """Render a report table as Parquet, with string, int64 (counts) and double columns."""
     arrays = [
-        pa.array([row[place] for row in table.rows], _TYPES.get(column.unit, pa.float64()))
-        for place, column in enumerate(table.columns)
+        pa.array([row[index] for row in table.rows], _TYPES.get(column.unit, pa.float64()))
+        for index, column in enumerate(table.columns)
     ]
     sink = io.BytesIO()
     names = [column.name for column in table.columns]
@@ -37,7 +38,7 @@ def parquet(table: Table) -> bytes:
 
 
 def zipped(report: Report, suffix: str, write: Callable[[Table], bytes]) -> bytes:
-    """All tables of a report, a file each; equal reports give equal bytes."""
+    """Return a reproducible zip archive with one file for each table of a report."""
     sink = io.BytesIO()
     with zipfile.ZipFile(sink, "w", zipfile.ZIP_DEFLATED) as archive:
         for table in report.tables():
