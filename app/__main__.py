@@ -1,4 +1,4 @@
-"""`python -m app` is `chronos`."""
+"""Makes `python -m app` run the `chronos` command."""
 
 from app.cli.serve import main
 

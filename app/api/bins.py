@@ -1,7 +1,7 @@
-"""The addresses of bins: whatever comes is kept, and then answered as the bin says.
+"""Request bin endpoints, which store each request and send the configured response.
 
-They are open to whoever knows them. So what comes is bounded, and an answer that a browser shows is
-in an origin of its own and runs no script: it is no page of this node.
+Anyone who knows a bin's URL can call it, so request sizes are limited. Responses are sandboxed in
+their own origin and cannot run scripts, so a browser never treats them as pages of this node.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ from engine.model.kinds.bin import BinSpec, PlayedAnswer
 from engine.model.resource import Resource
 
 BODY_BYTES_MAX: Final = 25 * 1024 * 1024
-"""As GitHub, whose webhooks are the longest that are common."""
+"""Largest body that a request bin accepts. Matches GitHub, whose webhooks are the largest."""
 AT_ONCE_BYTES_MAX: Final = 256 * 1024 * 1024
-"""So much may be on its way to all bins of a node."""
+"""Maximum total bytes being received by all request bins of a node at the same time."""
 SLOW_MAX: Final = 100
-"""So many answers of a node may be late at once: each holds a connection."""
+"""Maximum number of concurrent delayed responses per node. Each one holds a connection."""
 PIECES: Final = 20
-"""So many a slow body has."""
+"""Number of chunks in which a slow response body is sent."""
 CAPTURE: Final = b"x-chronos-capture"
 _GUARDS: Final = (
     (b"content-security-policy", b"sandbox; default-src 'none'"),
@@ -39,53 +39,56 @@ _GUARDS: Final = (
 
 
 class Receiver:
-    """The ASGI application behind all of these addresses."""
+    """The ASGI application that serves all request bin URLs."""
 
     def __init__(self) -> None:
         self._coming = 0
         self._slow = 0
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Keep a request, and answer it.
+        """Store a request in its bin and send the bin's configured response.
 
         Raises:
-            Refusal: nothing is there, or it is too much.
+            Refusal: the bin does not exist, or a size or rate limit is exceeded.
         """
         services: Services = scope["app"].state.visible.whole
         scope["route"] = ROUTE
-        one = await _find(services, **scope["path_params"])
+        request_bin = await _find(services, **scope["path_params"])
         studio = services.studio
-        if self._slow >= SLOW_MAX or not studio.lets_in(one):
-            raise Refusal("RATE_LIMITED", "this bin takes no more at the moment")
+        if self._slow >= SLOW_MAX or not studio.lets_in(request_bin):
+            raise Refusal(
+                "RATE_LIMITED",
+                "this request bin is not accepting more requests at the moment; try again later",
+            )
         wire = scope.get("state", {}).get(WIRE) or _wire_of(scope)
         body = await self._read(receive)
         if body is None:
             return
-        answer = studio.next_answer(one)
+        response = studio.next_answer(request_bin)
         capture = Capture(
             at_us=0,
             node=studio.node,
-            bin=f"{one.namespace}/{one.name}",
+            bin=f"{request_bin.namespace}/{request_bin.name}",
             head=wire.head,
             body=body,
-            path=_rest(wire.head, BinSpec.address(one)),
+            path=_rest(wire.head, BinSpec.address(request_bin)),
             client=str((scope.get("client") or ("",))[0]),
-            status=0 if answer.drop == "before" else answer.status,
+            status=0 if response.drop == "before" else response.status,
         )
         try:
-            kept = await studio.keep(one, capture)
+            stored = await studio.keep(request_bin, capture)
         except NotKept as error:
             raise Refusal("NO_LEADER", str(error)) from None
-        scope[NOTED] = ""  # a refusal that is played is none
-        is_slow = bool(answer.delay or answer.body_time)
+        scope[NOTED] = ""  # a simulated error response is not a real refusal
+        is_slow = bool(response.delay or response.body_time)
         self._slow += is_slow
         try:
-            await play(answer, kept.id, wire, receive, send)
+            await play(response, stored.id, wire, receive, send)
         finally:
             self._slow -= is_slow
 
     async def _read(self, receive: Receive) -> bytes | None:
-        """The body of a request; None where its sender has left."""
+        """Read a request's body, or return None if the client disconnected."""
         body = bytearray()
         try:
             while True:
@@ -96,10 +99,14 @@ class Receiver:
                 body += piece
                 self._coming += len(piece)
                 if len(body) > BODY_BYTES_MAX:
-                    reason = f"the body has more than {BODY_BYTES_MAX:,} bytes, and is not kept"
+                    reason = f"the body is larger than {BODY_BYTES_MAX:,} bytes and was not stored"
                     raise Refusal("TOO_LARGE", reason)
                 if self._coming > AT_ONCE_BYTES_MAX:
-                    raise Refusal("RATE_LIMITED", "too much comes to the bins of this node at once")
+                    raise Refusal(
+                        "RATE_LIMITED",
+                        "the request bins on this node are receiving too much data at once; "
+                        "try again later",
+                    )
                 if not message.get("more_body"):
                     return bytes(body)
         finally:
@@ -110,24 +117,29 @@ ROUTE: Final = Route("/in/{namespace}/{name}/{key}{rest:path}", Receiver(), name
 
 
 async def _find(services: Services, namespace: str, name: str, key: str, rest: str) -> Resource:
-    """The bin of an address.
+    """Return the request bin that a URL refers to.
 
     Raises:
-        Refusal: NOT_FOUND.
+        Refusal: NOT_FOUND if there is no such bin.
     """
-    found = None
+    request_bin = None
     if not rest or rest.startswith("/"):
-        found = services.studio.find(namespace, name, key)
-        if found is None:
-            await services.gate.proposer.barrier()  # another node may know it already
-            found = services.studio.find(namespace, name, key)
-    if found is None:
-        raise not_found("bin", f"{namespace}/{name}", "the address that its page shows, whole")
-    return found
+        request_bin = services.studio.find(namespace, name, key)
+        if request_bin is None:
+            await services.gate.proposer.barrier()  # catch up, in case another node just created it
+            request_bin = services.studio.find(namespace, name, key)
+    if request_bin is None:
+        raise not_found(
+            "bin", f"{namespace}/{name}", "use the complete URL shown on the bin's page"
+        )
+    return request_bin
 
 
 def _wire_of(scope: Scope) -> Wire:
-    """The head of a request that came by no connection of ours, with small letters."""
+    """Rebuild the head of a request that did not arrive through this server's connections.
+
+    Header names are in lower case.
+    """
     query = b"?" + scope["query_string"] if scope["query_string"] else b""
     target = scope.get("raw_path", scope["path"].encode()).partition(b"?")[0] + query
     version = scope.get("http_version", "1.1").encode()
@@ -137,31 +149,33 @@ def _wire_of(scope: Scope) -> Wire:
 
 
 def _rest(head: bytes, address: str) -> str:
-    """What follows a bin's address in a request line."""
+    """Return the part of the request target that follows the bin's address."""
     target = head.split(b" ", 2)[1].decode("latin-1")
     return target.partition(address)[2]
 
 
 async def play(
-    answer: PlayedAnswer, identity: str, wire: Wire, receive: Receive, send: Send
+    configured: PlayedAnswer, identity: str, wire: Wire, receive: Receive, send: Send
 ) -> None:
-    """Answer as late, as slowly and as badly as a bin says."""
-    if answer.delay:
-        await asyncio.sleep(parse_duration(answer.delay) / 1e6)
-    if answer.drop == "before":
+    """Send a request bin's response, simulating its delay, slow body or dropped connection."""
+    if configured.delay:
+        await asyncio.sleep(parse_duration(configured.delay) / 1e6)
+    if configured.drop == "before":
         await _drop(wire, receive)
         return
-    body = answer.body.encode()
-    bodiless = answer.status in (204, 205, 304)
-    response = Response(b"" if bodiless else body, answer.status, answer.headers)
+    body = configured.body.encode()
+    bodiless = configured.status in (204, 205, 304)
+    response = Response(b"" if bodiless else body, configured.status, configured.headers)
     headers = [*response.raw_headers, *_GUARDS, (CAPTURE, identity.encode())]
-    await send({"type": "http.response.start", "status": answer.status, "headers": headers})
-    pieces = _pieces(response.body, slowly=bool(answer.body_time or answer.drop))
-    pause_s = parse_duration(answer.body_time) / 1e6 / len(pieces) if answer.body_time else 0
+    await send({"type": "http.response.start", "status": configured.status, "headers": headers})
+    pieces = _pieces(response.body, slowly=bool(configured.body_time or configured.drop))
+    pause_s = (
+        parse_duration(configured.body_time) / 1e6 / len(pieces) if configured.body_time else 0
+    )
     for number, piece in enumerate(pieces, 1):
         if pause_s:
             await asyncio.sleep(pause_s)
-        if answer.drop and number > len(pieces) // 2:
+        if configured.drop and number > len(pieces) // 2:
             await _drop(wire, receive)
             return
         await send({"type": "http.response.body", "body": piece, "more_body": True})
@@ -171,11 +185,11 @@ async def play(
 def _pieces(body: Any, *, slowly: bool) -> list[bytes]:
     text = bytes(body)
     size = max(1, -(-len(text) // PIECES)) if slowly else max(1, len(text))
-    return [text[at : at + size] for at in range(0, len(text), size)] or [b""]
+    return [text[offset : offset + size] for offset in range(0, len(text), size)] or [b""]
 
 
 async def _drop(wire: Wire, receive: Receive) -> None:
-    """Close the connection, and wait until the server knows it."""
+    """Close the connection and wait until the server reports the disconnect."""
     wire.hang_up()
     while (await receive())["type"] != "http.disconnect":
         pass

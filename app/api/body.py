@@ -1,4 +1,4 @@
-"""The body of a request: bounded, read once, and understood by what the caller says it is."""
+"""Reads request bodies once, with a size limit, and parses them by content type."""
 
 from __future__ import annotations
 
@@ -28,40 +28,42 @@ JSON_TYPES: Final = frozenset({"application/json", "text/json"})
 UNSAID: Final = frozenset(
     {"", "application/x-www-form-urlencoded", "text/plain", "application/octet-stream"}
 )
-"""What clients send where their user named no type, `curl -d` among them: taken as JSON."""
+"""Content types that clients such as `curl -d` send by default. They are treated as JSON."""
 _WRITTEN_MAX: Final = 1 << 20
-"""Longer texts are made by programs, which write no key twice."""
+"""Longer JSON is not checked for duplicate keys: it comes from programs, which do not write any."""
 _HINT: Final = "application/json or application/yaml"
 
 
 async def body_of(request: Request, most: int = BODY_BYTES_MAX) -> bytes:
-    """The bytes of the body, however often they are asked for.
+    """Return the request body, caching it so that it can be read more than once.
 
     Raises:
-        InvalidDocument: there are more than `most`.
+        InvalidDocument: the body is larger than `most` bytes.
     """
-    known: bytes | None = getattr(request.state, "body", None)
-    if known is None:
+    cached: bytes | None = getattr(request.state, "body", None)
+    if cached is None:
         body = bytearray()
         async for chunk in request.stream():
             body += chunk
             if len(body) > most:
-                raise invalid("body", f"is larger than {most} bytes", "send less at once")
-        known = request.state.body = bytes(body)
-    return known
+                raise invalid(
+                    "body", f"is larger than {most} bytes", "split it into smaller requests"
+                )
+        cached = request.state.body = bytes(body)
+    return cached
 
 
 def content_type(request: Request) -> str:
-    """The media type of the body in lower case, without its parameters."""
+    """Return the request's media type in lower case, without parameters."""
     return request.headers.get("content-type", "").partition(";")[0].strip().lower()
 
 
 async def read_json(request: Request) -> Any:
-    """The value in the body, written as JSON or as YAML.
+    """Parse a JSON or YAML request body.
 
     Raises:
-        Refusal: UNSUPPORTED_MEDIA_TYPE; or INVALID_JSON, with where it broke.
-        InvalidDocument: the body is too large, or not YAML.
+        Refusal: UNSUPPORTED_MEDIA_TYPE, or INVALID_JSON with the position of the error.
+        InvalidDocument: the body is too large or is not valid YAML.
     """
     kind, body = content_type(request), await body_of(request)
     if kind in YAML_TYPES:
@@ -78,16 +80,17 @@ async def read_json(request: Request) -> Any:
     except ValueError as error:
         if kind == "application/x-www-form-urlencoded" and not body.lstrip().startswith(b"{"):
             raise unsupported(kind) from None
-        hint = "check quotes, commas and brackets there; JSON has no comments"
+        hint = "check the quotes, commas and brackets at that position; JSON has no comments"
         problem = Problem("body", f"is not JSON: {error}", hint)
     raise Refusal("INVALID_JSON", f"the {problem.field} {problem.reason}", [problem])
 
 
 def _json(text: str) -> Any:
-    """The value of a JSON text.
+    """Parse JSON text.
 
     Raises:
-        ValueError: it is none, or a key stands twice in what a person may have written.
+        ValueError: the text is not JSON, or it is short enough to be handwritten and has a
+            duplicate key.
     """
     value = orjson.loads(text)
     if len(text) <= _WRITTEN_MAX:
@@ -99,10 +102,10 @@ def _json(text: str) -> Any:
 
 
 def text_of(request: Request, body: bytes) -> str:
-    """The body as text; its type may name an encoding, which counts where it is not Unicode.
+    """Decode a request body. If it is not Unicode, use the charset in its content type.
 
     Raises:
-        InvalidDocument: it is no text, or in an encoding that nobody names.
+        InvalidDocument: the body is not text, or its encoding is not declared.
     """
     try:
         return decode(body, "body")
@@ -116,7 +119,7 @@ def text_of(request: Request, body: bytes) -> str:
 
 
 def _is_json(kind: str, method: str) -> bool:
-    """Whether a type is JSON by its suffix; a patch is only one where it is a merge patch."""
+    """Return whether a media type is JSON by its suffix. PATCH only accepts merge patches."""
     return kind == MERGE_PATCH if method == "PATCH" else kind.endswith("+json")
 
 
@@ -125,24 +128,24 @@ def _yaml(text: str) -> Any:
     if not loaded:
         raise invalid("body", "is empty", "send one document")
     if len(loaded) != 1:
-        raise invalid("body", f"holds {len(loaded)} documents", "send one at a time")
+        raise invalid("body", f"contains {len(loaded)} documents", "send one at a time")
     return loaded[0]
 
 
 def unsupported(kind: str) -> Refusal:
-    """A body of a type that nobody reads, as an error to raise."""
-    reason = f"{kind[:80]!r} is not taken here"
+    """Return the error to raise for a request body with an unsupported content type."""
+    reason = f"the content type {kind[:80]!r} is not supported"
     return Refusal(
         "UNSUPPORTED_MEDIA_TYPE", reason, [Problem("Content-Type", reason, f"send {_HINT}")]
     )
 
 
 async def read_object(request: Request) -> Document:
-    """The object in the body.
+    """Parse a request body that must be an object.
 
     Raises:
-        Refusal: the body cannot be read.
-        InvalidDocument: it can, but is no object.
+        Refusal: the body cannot be parsed.
+        InvalidDocument: the body is not an object.
     """
     value = await read_json(request)
     if not isinstance(value, dict):
@@ -150,31 +153,31 @@ async def read_object(request: Request) -> Document:
     return value
 
 
-async def read_fields(request: Request, known: Sequence[str]) -> Document:
-    """The object in the body, if there is any; it may say these things.
+async def read_fields(request: Request, allowed: Sequence[str]) -> Document:
+    """Parse an optional request body that must be an object with only the given fields.
 
     Raises:
-        InvalidDocument: it says others, or is no object.
+        InvalidDocument: the body has other fields or is not an object.
     """
     body = await read_object(request) if await body_of(request) else {}
     for name in body:
-        if name not in known:
-            raise invalid(name[:60], "is not a known field", one_of(name, [*known]))
+        if name not in allowed:
+            raise invalid(name[:60], "is not a known field", one_of(name, [*allowed]))
     return body
 
 
 async def refuse_body(request: Request) -> None:
-    """Turn away what a route would silently drop; an empty object says nothing, and may come.
+    """Reject a request body that the route would silently ignore. `{}` is allowed.
 
     Raises:
-        InvalidDocument: there is a body that says something.
+        InvalidDocument: the request has a non-empty body.
     """
     headers = request.headers
     if headers.get("content-length", "0") == "0" and "transfer-encoding" not in headers:
         return
     if (await body_of(request)).strip() not in (b"", b"{}", b"null"):
-        hint = "leave it out; what can be said is in the parameters"
-        raise invalid("body", "is not taken here", hint)
+        hint = "omit the body; this route only takes URL parameters"
+        raise invalid("body", "is not accepted by this route", hint)
 
 
 def _noun(value: object) -> str:

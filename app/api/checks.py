@@ -1,7 +1,7 @@
-"""Jobs that run elsewhere as the checks that Healthchecks would make of them, and back.
+"""Converts between heartbeat jobs and checks in the Healthchecks API format.
 
-The name of the job is the `slug`. The free `name` is the first line of its description, which is
-empty where both are the same, and `desc` is the rest.
+The job's name is the check's `slug`. The check's display `name` is the first line of the job's
+description, which is empty if it equals the slug. `desc` is the rest of the description.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ Unique = Literal["name", "slug", "tags", "timeout", "grace"]
 
 
 class Unserved(Checked):
-    """What nothing here goes by: only the default is taken, and always told."""
+    """Unsupported Healthchecks fields. Only their defaults are accepted, and always returned."""
 
     model_config = ConfigDict(extra="ignore", strict=True)
 
@@ -58,7 +58,7 @@ class Unserved(Checked):
 
 
 class Asked(Unserved):
-    """What a client says of a check; what it does not say has the default of Healthchecks."""
+    """A check as a client submits it. Omitted fields get the Healthchecks defaults."""
 
     name: Annotated[str, Field(max_length=100)] = ""
     slug: Annotated[str, Field(max_length=100, pattern=r"^[a-z0-9_-]*$")] = ""
@@ -77,10 +77,10 @@ _UNSERVED: Final = Unserved().model_dump()
 
 
 def read_check(document: Mapping[str, Any]) -> Asked:
-    """Check what a client says.
+    """Validate a check that a Healthchecks client submitted.
 
     Raises:
-        InvalidDocument: one problem per fault.
+        InvalidDocument: the check is invalid. Lists every problem.
     """
     try:
         return Asked.model_validate(document)
@@ -88,45 +88,49 @@ def read_check(document: Mapping[str, Any]) -> Asked:
         raise InvalidDocument(map(_problem, error.errors())) from None
 
 
-def _problem(fault: Any) -> Problem:
-    field = fault["loc"][0]
+def _problem(error: Any) -> Problem:
+    field = error["loc"][0]
     if field == "channels":
-        return Problem(field, "cannot be chosen: rules say who is told", 'leave it out, or "*"')
+        return Problem(
+            field,
+            "cannot be set per check: alert rules decide who is notified",
+            'omit it, or use "*"',
+        )
     if field in Unserved.model_fields:
-        return Problem(field, f"{fault['input']!r} is not served here", "leave it out")
-    return problem_of(fault, Asked)
+        return Problem(field, f"{error['input']!r} is not supported", "leave it out")
+    return problem_of(error, Asked)
 
 
 # ---- from a check to its job --------------------------------------------------------------------
 
 
-def job_of(asked: Asked, stored: Job | None, name: str) -> Document:
-    """The document of a job as a client wants it; of one that exists, what is not said stays.
+def job_of(check: Asked, stored: Job | None, name: str) -> Document:
+    """Build a job document from a check. For an existing job, omitted fields are kept.
 
     Args:
-        asked: what the client says.
-        stored: the job that it is about, if there is one.
-        name: what the job is called.
+        check: the check as the client submitted it.
+        stored: the existing job, if there is one.
+        name: the job's name.
     """
-    said = asked.model_fields_set if stored else set(Asked.model_fields)
+    provided = check.model_fields_set if stored else set(Asked.model_fields)
     document = job_document(stored) if stored else {"namespace": NAMESPACE, "enabled": True}
     document["name"] = name
-    if asked.schedule:
-        document["schedule"] = asked.schedule
-    elif "timeout" in said:
-        document["schedule"] = f"{_EVERY} {format_duration(asked.timeout * SECOND_US)}"
-    if "tz" in said:
-        document["timezone"] = asked.tz
-    if "tags" in said:
-        document["tags"] = tags_of(asked.tags)
+    if check.schedule:
+        document["schedule"] = check.schedule
+    elif "timeout" in provided:
+        document["schedule"] = f"{_EVERY} {format_duration(check.timeout * SECOND_US)}"
+    if "tz" in provided:
+        document["timezone"] = check.tz
+    if "tags" in provided:
+        document["tags"] = tags_of(check.tags)
     title, desc = title_of(stored) if stored else ("", "")
-    title = " ".join(asked.name.splitlines()) if "name" in said else title
-    desc = asked.desc if "desc" in said else desc
+    title = " ".join(check.name.splitlines()) if "name" in provided else title
+    desc = check.desc if "desc" in provided else desc
     first = "" if title == name else title
     document["description"] = f"{first}\n{desc}" if desc else first
-    if "grace" in said:
+    if "grace" in provided:
         heartbeat = heartbeat_of(stored.spec) if stored else None
-        grace = format_duration(asked.grace * SECOND_US)
+        grace = format_duration(check.grace * SECOND_US)
         options = heartbeat.model_dump() if heartbeat else {}
         options |= {"grace": grace, "longest": grace}
         document["dispatch"] = {"type": "heartbeat", "heartbeat": options}
@@ -134,7 +138,7 @@ def job_of(asked: Asked, stored: Job | None, name: str) -> Document:
 
 
 def slug_of(name: str) -> str:
-    """What a check of a free name is called.
+    """Derive a check's slug from its display name.
 
     >>> slug_of("Database Backup (Zürich)"), slug_of("")
     ('database-backup-zurich', 'check')
@@ -144,7 +148,7 @@ def slug_of(name: str) -> str:
 
 
 def tags_of(text: str) -> dict[str, str]:
-    """Words as tags; of two with the same key the second stays one word.
+    """Parse space-separated `key:value` tags. A repeated key's tag is kept as one word.
 
     >>> tags_of("prod db:main db:copy")
     {'prod': '', 'db': 'main', 'db:copy': ''}
@@ -163,50 +167,50 @@ def tags_of(text: str) -> dict[str, str]:
 
 
 def title_of(job: Job) -> tuple[str, str]:
-    """The free name of a job, and what else is said of it."""
+    """Split a job's description into the check's display name and its `desc`."""
     first, _, rest = job.spec.description.partition("\n")
     return first or job.name, rest
 
 
 def words_of(job: Job) -> list[str]:
-    """The tags of a job, each as a word."""
+    """Format each of a job's tags as `key:value`, or `key` if it has no value."""
     return [f"{key}:{value}" if value else key for key, value in job.spec.tags.items()]
 
 
 def timing_of(job: Job) -> Document:
-    """`timeout` in seconds where a job has a period, else `schedule` and `tz`."""
-    word, _, period = job.spec.schedule.strip().partition(" ")
-    if word.lower() == _EVERY:
+    """Return `timeout` in seconds for an interval job, otherwise `schedule` and `tz`."""
+    keyword, _, period = job.spec.schedule.strip().partition(" ")
+    if keyword.lower() == _EVERY:
         return {"timeout": parse_duration(period) // SECOND_US}
     return {"schedule": job.spec.schedule, "tz": job.spec.timezone}
 
 
 def grace_of(job: Job) -> int:
-    """How late the first ping may come, seconds."""
+    """Return a heartbeat job's grace period: how late its first ping may be, in seconds."""
     heartbeat = heartbeat_of(job.spec)
     return heartbeat.grace_us // SECOND_US if heartbeat else 0
 
 
-def is_meant(asked: Asked, job: Job) -> bool:
-    """Whether a job has all that `unique` names as the client says it."""
-    known = {
+def is_meant(check: Asked, job: Job) -> bool:
+    """Return whether a job matches a submitted check in every field listed in `unique`."""
+    actual = {
         "name": title_of(job)[0],
         "slug": job.name,
         "tags": job.spec.tags,
         "timeout": timing_of(job).get("timeout"),
         "grace": grace_of(job),
     }
-    said = asked.model_dump() | {"tags": tags_of(asked.tags)}
-    return all(known[field] == said[field] for field in asked.unique)
+    requested = check.model_dump() | {"tags": tags_of(check.tags)}
+    return all(actual[field] == requested[field] for field in check.unique)
 
 
 def unique_key_of(job: Job) -> str:
-    """The 40 hexadecimal digits by which read-only clients identify a check."""
+    """Return the 40 hexadecimal digits by which read-only clients identify a check."""
     return hashlib.blake2b(job.id.encode(), digest_size=20).hexdigest()
 
 
 def _addresses(job: Job, access: Access, base: str) -> Document:
-    """The fields that contain the UUID, or what Healthchecks gives read-only keys instead."""
+    """Return a check's fields that contain its UUID, or `unique_key` for read-only callers."""
     if not may_ping(access, job):
         return {"unique_key": unique_key_of(job)}
     key = key_of(job)
@@ -222,36 +226,42 @@ def _addresses(job: Job, access: Access, base: str) -> Document:
 
 
 def check_document(
-    job: Job, view: View, access: Access, now: Instant, known: Reported, base: str
+    job: Job, view: View, access: Access, now: Instant, reported: Reported, base: str
 ) -> Document:
-    """A job as a check.
+    """Represent a heartbeat job as a Healthchecks check.
 
     Args:
-        job: one that runs elsewhere.
-        view: knows what is open and due.
-        access: of the caller.
-        now: decides whether it is late.
-        known: what it reported.
-        base: the URL of this service.
+        job: the heartbeat job.
+        view: the cluster state, for open runs and due times.
+        access: the caller's permissions.
+        now: the current time, which decides whether the check is late.
+        reported: a summary of the job's pings.
+        base: the base URL of this service.
     """
     name, desc = title_of(job)
-    status, due = _status(job, view, now, known), view.next_us(job.id)
-    is_busy = view.is_busy(job.id)  # asked first: of thousands few are
-    started = sum(bool(one.started_us) for one in view.open_executions(job.id)) if is_busy else 0
-    took = {} if known.duration_ms is None else {"last_duration": int(known.duration_ms / 1000)}
+    status, due = _status(job, view, now, reported), view.next_us(job.id)
+    is_busy = view.is_busy(job.id)  # cheap check first: few of thousands of jobs are busy
+    started = (
+        sum(bool(execution.started_us) for execution in view.open_executions(job.id))
+        if is_busy
+        else 0
+    )
+    took = (
+        {} if reported.duration_ms is None else {"last_duration": int(reported.duration_ms / 1000)}
+    )
     return {
         "name": name,
         "slug": job.name,
         "tags": " ".join(words_of(job)),
         "desc": desc,
         "grace": grace_of(job),
-        "n_pings": known.pings + started,
+        "n_pings": reported.pings + started,
         "status": status,
         "started": started > 0,
-        "last_ping": second(known.last_us),
+        "last_ping": second(reported.last_us),
         "next_ping": second(due) if status in ("up", "grace") else None,
         **took,
-        # A paused job takes pings, and stays paused.
+        # A paused job accepts pings and stays paused.
         "manual_resume": True,
         **_UNSERVED,
         **_addresses(job, access, base),
@@ -259,19 +269,19 @@ def check_document(
     }
 
 
-def _status(job: Job, view: View, now: Instant, known: Reported) -> str:
+def _status(job: Job, view: View, now: Instant, reported: Reported) -> str:
     if not job.enabled or view.pause_at(job, now):
         return "paused"
-    if known.is_up is None:
+    if reported.is_up is None:
         return "new"
-    if not known.is_up:
+    if not reported.is_up:
         return "down"
     due = view.next_us(job.id)
     return "grace" if due is not None and due <= now else "up"
 
 
 def kind_of(channel: Resource) -> str:
-    """What Healthchecks calls the way in which a channel tells."""
+    """Return the Healthchecks name for the type of a notification channel."""
     scheme = str(channel.body.get("where", "")).partition(":")[0]
     return {"smtp": "email", "smtps": "email", "http": "webhook", "https": "webhook"}.get(
         scheme, scheme
@@ -279,7 +289,7 @@ def kind_of(channel: Resource) -> str:
 
 
 class Ping(NamedTuple):
-    """A ping as the history can tell it; `kind` is `start`, `success` or `fail`."""
+    """A ping reconstructed from the run history. `kind` is `start`, `success` or `fail`."""
 
     at_us: Instant
     kind: str
@@ -289,19 +299,23 @@ class Ping(NamedTuple):
 
 
 def pings_of(runs: Iterable[Run], begun: Iterable[Execution]) -> list[Ping]:
-    """The pings of runs that are over and of those that are not, newest first."""
-    found = [Ping(one.started_us, "start", one.node) for one in begun if one.started_us]
+    """Return the pings of finished and open runs, newest first."""
+    pings = [
+        Ping(execution.started_us, "start", execution.node)
+        for execution in begun
+        if execution.started_us
+    ]
     for run in runs:
         if run.started_us is not None:
-            found.append(Ping(run.started_us, "start", run.source))
+            pings.append(Ping(run.started_us, "start", run.source))
         if run.is_reported:
             kind = "success" if run.is_success else "fail"
-            found.append(Ping(run.ended_us, kind, run.source, run.text, run.duration_ms))
-    return sorted(found, key=attrgetter("at_us"), reverse=True)
+            pings.append(Ping(run.ended_us, kind, run.source, run.text, run.duration_ms))
+    return sorted(pings, key=attrgetter("at_us"), reverse=True)
 
 
 def ping_document(ping: Ping, number: int, url: str) -> Document:
-    """A ping of the check at `url`; how it was sent is not kept."""
+    """Represent a ping of the check at `url`. Its HTTP method and agent are not stored."""
     took = {} if ping.duration_ms is None else {"duration": ping.duration_ms / 1000}
     return {
         "type": ping.kind,
@@ -318,5 +332,5 @@ def ping_document(ping: Ping, number: int, url: str) -> Document:
 
 
 def second(instant: Instant | None) -> str | None:
-    """An instant as Healthchecks writes it: in whole seconds, with its offset."""
+    """Format an instant as Healthchecks does: in whole seconds, with a UTC offset."""
     return to_datetime(instant // SECOND_US * SECOND_US).isoformat() if instant else None

@@ -1,6 +1,6 @@
-"""Connections of the REST API: those on which nobody asks anything make room, and are closed.
+"""Limits the REST API's connections, closing idle ones to make room for new ones.
 
-A node needs its file descriptors for calls to targets, so callers get a share of them.
+A node needs file descriptors to call targets, so API clients only get a share of them.
 """
 
 from __future__ import annotations
@@ -19,19 +19,19 @@ from app.api.secured import HANDSHAKE_S, NAMES, names_of
 from app.api.wire import Heard
 
 IDLE_S: Final = 30
-"""So long a connection may be open without a whole head of a request."""
+"""How long a connection may stay open without sending a complete request head."""
 
 HEAD_BYTES_MAX: Final = 16 * 1024
-"""A longer head of a request is refused."""
+"""Maximum size of a request line and its headers."""
 
 AT_ONCE: Final = 16
-"""So many callers are taken in one go: they are open before any other is closed for them."""
+"""Connections accepted per batch. They are open before idle ones can be closed to make room."""
 QUEUE: Final = 2048
-"""So many callers may wait until they are taken."""
+"""Maximum number of connections waiting to be accepted."""
 
 _REFUSED: Final = "ASGI callable returned without completing handshake."
 _REFUSAL: Final = failure(
-    "RATE_LIMITED", "this node has as many callers as it takes; ask another, or come again"
+    "RATE_LIMITED", "this node has reached its connection limit; try another node or retry later"
 )
 REFUSAL: Final = b"\r\n".join(
     [
@@ -44,39 +44,46 @@ REFUSAL: Final = b"\r\n".join(
 
 
 def is_worth_a_line(record: logging.LogRecord) -> bool:
-    """Whether the log gets what uvicorn says, which tells of each WebSocket that comes or goes.
+    """Return whether to log a uvicorn record, dropping WebSocket connection noise.
 
-    It also takes each that is refused by an answer for a fault of the application.
+    uvicorn logs every WebSocket that opens or closes. It also reports a WebSocket that was rejected
+    with an HTTP response as an application error.
     """
-    said = str(record.msg)
-    is_traffic = "WebSocket" in said or said.startswith("connection ")
-    return said != _REFUSED and (record.levelno > logging.INFO or not is_traffic)
+    message = str(record.msg)
+    is_traffic = "WebSocket" in message or message.startswith("connection ")
+    return message != _REFUSED and (record.levelno > logging.INFO or not is_traffic)
 
 
 class Server(uvicorn.Server):
-    """Takes callers by and by, so that a crowd of them uses no descriptors beyond their share."""
+    """A uvicorn server that accepts connections in small batches.
+
+    A burst of clients therefore cannot use more than their share of file descriptors.
+    """
 
     def __init__(self, config: uvicorn.Config):
         config.backlog = AT_ONCE
         super().__init__(config)
 
     async def startup(self, sockets: list[socket.socket] | None = None) -> None:
-        """Listen."""
+        """Start listening, with a shorter TLS handshake timeout and a long accept queue."""
         loop = asyncio.get_running_loop()
-        if self.config.is_ssl:  # uvicorn leaves it at a minute
+        if self.config.is_ssl:  # uvicorn keeps the default of one minute
             greet = functools.partial(loop.create_server, ssl_handshake_timeout=HANDSHAKE_S)
             loop.create_server = greet  # type: ignore[method-assign]  # this loop has one server
         await super().startup(sockets)
-        # The loop has one number for what it takes in one go and for the length of the queue.
-        for listener in (each for server in self.servers for each in server.sockets):
+        # asyncio uses `backlog` for both the accept batch and the queue length, so raise the latter
+        # here.
+        for listener in (
+            server_socket for server in self.servers for server_socket in server.sockets
+        ):
             with listener.dup() as same:
                 same.listen(QUEUE)
 
 
 def bounded(connections_max: int) -> type[H11Protocol]:
-    """The protocol of a server that has at most so many connections."""
+    """Return an HTTP protocol class that allows at most `connections_max` connections."""
     idle: dict[Any, None] = {}
-    """Those without a request, the one that has waited longest first."""
+    """Connections without an active request, longest idle first."""
 
     class Bounded(H11Protocol):
         _timer: asyncio.TimerHandle | None = None
@@ -100,7 +107,7 @@ def bounded(connections_max: int) -> type[H11Protocol]:
                 super().data_received(data)
                 if self in self.connections:
                     self._note()
-                else:  # a WebSocket has taken it over
+                else:  # upgraded to a WebSocket
                     self._rest()
 
         def on_response_complete(self) -> None:
@@ -113,17 +120,17 @@ def bounded(connections_max: int) -> type[H11Protocol]:
                 super().connection_lost(exc)
 
         def leave(self) -> None:
-            """Close a connection without a request."""
+            """Close an idle connection."""
             self._rest()
             self.connections.discard(self)
             self.shutdown()
 
         def _note(self) -> None:
-            """Begin to wait for a request, or end it where one is under way."""
+            """Start the idle timer, or cancel it if a request is in progress."""
             cycle: Any = self.cycle
             if self.transport.is_closing() or (cycle is not None and not cycle.response_complete):
                 self._rest()
-            elif self._timer is None:  # what comes in drops does not prolong it
+            elif self._timer is None:  # data that trickles in does not reset the timer
                 idle[self] = None
                 self._timer = self.loop.call_later(IDLE_S, self.leave)
 

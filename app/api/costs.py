@@ -1,4 +1,4 @@
-"""What costs are made of, as a caller may see it."""
+"""Provides the data for cost calculations, limited to what the caller may see."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ from app.workbench.costs import Seen, seen_by_node
 
 
 def seen_by(request: Request) -> Seen:
-    """The runs that somebody may see, with the rates, which hold for all."""
-    services, whole = services_of(request), node_services(request)
-    everything = seen_by_node(whole.view, whole.history)
-    if services is whole:
+    """Return the runs that the caller may see, with the rates, which apply to everyone."""
+    services, unscoped = services_of(request), node_services(request)
+    everything = seen_by_node(unscoped.view, unscoped.history)
+    if services is unscoped:
         return everything
     return everything._replace(view=services.view, history=services.history, is_whole=False)

@@ -1,4 +1,4 @@
-"""What routes ask of a request: the services, who calls, the intention's key, a JSON body."""
+"""Shared route dependencies: services, the caller, idempotency keys and parameter parsing."""
 
 from __future__ import annotations
 
@@ -39,19 +39,29 @@ LIMIT_MAX: Final = 1000
 _KEY: Final = re.compile(r"[\x21-\x7e]{1,200}")
 _TAG: Final = re.compile(r'(?:W/)?"?(\d{1,18})(?:-[0-9a-f]+)?"?')
 
-Limit = Annotated[int, Query(ge=1, le=LIMIT_MAX, description="At most so many rows.")]
-Cursor = Annotated[str | None, Query(description="`next_cursor` of the page before.")]
+Limit = Annotated[int, Query(ge=1, le=LIMIT_MAX, description="Maximum number of rows to return.")]
+Cursor = Annotated[
+    str | None, Query(description=("The `next_cursor` value from the previous page."))
+]
 
 
 def rows_to_skip(
     offset: Annotated[
-        int, Query(ge=0, le=2**31, description="Skip so many rows; `cursor` is steadier.")
+        int,
+        Query(
+            ge=0,
+            le=2**31,
+            description=(
+                "Number of rows to skip. Prefer `cursor`, which is not affected by added or "
+                "deleted rows."
+            ),
+        ),
     ] = 0,
     cursor: Cursor = None,
 ) -> int:
-    """Where a page begins that is asked for by number; rows that come and go move it."""
+    """Return the `offset` parameter. Unlike a cursor, it shifts when rows are added or removed."""
     if offset and cursor is not None:
-        raise invalid("offset", "stands beside cursor", "one of them says where a page begins")
+        raise invalid("offset", "cannot be combined with cursor", "use either offset or cursor")
     return offset
 
 
@@ -59,19 +69,22 @@ Offset = Annotated[int, Depends(rows_to_skip)]
 
 
 def services_of(request: Request) -> Services:
-    """The services, as whoever calls may see and use them."""
+    """Return the services, limited to what the request's caller may see and do."""
     services: Services = request.app.state.visible.to(access_of(actor_of(request)))
     return services
 
 
 def node_services(request: Request) -> Services:
-    """The services as they are: for supervisors, peers, and addresses that are keys themselves."""
+    """Return the node's services without permission checks.
+
+    This is for health probes, peer nodes and URLs that contain their own secret.
+    """
     services: Services = request.app.state.visible.whole
     return services
 
 
 def actor_of(request: Request) -> str:
-    """Who calls, as the authenticating middleware found."""
+    """Return the request's caller, as identified by the authentication middleware."""
     actor: Caller = request.scope["chronos.actor"]
     return actor
 
@@ -80,10 +93,15 @@ async def confirm_read(
     request: Request,
     consistency: Annotated[
         Literal["local", "linearizable"],
-        Query(description="`linearizable` confirms with the leader before it reads."),
+        Query(
+            description=(
+                "Read consistency. `linearizable` confirms with the leader that this node is up "
+                "to date before reading."
+            )
+        ),
     ] = "local",
 ) -> None:
-    """Wait until this node has all that was committed before the call, where that is asked."""
+    """For a linearizable read, wait until this node has applied all earlier commits."""
     if consistency == "linearizable":
         await services_of(request).gate.proposer.barrier()
 
@@ -92,31 +110,38 @@ async def request_key(
     request: Request,
     idempotency_key: Annotated[
         str | None,
-        Header(description="Names the intention: a repeated write takes effect once."),
+        Header(
+            description=(
+                "Unique key for this write. Repeating the request with the same key takes effect "
+                "only once."
+            )
+        ),
     ] = None,
 ) -> str:
-    """The request id of a write: from `Idempotency-Key`, otherwise a fresh one.
+    """Return a write's request ID, derived from `Idempotency-Key` or newly generated.
 
-    The key is bound to the caller, the method and the path, so that one key sent to two
-    endpoints names two intentions. With another body it is refused (422).
+    The key is scoped to the caller, method and path, so the same key sent to two endpoints
+    identifies two writes. Reusing a key with a different body is rejected with 422.
     """
     if idempotency_key is None:
         return new_request_id()
     if not _KEY.fullmatch(idempotency_key):
         raise invalid(
-            "Idempotency-Key", "is not a key", "1 to 200 visible ASCII characters, no spaces"
+            "Idempotency-Key",
+            "is not a valid idempotency key",
+            "1 to 200 visible ASCII characters, no spaces",
         )
     parts = (actor_of(request), request.method, asked_path(request.scope), idempotency_key)
     digest = hashlib.blake2b("\x1f".join(parts).encode(), digest_size=16).hexdigest()
     key = CallersKey(f"req_{digest}", await _digest_of_body(request))
-    # The machine looks, too; but a route may know the answer to a repetition without asking it.
+    # The state machine checks this too, but a route may respond to a repeat without consulting it.
     if services_of(request).view.sent_under(key) not in ("", key.sent):
         raise refused(OTHER_REQUEST)
     return key
 
 
 async def _digest_of_body(request: Request) -> str:
-    """Equal for bodies that say the same, whatever the order of their keys."""
+    """Hash the request body, ignoring the order of JSON keys."""
     body = await body_of(request)
     with contextlib.suppress(orjson.JSONDecodeError):
         body = orjson.dumps(orjson.loads(body), option=orjson.OPT_SORT_KEYS)
@@ -128,35 +153,44 @@ Key = Annotated[str, Depends(request_key)]
 
 def version_wanted(
     if_match: Annotated[
-        str | None, Header(description="The ETag of the job, or its version.")
+        str | None,
+        Header(
+            description=(
+                "The job's ETag or version number. The write fails if the job has changed since."
+            )
+        ),
     ] = None,
 ) -> int | None:
-    """The job version that `If-Match` names; None when any will do."""
+    """Return the job version in the `If-Match` header, or None if any version is accepted."""
     if if_match is None or if_match.strip() == "*":
         return None
-    found = _TAG.fullmatch(if_match.strip())
-    if not found:
-        raise invalid("If-Match", f"{if_match[:60]!r} is not an ETag of a job", '"3" or its ETag')
-    return int(found[1])
+    match = _TAG.fullmatch(if_match.strip())
+    if not match:
+        raise invalid(
+            "If-Match", f"{if_match[:60]!r} is not a job's ETag or version", '"3" or its ETag'
+        )
+    return int(match[1])
 
 
 IfVersion = Annotated[int | None, Depends(version_wanted)]
 
 
 def find_job(services: Services, ref: str) -> Job:
-    """The job with an id or `namespace/name`.
+    """Return a job by ID or `namespace/name`.
 
     Raises:
-        Refusal: NOT_FOUND.
+        Refusal: NOT_FOUND if there is no such job.
     """
     job = services.view.job(ref)
     if job is None:
-        raise not_found("job", ref, "its id, or namespace/name such as default/nightly-backup")
+        raise not_found(
+            "job", ref, "use the job's id, or namespace/name such as default/nightly-backup"
+        )
     return job
 
 
 def shown_job(services: Services, job: Job) -> Document:
-    """A job as the public sees it, with its next and last run, and the pause that holds it."""
+    """Return a job's API representation, with its next and last run and any active pause."""
     view = services.view
     last = view.last_run(job.id)
     pause = view.pause_at(job, services.clock.now_us())
@@ -169,7 +203,9 @@ def shown_job(services: Services, job: Job) -> Document:
         "paused": shown_pause(services, pause) if pause else None,
         "canary": _shown_canary(canary) if (canary := view.canary(job.id)) else None,
         "ping": None,
-        "waited_for_by": [f"{one.namespace}/{one.name}" for one in view.waited_for_by(job.id)],
+        "waited_for_by": [
+            f"{dependent.namespace}/{dependent.name}" for dependent in view.waited_for_by(job.id)
+        ],
     }
     if reason := view.suspension(job.id):
         document["suspended_reason"] = reason
@@ -179,12 +215,12 @@ def shown_job(services: Services, job: Job) -> Document:
 
 
 def _shown_canary(canary: Canary) -> Document:
-    """Which versions are in use, and what share the new one takes."""
+    """Return a canary's two job versions and the percentage of runs that the new one gets."""
     return {"version": canary.version, "before": canary.base, "percent": canary.percent}
 
 
 def shown_pause(services: Services, pause: Pause) -> Document:
-    """A pause as the public sees it, with the name of the job that it is about."""
+    """Return a pause's API representation, including the name of the paused job."""
     scope = pause.scope
     job = services.view.job(scope.value) if scope.kind is ScopeKind.JOB else None
     name = f"{job.namespace}/{job.name}" if job else ""
@@ -192,10 +228,10 @@ def shown_pause(services: Services, pause: Pause) -> Document:
 
 
 def tags_wanted(given: list[str]) -> list[tuple[str, str | None]]:
-    """The tags of a filter: key, and value where not any will do.
+    """Parse tag filters into (key, value) pairs, where a value of None matches any value.
 
     Raises:
-        InvalidDocument: one has no key.
+        InvalidDocument: a filter has no key.
     """
     pairs = [split_tag(text) for text in given]
     if not all(key for key, _ in pairs):
@@ -204,10 +240,10 @@ def tags_wanted(given: list[str]) -> list[tuple[str, str | None]]:
 
 
 def window_us(text: str, *, low: str = "1m", high: str = "31d") -> int:
-    """The length of a window in microseconds.
+    """Parse the `window` parameter into microseconds.
 
     Raises:
-        InvalidDocument: not a duration, or out of range.
+        InvalidDocument: it is not a duration, or is out of range.
     """
     value = parse_duration(text, "window")
     if not parse_duration(low) <= value <= parse_duration(high):
@@ -216,10 +252,10 @@ def window_us(text: str, *, low: str = "1m", high: str = "31d") -> int:
 
 
 def timeout_us(text: str) -> int:
-    """How long a caller wants to wait, in microseconds.
+    """Parse the `wait` parameter into microseconds.
 
     Raises:
-        Refusal: INVALID_TIMEOUT.
+        Refusal: INVALID_TIMEOUT if it is not a duration or exceeds 10 minutes.
     """
     hint = "a duration from 0 to 10m, such as 30s"
     try:
@@ -233,14 +269,14 @@ def timeout_us(text: str) -> int:
 
 
 def instant(text: str, field: str) -> Instant:
-    """An RFC 3339 time in microseconds UTC.
+    """Parse an RFC 3339 timestamp into microseconds UTC.
 
     Raises:
-        InvalidDocument: not a time, or one without its offset from UTC.
+        InvalidDocument: the text is not a timestamp, or has no UTC offset.
     """
-    hint = "RFC 3339 with its offset, such as 2027-01-01T09:00:00Z"
+    hint = "use RFC 3339 with a UTC offset, such as 2027-01-01T09:00:00Z"
     try:
-        # A "+" of an offset arrives as a space where the caller did not escape it.
+        # The "+" of an offset arrives as a space if the caller did not URL-encode it.
         return from_datetime(datetime.fromisoformat(text.strip().replace(" ", "+")))
     except (ValueError, OverflowError):
         raise invalid(field, f"{text[:60]!r} is not a time", hint) from None

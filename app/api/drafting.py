@@ -1,4 +1,4 @@
-"""From a sentence to the plan of a job, with what exists in view; nothing is written."""
+"""Turns a natural-language sentence into a job draft and plan, without writing anything."""
 
 from __future__ import annotations
 
@@ -41,46 +41,46 @@ _NO_JOB: Final[Document] = {
     "preview": None,
     "plan": None,
 }
-"""The answer to a question: it describes no job, and is asked elsewhere."""
+"""Response for a sentence that is a question. It describes no job and is handled elsewhere."""
 
 
 class Asked(NamedTuple):
-    """What somebody says, by whose clock and in which namespace where they name none."""
+    """A sentence that describes a job, with the default time zone and namespace."""
 
     sentence: str
     timezone: str
     namespace: str
 
 
-async def parsed(request: Request, asked: Asked) -> Document:
-    """What a sentence describes: a draft, what is open of it, and its plan where nothing is.
+async def parsed(request: Request, query: Asked) -> Document:
+    """Parse a sentence into a job draft, with its open questions or else its plan.
 
     Raises:
-        InvalidDocument: it is too long, or there is no such time zone.
+        InvalidDocument: the sentence is too long, or the time zone does not exist.
     """
     services = services_of(request)
-    if BEGINNINGS.match(asked.sentence):
-        about = "failure" if _WHY.match(asked.sentence) else "past"
-        return {**_NO_JOB, "about": about, "timezone": asked.timezone}
-    draft, timezone = _drafted(services, asked)
+    if BEGINNINGS.match(query.sentence):
+        about = "failure" if _WHY.match(query.sentence) else "past"
+        return {**_NO_JOB, "about": about, "timezone": query.timezone}
+    draft, timezone = _drafted(services, query)
     provider = GRAMMAR
     if draft.unknown and services.config.assistant.url:
-        provider, draft = await _by_model(services, asked._replace(timezone=timezone), draft)
-    draft, known = _beside(services, asked.namespace, draft)
+        provider, draft = await _by_model(services, query._replace(timezone=timezone), draft)
+    draft, existing = _beside(services, query.namespace, draft)
     if "schedule" in draft.missing and not draft.question:
-        quiet = await run_in_threadpool(quiet_slots, services, asked.sentence, timezone)
-        choices = tuple(one.phrase for one in quiet.slots)
+        quiet = await run_in_threadpool(quiet_slots, services, query.sentence, timezone)
+        choices = tuple(slot.phrase for slot in quiet.slots)
         draft = draft._replace(question="when should it run?", choices=choices)
     job, plan = draft.job, None
-    if "dispatch" in job and not known:  # a new command
+    if "dispatch" in job and not existing:  # a new command job
         job = {"timeout": COMMAND_TIMEOUT, "retry_policy": {"max_attempts": COMMAND_ATTEMPTS}} | job
     if not (draft.question or draft.missing):
-        document = {"namespace": asked.namespace, **job, "enabled": True}
-        if known:
-            document = {name: one for name, one in job.items() if name not in _NAMES}
+        document = {"namespace": query.namespace, **job, "enabled": True}
+        if existing:
+            document = {name: value for name, value in job.items() if name not in _NAMES}
             if "schedule" in job:
-                document["dialect"] = Dialect.DEBIAN.value  # the grammar writes no other
-        plan = await plan_of(request, document, known.id if known else "")
+                document["dialect"] = Dialect.DEBIAN.value  # the grammar only writes this dialect
+        plan = await plan_of(request, document, existing.id if existing else "")
     return {
         "about": "job",
         "provider": provider,
@@ -96,34 +96,39 @@ async def parsed(request: Request, asked: Asked) -> Document:
     }
 
 
-def _drafted(services: Services, asked: Asked) -> tuple[Draft, str]:
-    """What the grammar reads, and by whose clock: that of a job that is to be changed."""
-    ref = changed_in(asked.sentence)
-    known = services.view.job(ref if "/" in ref else f"{asked.namespace}/{ref}") if ref else None
-    timezone = known.spec.timezone if known else asked.timezone
-    before = known.spec.schedule if known and known.spec.dialect is Dialect.DEBIAN else ""
+def _drafted(services: Services, query: Asked) -> tuple[Draft, str]:
+    """Parse a sentence with the built-in grammar, and return the draft and its time zone.
+
+    If the sentence changes an existing job, that job's time zone is used.
+    """
+    ref = changed_in(query.sentence)
+    existing = services.view.job(ref if "/" in ref else f"{query.namespace}/{ref}") if ref else None
+    timezone = existing.spec.timezone if existing else query.timezone
+    before = existing.spec.schedule if existing and existing.spec.dialect is Dialect.DEBIAN else ""
     try:
-        return draft_of(asked.sentence, timezone, services.clock.now_us(), before), timezone
+        return draft_of(query.sentence, timezone, services.clock.now_us(), before), timezone
     except Unclear as unclear:
         raise invalid("input", unclear.question, "a shorter one") from None
 
 
 def _beside(services: Services, namespace: str, draft: Draft) -> tuple[Draft, Job | None]:
-    """A draft beside the job that has its name: it changes that one, or gets another name."""
-    place, name = draft.job.get("namespace") or namespace, draft.job.get("name")
-    same = services.view.job(f"{place}/{name}") if name else None
+    """Handle a draft whose name is taken: either update that job or pick another name."""
+    target_ns, name = draft.job.get("namespace") or namespace, draft.job.get("name")
+    same = services.view.job(f"{target_ns}/{name}") if name else None
     if same is None:
         if draft.changes:
-            draft = draft._replace(question=f"there is no job {place}/{name}", choices=())
+            draft = draft._replace(question=f"there is no job {target_ns}/{name}", choices=())
         return draft, None
     if draft.named:
         return draft._replace(missing=()), same
     names = (f"{name}-{number}" for number in count(2))
-    free = next(one for one in names if services.view.job(f"{place}/{one}") is None)
+    free = next(
+        candidate for candidate in names if services.view.job(f"{target_ns}/{candidate}") is None
+    )
     if not _does(same, draft.job):
         return draft._replace(job={**draft.job, "name": free}), None
-    when = explain(same.spec.timing, same.id)
-    question = f"{place}/{name} does that already: {when}. Change it, or make another?"
+    schedule = explain(same.spec.timing, same.id)
+    question = f"{target_ns}/{name} does that already: {schedule}. Change it, or add another?"
     return (
         draft._replace(
             question=draft.question or question,
@@ -133,34 +138,37 @@ def _beside(services: Services, namespace: str, draft: Draft) -> tuple[Draft, Jo
     )
 
 
-async def _by_model(services: Services, asked: Asked, draft: Draft) -> tuple[str, Draft]:
-    """Who read the sentence, and the draft with what the model says of words that are unknown.
+async def _by_model(services: Services, query: Asked, draft: Draft) -> tuple[str, Draft]:
+    """Use a language model to complete a draft with words that the grammar does not know.
 
-    What is called or run, and which job is changed, stays as the grammar found it in the sentence.
+    Returns the name of the parser that was used, and the draft. The model cannot change the URL,
+    the command or the job to update that the grammar found in the sentence.
     """
     settings, now = services.config.assistant, services.clock.now_us()
-    said = {"sentence": asked.sentence, "timezone": asked.timezone, "now": rfc3339(now) or ""}
+    prompt = {"sentence": query.sentence, "timezone": query.timezone, "now": rfc3339(now) or ""}
     try:
-        answer = await ask_model(settings, services.egress.route(), JOB_TASK, said)
+        response = await ask_model(settings, services.egress.route(), JOB_TASK, prompt)
     except NoAnswer as error:
         return GRAMMAR, draft._replace(question=f"{draft.question} ({settings.model}: {error})")
-    read = job_of(answer)
-    if question := question_of(answer):
+    read = job_of(response)
+    if question := question_of(response):
         return settings.model, draft._replace(question=question)
     if "schedule" not in read:
         return GRAMMAR, draft
-    sure = {name: one for name, one in draft.job.items() if name != "name" or draft.named}
-    job = {"timezone": asked.timezone} | draft.job | read | sure
+    sure = {name: value for name, value in draft.job.items() if name != "name" or draft.named}
+    job = {"timezone": query.timezone} | draft.job | read | sure
     try:
         parse_timing({"schedule": job["schedule"], "timezone": job["timezone"]}, "")
     except InvalidDocument as error:
-        why = f"{settings.model} reads it as {read['schedule']!r:.80}: {error.problems[0].reason}"
-        return GRAMMAR, draft._replace(question=why)
+        question_text = (
+            f"{settings.model} reads it as {read['schedule']!r:.80}: {error.problems[0].reason}"
+        )
+        return GRAMMAR, draft._replace(question=question_text)
     return settings.model, draft._replace(job=job, missing=missing_in(job), question="")
 
 
 def _preview(services: Services, draft: Document) -> Document | None:
-    """When a job would run of which no more is known."""
+    """Preview the fire times of a draft from its schedule alone."""
     if not draft.get("schedule"):
         return None
     now = services.clock.now_us()
@@ -170,9 +178,9 @@ def _preview(services: Services, draft: Document) -> Document | None:
 
 
 def _does(job: Job, draft: Document) -> bool:
-    """Whether a job does already what a draft would do."""
-    there = job_document(job)
+    """Return whether a job already calls the same URL or runs the same command as a draft."""
+    existing = job_document(job)
     if "webhook" in draft:
-        return bool((there.get("webhook") or {}).get("url") == draft["webhook"]["url"])
-    command = (there.get("dispatch") or {}).get("command") or {}
+        return bool((existing.get("webhook") or {}).get("url") == draft["webhook"]["url"])
+    command = (existing.get("dispatch") or {}).get("command") or {}
     return bool(command.get("run") == draft["dispatch"]["command"]["run"])

@@ -1,4 +1,4 @@
-"""When a job fires, as answers tell it: in words, with the next fires and the next clock change."""
+"""API representations of a job's schedule: a description, fire times and clock changes."""
 
 from __future__ import annotations
 
@@ -23,15 +23,15 @@ if TYPE_CHECKING:
 
 SHOWN_MAX: Final = 20
 FIRES_PREVIEWED: Final = 5
-"""So many fires to come are told of a job that is only tried."""
+"""Number of upcoming fire times shown for a dry run of a job."""
 
 
 def timing_document(
     job: Job, fires: Schedule, now_us: Instant, count: int, view: View | None = None
 ) -> Document:
-    """What the timing of a job means after `now_us`, with the next `count` of its `fires`.
+    """Describe a job's schedule after `now_us`, with its next `count` fire times.
 
-    With a view, they say what holds the job then.
+    If `view` is given, each fire time also says what would block the job at that time.
     """
     spec = job.spec
     change = next_change(fires, now_us)
@@ -51,10 +51,10 @@ def timing_document(
 def next_fires(
     job: Job, fires: Schedule, after_us: Instant, count: int, view: View | None
 ) -> list[Document]:
-    """The next fires after an instant, each in UTC and on the clock of the job's zone.
+    """Return a job's next fire times after an instant, in UTC and in the job's time zone.
 
-    `start` is when the run begins, where that is drawn in the job's window; fewer than `count`
-    come back when the schedule ends.
+    `start` is the planned start, which differs if it is drawn from the job's start window. Fewer
+    than `count` are returned if the schedule ends.
     """
     zone = ZoneInfo(job.spec.timezone)
     return [
@@ -69,17 +69,20 @@ def next_fires(
 
 
 def past_fires(job: Job, fires: Schedule, now_us: Instant, count: int) -> list[str | None]:
-    """The latest fires since the job was created, by its schedule of today, the newest first."""
-    found: list[str | None] = []
+    """Return a job's past fire times under its current schedule, newest first.
+
+    Times before the job was created are left out.
+    """
+    times: list[str | None] = []
     fire = fires.last_before(now_us + 1)
-    while fire is not None and fire >= job.created_at and len(found) < count:
-        found.append(rfc3339(fire))
+    while fire is not None and fire >= job.created_at and len(times) < count:
+        times.append(rfc3339(fire))
         fire = fires.last_before(fire)
-    return found
+    return times
 
 
 def change_document(change: ClockChange, timezone: str) -> Document:
-    """A change of the clocks and what it does to a job."""
+    """Describe a daylight saving change and its effect on a job."""
     zone = ZoneInfo(timezone)
     return {
         "at": rfc3339(change.at_us),
@@ -87,14 +90,16 @@ def change_document(change: ClockChange, timezone: str) -> Document:
         "offset_before": change.before_s,
         "offset_after": change.after_s,
         "times": change.times,
-        "examples": [f"{at // 3600:02}:{at // 60 % 60:02}" for at in change.examples],
+        "examples": [
+            f"{seconds // 3600:02}:{seconds // 60 % 60:02}" for seconds in change.examples
+        ],
         "effect": change.effect.value,
         "words": change.words,
     }
 
 
 def effect_document(effect: Effect) -> Document:
-    """What an edit does to the coming fires; of each kind the first twenty are listed."""
+    """Describe the fire times that an edit adds and removes, listing the first 20 of each."""
     return {
         "span": format_duration(effect.span_us),
         "removed": len(effect.removed),
@@ -105,22 +110,22 @@ def effect_document(effect: Effect) -> Document:
     }
 
 
-def why_document(found: Why) -> Document:
-    """Why a job ran at a moment, or did not."""
+def why_document(explanation: Why) -> Document:
+    """Return the API representation of why a job did or did not run at a given time."""
     return {
-        "at": rfc3339(found.at_us),
-        "verdict": found.verdict.value,
-        "words": found.words,
-        "execution_id": found.execution_id,
-        "facts": [{"at": rfc3339(fact.at_us), "words": fact.words} for fact in found.facts],
-        "before": rfc3339(found.before_us),
-        "after": rfc3339(found.after_us),
+        "at": rfc3339(explanation.at_us),
+        "verdict": explanation.verdict.value,
+        "words": explanation.words,
+        "execution_id": explanation.execution_id,
+        "facts": [{"at": rfc3339(fact.at_us), "words": fact.words} for fact in explanation.facts],
+        "before": rfc3339(explanation.before_us),
+        "after": rfc3339(explanation.after_us),
     }
 
 
 def _held(view: View, job: Job, fire: Instant) -> str:
-    held = view.held_at(job, fire)
-    return held_words(held) if held else ""
+    blocker = view.held_at(job, fire)
+    return held_words(blocker) if blocker else ""
 
 
 def _walk(schedule: Schedule, after_us: Instant) -> Iterator[Instant]:

@@ -1,4 +1,4 @@
-"""What `/metrics` shows of this node and of the cluster as they are now, beside what is counted."""
+"""Gauges for `/metrics`: the current state of this node and the cluster."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ if TYPE_CHECKING:
     from app.services import Services
 
 OVERDUE_US: Final = 120 * SECOND_US
-"""A fire time is decided at once, and one within a pause after a minute at most."""
+"""Age at which an undecided fire time is overdue. Even under a pause, deciding takes a minute."""
 
 
 def leads(services: Services) -> bool:
-    """Whether this node is the leader."""
+    """Return whether this node is the leader."""
     return services.node.leader() == services.config.cluster.node_id
 
 
 def read_gauges(services: Services) -> Mapping[str, float]:
-    """The values of `GAUGES`, by their names."""
+    """Return the current value of each metric in `GAUGES`, by name."""
     view, node, history = services.view, services.node, services.history
     total, enabled = view.count_jobs()
     running, pending = count_open(view)
@@ -45,7 +45,7 @@ def read_gauges(services: Services) -> Mapping[str, float]:
         "chronos_raft_commit_index": status.get("commit_index", applied),
         "chronos_raft_is_leader": is_leader,
         "chronos_raft_last_contact_seconds": status.get("leader_silence_s", 0.0),
-        "chronos_raft_peers": sum(bool(known.get("connected")) for known in status["nodes"]),
+        "chronos_raft_peers": sum(bool(peer.get("connected")) for peer in status["nodes"]),
         "chronos_history_lag_entries": max(0, applied - history.watermark),
         **node.stored(),
         "chronos_leader": is_leader,

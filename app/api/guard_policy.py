@@ -29,8 +29,9 @@ _WORKER_PROTOCOL: Final = re.compile(
 
 
 class ApiPolicy(Policy):
-    """Without authentication, a cluster that can run commands is read-only for other local users.
+    """Request guard policy for the REST API.
 
+    Without authentication, a cluster that can run commands is read-only for other local users.
     Nearly every kind of change can lead to a command, if only through an HTTP job that calls this
     API as the node's user, so the policy does not try to distinguish them.
     """
@@ -53,19 +54,22 @@ class ApiPolicy(Policy):
             self.own_origins = (f"{public.scheme}://{public.netloc}",)
 
     def accepts_cross_site(self, request: Request) -> bool:
-        """Accept them with authentication, where they carry no credentials."""
+        """Accept cross-site requests if authentication is on, since they carry no credentials."""
         return self._authenticates
 
     async def accepts_host(self, request: Request) -> bool:
-        """Accept any name with authentication."""
+        """Accept any Host header if authentication is on."""
         return self._authenticates
 
     def expects_json(self, request: Request) -> bool:
-        """Pings, webhooks, request bins and the acknowledgment form take other content types."""
+        """Return whether a request's body must be JSON.
+
+        Pings, webhooks, request bins and the acknowledgment form take other content types.
+        """
         return request.path.startswith(("/api/", "/aws/"))
 
     async def accepts_user(self, request: Request) -> bool:
-        """Accept trusted users, and anyone if no command can run."""
+        """Accept trusted local users, or any user if the cluster cannot run commands."""
         if request.peer_uid() in self._trusted_uids:
             return True
         if _WORKER_PROTOCOL.fullmatch(f"{request.method} {request.path}"):
@@ -74,7 +78,7 @@ class ApiPolicy(Policy):
         return not (await self.exposure(local=False)).restricted
 
     def is_open_to_any_user(self, request: Request) -> bool:
-        """Whether the request only reads, or has its credentials, token or signature checked."""
+        """Return whether a request only reads, or has its credentials or signature checked."""
         if self._authenticates:
             return True
         path = request.path
@@ -85,7 +89,10 @@ class ApiPolicy(Policy):
         return request.method in _READ_METHODS or (is_open(path) and not path.startswith("/aws/"))
 
     async def exposure(self, *, local: bool) -> Exposure:
-        """Return this node's exposure; with `local`, without querying the other members."""
+        """Return whether this node authenticates callers or is restricted to trusted users.
+
+        With `local`, the other cluster members are not queried.
+        """
         if self._authenticates:
             return Exposure(authenticates=True, restricted=False)
         restricted = not self._config.auth.trusts_everyone and (
@@ -102,7 +109,7 @@ class ApiPolicy(Policy):
         )
 
     async def _has_restricted_peer(self) -> bool:
-        """Whether another member may run commands: it would run a job that is created here."""
+        """Return whether another node may run commands, and so could run a job created here."""
         urls = self._peers.urls()
         reports = await asyncio.gather(
             *(fetch_exposure(url, asking(url), local=True) for url in urls)
@@ -111,5 +118,5 @@ class ApiPolicy(Policy):
 
 
 def error_response(rejection: Rejection) -> Response:
-    """Return a rejection in the API's error envelope."""
+    """Convert a request guard rejection to an API error response."""
     return failure(rejection.code, rejection.message, [rejection.problem])

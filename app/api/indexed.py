@@ -1,6 +1,6 @@
-"""Routes by the part of their paths that is fixed, so that a request is compared with few of them.
+"""Indexes routes by their fixed path prefix, so that a request is matched against few.
 
-There are some 600, and to compare a request with all of them takes a millisecond.
+There are about 600 routes, and matching a request against all of them takes a millisecond.
 """
 
 from __future__ import annotations
@@ -15,10 +15,10 @@ API: Final = "/api/"
 
 
 class Indexed:
-    """Asks the routes that a path can belong to, in their order.
+    """ASGI router that tries, in order, only the routes that share a request's path prefix.
 
     Args:
-        router: has all routes; none is added later.
+        router: the router with all routes. None may be added later.
     """
 
     def __init__(self, router: APIRouter):
@@ -36,20 +36,20 @@ class Indexed:
         }
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer as the router would."""
+        """Dispatch a request as the full router would."""
         if scope["type"] == "lifespan":
             await self._whole(scope, receive, send)
             return
-        found = self._by_place.get(place_of(scope["path"])) or self._by_place[""]
-        await found(scope, receive, send)
+        router = self._by_place.get(place_of(scope["path"])) or self._by_place[""]
+        await router(scope, receive, send)
 
 
 def place_of(path: str) -> str:
-    """The part by which routes are found; empty where a parameter is in it.
+    """Return the prefix by which a path is indexed, or "" if it contains a parameter.
 
     >>> place_of("/api/v1/jobs/{ref:jobref}/next"), place_of("/health"), place_of("/{key}")
     ('/api/v1/jobs', '/health', '')
     """
     depth = 4 if path.startswith(API) else 2
-    place = "/".join(path.split("/", depth)[:depth])
-    return "" if "{" in place else place
+    prefix = "/".join(path.split("/", depth)[:depth])
+    return "" if "{" in prefix else prefix

@@ -1,4 +1,7 @@
-"""What writing a job would do: shown to a person, who then says yes or no; nothing is written."""
+"""Previews what creating or updating a job would do, so that a user can confirm it.
+
+Nothing is written.
+"""
 
 from __future__ import annotations
 
@@ -30,9 +33,9 @@ FIRES: Final = 10
 
 
 async def plan_of(request: Request, document: Document, ref: str = "") -> Document:
-    """The plan of a new job; with `ref`, of a merge patch for that job.
+    """Return the plan for creating a job or, with `ref`, for merge-patching that job.
 
-    What is against it is a part of the plan: faults of the document, policies, permissions.
+    Validation errors, policy violations and missing permissions are reported as part of the plan.
     """
     services, actor = services_of(request), actor_of(request)
     before = services.view.job(ref) if ref else None
@@ -55,9 +58,9 @@ async def plan_of(request: Request, document: Document, ref: str = "") -> Docume
         "version": before.version if before else None,
         "document": document,
         "allowed": after is not None,
-        "against": [asdict(one) for one in against],
-        "violations": [one.shown() for one in broken],
-        "warnings": [one.shown() for one in warnings.values()],
+        "against": [asdict(problem) for problem in against],
+        "violations": [violation.shown() for violation in broken],
+        "warnings": [warning.shown() for warning in warnings.values()],
         "differences": [],
         "preview": None,
         "effect": None,
@@ -69,35 +72,35 @@ async def plan_of(request: Request, document: Document, ref: str = "") -> Docume
 
 
 async def _written(services: Services, document: Document, actor: str, before: Job | None) -> Job:
-    """The job as it would be.
+    """Return the job as it would be after the write, using a dry run.
 
     Raises:
-        InvalidDocument: the document's faults.
-        Refused: a policy, a permission or another job is against it.
+        InvalidDocument: the job document is invalid.
+        Refused: a policy, a missing permission or another job prevents the write.
     """
     jobs = services.gate.jobs
-    how: dict[str, Any] = {"actor": actor, "request_id": new_request_id(), "dry_run": True}
+    options: dict[str, Any] = {"actor": actor, "request_id": new_request_id(), "dry_run": True}
     if before is None:
-        return (await jobs.create([document], **how))[0]
-    whole = merged(job_document(before), document)
-    return await jobs.update(before.id, whole, **how, said=document)
+        return (await jobs.create([document], **options))[0]
+    patched = merged(job_document(before), document)
+    return await jobs.update(before.id, patched, **options, said=document)
 
 
-def _outcome(services: Services, seen: Seen, before: Job | None, after: Job) -> Document:
-    """When it would run, and what of a job that exists would change, its cost too."""
+def _outcome(services: Services, cost_data: Seen, before: Job | None, after: Job) -> Document:
+    """Predict a job's fire times and, for an update, the changes to its fields and cost."""
     now, view = services.clock.now_us(), services.view
     coming = view.fires(after)
     outcome: Document = {"preview": timing_document(after, coming, now, FIRES, view)}
     if before is not None:
-        old, new = (view.fires(one) if one.enabled else None for one in (before, after))
+        old, new = (view.fires(version) if version.enabled else None for version in (before, after))
         outcome["effect"] = effect_document(effect_of(old, new, now))
-        (outcome["cost"],) = planned_costs(seen, [Planned(before, after)], now)
+        (outcome["cost"],) = planned_costs(cost_data, [Planned(before, after)], now)
         outcome["differences"] = _differences(job_document(before), job_document(after))
     return outcome
 
 
 def _differences(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[Document]:
-    """The fields that change, as the public sees them."""
+    """List the fields that differ between two job documents, with old and new values."""
     return [
         {"field": name, "before": _value(before, name), "after": _value(after, name)}
         for name in differing(before, after)

@@ -1,4 +1,4 @@
-"""Edits of parts: a merge patch (RFC 7396) on what is stored, by whoever knows only some fields."""
+"""Partial updates of stored documents with JSON merge patches (RFC 7396)."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ TRIES: Final = 5
 
 
 def merged(target: Any, patch: Any) -> Any:
-    """A document with a merge patch applied; neither is changed.
+    """Return a copy of a document with a merge patch applied. The inputs are not modified.
 
     >>> merged({"a": 1, "b": {"c": 2, "d": 3}}, {"a": None, "b": {"c": 4}})
     {'b': {'c': 4, 'd': 3}}
@@ -32,12 +32,13 @@ def merged(target: Any, patch: Any) -> Any:
 async def until_it_holds(
     edit: Callable[[str], Awaitable[T]], key: str, if_version: int | None
 ) -> T:
-    """Carry out an edit of what was read, again where somebody else edited it in between.
+    """Run a read-modify-write edit, retrying if another edit happened in between.
 
     Args:
-        edit: reads, merges and writes under a request's key, at the version that it read.
-        key: of the request; each later try has one of its own, since answers are remembered.
-        if_version: the version that the caller wants; then the first refusal stands.
+        edit: reads, merges and writes with the given request key, conditional on the version that
+            it read.
+        key: the request's key. Each retry gets its own, because results are cached by key.
+        if_version: the version that the caller requires. If it is set, a conflict is not retried.
     """
     for number in range(1, TRIES):
         try:
@@ -49,4 +50,6 @@ async def until_it_holds(
 
 
 def _is_stale(error: Refused) -> bool:
-    return error.code == "CONFLICT" and any(one.field == "version" for one in error.problems)
+    return error.code == "CONFLICT" and any(
+        problem.field == "version" for problem in error.problems
+    )

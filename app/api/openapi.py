@@ -1,4 +1,4 @@
-"""The OpenAPI document: what FastAPI knows of the routes, and what holds for all of them."""
+"""Builds the OpenAPI document from FastAPI's routes and the conventions they share."""
 
 from __future__ import annotations
 
@@ -18,21 +18,31 @@ from engine.core.program import ROOT, program
 from engine.model.job import Document
 
 WRITTEN: Final = ROOT / "docs" / "reference" / "openapi.json"
-"""Is left out of what people install, as it is larger than most of it."""
+"""Path of the checked-in OpenAPI document. It is too large to include in installed packages."""
 SCHEMAS: Final = "#/components/schemas/"
 SCHEMES: Final = {
     "bearer": {
         "type": "http",
         "scheme": "bearer",
-        "description": "A key, or the token of a login; on loopback alone none is needed.",
+        "description": (
+            "An API key or a session token. Not required if the node only listens on loopback."
+        ),
     },
-    "key": {"type": "apiKey", "in": "header", "name": "X-API-Key", "description": "The same."},
+    "key": {
+        "type": "apiKey",
+        "in": "header",
+        "name": "X-API-Key",
+        "description": ("An API key or a session token, sent in the X-API-Key header."),
+    },
 }
 
 
 @cache
 def served_document() -> bytes:
-    """The document as it is checked in, or made by a process: its seconds of work delay no run."""
+    """Return the checked-in OpenAPI document, or generate it in a subprocess.
+
+    Generating it takes seconds, which must not delay any run.
+    """
     if WRITTEN.exists():
         return WRITTEN.read_bytes()
     command = program("app.cli.serve", "openapi")
@@ -40,7 +50,7 @@ def served_document() -> bytes:
 
 
 def openapi_document(app: FastAPI) -> Document:
-    """The OpenAPI 3.1 document, made once."""
+    """Return the application's OpenAPI 3.1 document, generating it on first use."""
     if app.openapi_schema is None:
         document = get_openapi(
             title=app.title,
@@ -72,33 +82,35 @@ def _operations(document: Document) -> Iterator[tuple[str, str, Document]]:
 
 
 def _add_bodies(schemas: Document) -> None:
-    """The bodies that routes read by themselves: closed, as unknown fields are refused."""
+    """Add schemas for the bodies that routes parse themselves, disallowing unknown fields."""
     _, definitions = models_json_schema(
         [(model, "validation") for model in TAKEN.values()], ref_template=SCHEMAS + "{model}"
     )
-    found = definitions["$defs"]
-    for name, schema in found.items():
+    models = definitions["$defs"]
+    for name, schema in models.items():
         if name not in schemas:
             schemas[name] = schema | {"additionalProperties": False}
 
 
 def _add_patches(schemas: Document, operation: Document) -> None:
-    """The shape of the merge patch that an operation takes."""
+    """Add the schema of the merge patch that an operation accepts."""
     for content in operation.get("requestBody", {}).get("content", {}).values():
         _patch_of(schemas, content["schema"]["$ref"].removeprefix(SCHEMAS).removesuffix(PATCH))
 
 
 def _patch_of(schemas: Document, name: str) -> Document:
-    """A reference to the shape of a patch: nothing is needed, and null resets a field."""
+    """Return a reference to a model's patch schema, whose fields are optional and nullable."""
     if name + PATCH not in schemas:
-        whole = schemas[name]
+        model_schema = schemas[name]
         schemas[name + PATCH] = {
             "type": "object",
             "title": name + PATCH,
-            "description": "What is to change; null returns a field to its default (RFC 7396).",
+            "description": (
+                "The fields to change. A null value resets a field to its default (RFC 7396)."
+            ),
             "properties": {
-                key: {"anyOf": [*_parts(schemas, one), {"type": "null"}]}
-                for key, one in whole["properties"].items()
+                key: {"anyOf": [*_parts(schemas, field_schema), {"type": "null"}]}
+                for key, field_schema in model_schema["properties"].items()
             },
             "additionalProperties": False,
         }
@@ -106,12 +118,12 @@ def _patch_of(schemas: Document, name: str) -> Document:
 
 
 def _parts(schemas: Document, schema: Document) -> list[Document]:
-    """What a field may be but null, objects as patches of their own; a patch has no defaults."""
+    """Return a field's non-null schemas for a patch: no defaults, and objects as patches."""
     if "anyOf" in schema:
-        return [part for one in schema["anyOf"] for part in _parts(schemas, one)]
+        return [part for option in schema["anyOf"] for part in _parts(schemas, option)]
     if "$ref" in schema:
         name = schema["$ref"].removeprefix(SCHEMAS)
-        has_parts = "properties" in schemas[name]  # a choice has none
+        has_parts = "properties" in schemas[name]  # an enum has none
         return [_patch_of(schemas, name) if has_parts else {"$ref": schema["$ref"]}]
     plain = {key: value for key, value in schema.items() if key != "default"}
     if isinstance(values := plain.get("additionalProperties"), dict):
@@ -120,7 +132,7 @@ def _parts(schemas: Document, schema: Document) -> list[Document]:
 
 
 def _complete(path: str, operation: Document) -> None:
-    """Add the refusals that any route may answer, and take away FastAPI's own."""
+    """Add the error responses that any route can return, and remove FastAPI's own 422."""
     responses = operation["responses"]
     responses.pop("422", None)
     if is_open(path):
@@ -129,7 +141,7 @@ def _complete(path: str, operation: Document) -> None:
     general = [400, 401, 403, 429]
     if "requestBody" in operation:
         general.append(415)
-    if any(one["name"] == "idempotency-key" for one in operation.get("parameters", [])):
+    if any(parameter["name"] == "idempotency-key" for parameter in operation.get("parameters", [])):
         general.append(422)
     for status in general:
         responses.setdefault(str(status), refusal(status))
@@ -137,7 +149,7 @@ def _complete(path: str, operation: Document) -> None:
 
 
 def refusal(status: int) -> Document:
-    """A refusal as the document announces it."""
+    """Return the OpenAPI response object for an error status."""
     meaning: Any = documents(200, None, status)[status]["description"]
     schema = {"$ref": f"{SCHEMAS}Failure"}
     return {"description": meaning, "content": {"application/json": {"schema": schema}}}

@@ -1,4 +1,4 @@
-"""A page that a node itself shows to a person: a title, a sentence, and what to do."""
+"""Minimal HTML pages that a node serves to users: a title, a sentence and an action."""
 
 from __future__ import annotations
 
@@ -27,6 +27,6 @@ padding:.6rem 1.2rem}}
 
 
 def page(title: str, text: str, more: str = "", status: int = 200) -> HTMLResponse:
-    """The page; `more` is HTML, all else is text."""
+    """Render a minimal HTML page. `more` is inserted as HTML, and all else is escaped."""
     content = _PAGE.format(title=escape(title), text=escape(text), more=more)
     return HTMLResponse(content, status, _HEADERS)

@@ -1,4 +1,4 @@
-"""Pages of lists that are in memory: a page begins behind the last item of the one before."""
+"""Cursor-based pagination of in-memory lists."""
 
 from __future__ import annotations
 
@@ -23,9 +23,10 @@ def page_of(
     cursor: str | None,
     offset: int = 0,
 ) -> tuple[list[T], str | None]:
-    """The items behind a cursor or so many others, by ascending key, and the cursor behind them.
+    """Return one page of items in ascending key order, and the cursor of the next page.
 
-    Keys are unique. An item that came or went between two pages moves no other one.
+    The page starts after `cursor`, or after `offset` items. Keys must be unique. With a cursor,
+    items that are added or removed between pages do not shift the others.
 
     Raises:
         InvalidDocument: the cursor did not come from an earlier page of the same list.
@@ -37,20 +38,20 @@ def page_of(
         kinds = tuple(type(part) for part in keys[0]) if keys else None
         begin = bisect_right(keys, decode_cursor(cursor, kinds))
     page = rows[begin : begin + limit]
-    more = begin + limit < len(rows)
-    return [item for _, item in page], encode_cursor(*page[-1][0]) if more and page else None
+    has_more = begin + limit < len(rows)
+    return [item for _, item in page], encode_cursor(*page[-1][0]) if has_more and page else None
 
 
 def encode_cursor(*parts: Part) -> str:
-    """An opaque place in a list."""
+    """Encode a position in a list as an opaque cursor."""
     return base64.urlsafe_b64encode(orjson.dumps(parts)).decode().rstrip("=")
 
 
 def decode_cursor(text: str, kinds: tuple[type, ...] | None) -> tuple[Any, ...]:
-    """Read a cursor back; without `kinds` the list is empty, and any will do.
+    """Decode a cursor. `kinds` is None for an empty list, which accepts any cursor.
 
     Raises:
-        InvalidDocument: it did not come from an earlier page of the same list.
+        InvalidDocument: the cursor did not come from an earlier page of the same list.
     """
     try:
         parts = orjson.loads(base64.urlsafe_b64decode(text.encode() + b"=" * (-len(text) % 4)))
@@ -59,5 +60,7 @@ def decode_cursor(text: str, kinds: tuple[type, ...] | None) -> tuple[Any, ...]:
     if not isinstance(parts, list) or (
         kinds is not None and tuple(type(part) for part in parts) != kinds
     ):
-        raise invalid("cursor", "is not a cursor of this list", "next_cursor of the page before")
+        raise invalid(
+            "cursor", "is not a cursor of this list", "use next_cursor from the previous page"
+        )
     return tuple(parts)

@@ -1,4 +1,4 @@
-"""Counts and lists over the present that more than one route shows."""
+"""Counts of open runs and lists of upcoming runs, shared by several routes."""
 
 from __future__ import annotations
 
@@ -15,31 +15,31 @@ if TYPE_CHECKING:
     from engine.state.view import View
 
 JOBS_LOOKED_AT: Final = 500
-"""Of those that fire soonest, while a pause or a policy holds the first."""
+"""Number of soonest-firing jobs to scan, since a pause or policy may block the first ones."""
 
 
 def count_open(view: View) -> tuple[int, int]:
-    """How many executions run, and how many wait for their next attempt."""
+    """Return the number of running runs and of runs waiting for their next attempt."""
     executions = view.open_executions()
     running = sum(execution.status is Status.RUNNING for execution in executions)
     return running, len(executions) - running
 
 
 def coming_runs(view: View, most: int) -> list[dict[str, Any]]:
-    """The next run of each of the `most` jobs that run soonest, soonest first."""
-    found: list[tuple[Instant, Job]] = []
+    """Return the next run of each of the `most` jobs that run soonest, in time order."""
+    upcoming: list[tuple[Instant, Job]] = []
     for identity, fire in view.soonest(JOBS_LOOKED_AT):
-        if len(found) >= most and found[most - 1][0] <= fire:
+        if len(upcoming) >= most and upcoming[most - 1][0] <= fire:
             break
         job = view.job(identity)
-        if job is not None and (at := view.next_run(job)) is not None:
-            insort(found, (at, job), key=itemgetter(0))
+        if job is not None and (next_us := view.next_run(job)) is not None:
+            insort(upcoming, (next_us, job), key=itemgetter(0))
     return [
         {
             "job_id": job.id,
             "job_name": job.name,
             "namespace": job.namespace,
-            "next_run": rfc3339(at),
+            "next_run": rfc3339(next_us),
         }
-        for at, job in found[:most]
+        for next_us, job in upcoming[:most]
     ]

@@ -1,6 +1,6 @@
-"""The envelope of every answer, and how each refusal becomes one.
+"""The API's response envelope, and the conversion of errors to responses.
 
-A person's mistake is never a 500: whatever is wrong names its field and says what would be right.
+A client's mistake never causes a 500. Each problem names its field and says how to fix it.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ _LOG = logging.getLogger(__name__)
 
 
 class Refusal(ChronosError):
-    """A request that the door itself turns away; `code` is one of `STATUS`."""
+    """A request that the API layer itself rejects. `code` is a key of `STATUS`."""
 
     def __init__(self, code: str, message: str, problems: Iterable[Problem] = ()):
         self.code = code
@@ -68,45 +68,46 @@ class Refusal(ChronosError):
 
 
 def invalid(field: str, reason: str, hint: str = "") -> InvalidDocument:
-    """One fault of a request, as an error to raise."""
+    """Return a validation error for one field of a request."""
     return InvalidDocument([Problem(field, reason, hint)])
 
 
 def not_found(noun: str, ref: str, hint: str) -> Refusal:
-    """Nothing of that name, as an error to raise."""
-    shown = ref if len(ref) <= 80 else ref[:77] + "..."
-    reason = f"no {noun} {shown!r}"
+    """Return a NOT_FOUND error for a resource that does not exist."""
+    label = ref if len(ref) <= 80 else ref[:77] + "..."
+    reason = f"no {noun} {label!r}"
     return Refusal("NOT_FOUND", f"there is {reason}", [Problem(noun, reason, hint)])
 
 
 def encode(value: Any) -> bytes:
-    """JSON bytes; times end in Z, what JSON cannot say becomes text, NaN becomes null."""
+    """Encode a value as JSON. Times end in Z, unsupported types become strings, NaN is null."""
     try:
         return orjson.dumps(value, default=str, option=_OPTIONS)
     except (TypeError, ValueError):
-        # Integers beyond 64 bits, which SQL can produce, and lone surrogates.
+        # orjson rejects lone surrogates and integers beyond 64 bits, which SQL can produce.
         return json.dumps(value, default=str).encode()
 
 
 def answer(data: Any, status: int = 200, headers: Mapping[str, str] | None = None) -> Response:
-    """The envelope of success."""
+    """Return a response with `data` in the success envelope."""
     body = encode({"success": True, "data": data, "error": None})
     return Response(body, status, dict(headers or {}), media_type=_JSON)
 
 
 def fetched(request: Request, data: Any, *, version: int | None = None) -> Response:
-    """The answer to a GET: with an ETag, and 304 when the caller has it already.
+    """Return a GET response with an ETag, or 304 if the client already has that version.
 
     Args:
-        request: what was asked; its `If-None-Match` is compared.
-        data: what goes into the envelope.
-        version: of the job shown; the ETag begins with it, so that `If-Match` can name it.
+        request: the request, whose `If-None-Match` header is checked.
+        data: the content of the envelope.
+        version: the version of the returned job. The ETag starts with it, so that the ETag can be
+            used in `If-Match`.
     """
     body = encode({"success": True, "data": data, "error": None})
     digest = hashlib.blake2b(body, digest_size=8).hexdigest()
     tag = f'"{digest}"' if version is None else f'"{version}-{digest}"'
-    known = [tag.strip().removeprefix("W/") for tag in _list(request, "if-none-match")]
-    if tag in known or "*" in known:
+    client_tags = [tag.strip().removeprefix("W/") for tag in _list(request, "if-none-match")]
+    if tag in client_tags or "*" in client_tags:
         return Response(status_code=304, headers={"ETag": tag})
     return Response(body, headers={"ETag": tag, "Cache-Control": "no-cache"}, media_type=_JSON)
 
@@ -120,10 +121,10 @@ def failure(
     headers: Mapping[str, str] | None = None,
     violations: Iterable[Violation] = (),
 ) -> Response:
-    """The envelope of failure; the status follows from the code."""
+    """Return a response with the error envelope. The status is derived from the error code."""
     details = [{"field": p.field, "reason": p.reason, "hint": p.hint} for p in problems]
     error: dict[str, Any] = {"code": code, "message": message, "details": details}
-    if broken := [one.shown() for one in violations]:
+    if broken := [violation.shown() for violation in violations]:
         error["violations"] = broken
     extra = dict(headers or {})
     if code in _RETRIED:
@@ -135,7 +136,7 @@ def failure(
 
 
 def install_handlers(app: FastAPI) -> None:
-    """Give every error its envelope."""
+    """Register exception handlers that wrap every error in the error envelope."""
     app.add_exception_handler(ChronosError, answer_error)
     app.add_exception_handler(RequestValidationError, _invalid_request)
     app.add_exception_handler(HTTPException, _http_error)
@@ -144,12 +145,12 @@ def install_handlers(app: FastAPI) -> None:
 
 
 def from_chronos_error(error: ChronosError) -> Response:
-    """The answer that an error of ours deserves."""
+    """Convert a Chronos exception to an error response."""
     if isinstance(error, InvalidDocument):
         first = str(error.problems[0]) if error.problems else "the request is not valid"
-        rest = len(error.problems) - 1
-        more = f" (and {rest} more)" if rest > 0 else ""
-        return failure("VALIDATION_ERROR", first + more, error.problems)
+        others = len(error.problems) - 1
+        suffix = f" (and {others} more)" if others > 0 else ""
+        return failure("VALIDATION_ERROR", first + suffix, error.problems)
     if isinstance(error, Violated):
         broken = error.violations
         return failure(error.code, error.message, error.problems, violations=broken)
@@ -161,7 +162,7 @@ def from_chronos_error(error: ChronosError) -> Response:
         hint = "the request changed nothing; send it again after Retry-After"
         return failure("NO_LEADER", str(error), [Problem("", str(error), hint)])
     if isinstance(error, OutcomeUnknown):
-        hint = "send it again with the same Idempotency-Key: it takes effect once at most"
+        hint = "send it again with the same Idempotency-Key: it takes effect at most once"
         message = "the request may or may not have taken effect"
         return failure("NO_LEADER", message, [Problem("", str(error), hint)])
     _LOG.error("unexpected refusal", exc_info=error)
@@ -169,7 +170,7 @@ def from_chronos_error(error: ChronosError) -> Response:
 
 
 async def answer_error(request: Request, error: Exception) -> Response:
-    """The same to a request; what its caller may not do is in the audit by now."""
+    """Handle a Chronos exception in a request, marking permission errors as already audited."""
     assert isinstance(error, ChronosError)
     if isinstance(error, Refused) and error.need is not None:
         request.scope[NOTED] = error.need
@@ -178,30 +179,32 @@ async def answer_error(request: Request, error: Exception) -> Response:
 
 async def _invalid_request(_request: Request, error: Exception) -> Response:
     assert isinstance(error, RequestValidationError)
-    return from_chronos_error(InvalidDocument(_query_problem(fault) for fault in error.errors()))
+    return from_chronos_error(InvalidDocument(_query_problem(detail) for detail in error.errors()))
 
 
-def _query_problem(fault: Mapping[str, Any]) -> Problem:
-    field = ".".join(str(part) for part in fault["loc"][1:]) or str(fault["loc"][0])
-    value = repr(fault.get("input"))
-    shown = value if len(value) <= 60 else value[:57] + "..."
-    if fault["type"] == "missing":
+def _query_problem(detail: Mapping[str, Any]) -> Problem:
+    field = ".".join(str(part) for part in detail["loc"][1:]) or str(detail["loc"][0])
+    value = repr(detail.get("input"))
+    label = value if len(value) <= 60 else value[:57] + "..."
+    if detail["type"] == "missing":
         return Problem(field, "is missing", f"?{field}=...")
-    message = str(fault["msg"]).removeprefix("Input should be ").removeprefix("Value error, ")
-    return Problem(field, f"{shown} is not accepted", message[0].lower() + message[1:])
+    message = str(detail["msg"]).removeprefix("Input should be ").removeprefix("Value error, ")
+    return Problem(field, f"{label} is not accepted", message[0].lower() + message[1:])
 
 
 async def _http_error(request: Request, error: Exception) -> Response:
     assert isinstance(error, HTTPException)
     path = asked_path(request.scope)
     if error.status_code == 404:
-        problem = Problem("path", f"nothing is at {path}", "see /openapi.json for every path")
-        return failure("NOT_FOUND", f"nothing is at {path}", [problem])
+        problem = Problem(
+            "path", f"there is no route for {path}", "see /openapi.json for all paths"
+        )
+        return failure("NOT_FOUND", f"there is no route for {path}", [problem])
     if error.status_code == 405:
         allowed = ", ".join(_methods_of(request))
         if request.method == "OPTIONS":
             return Response(status_code=204, headers={"Allow": allowed})
-        reason = f"{request.method} is not possible at {path}"
+        reason = f"{request.method} is not allowed for {path}"
         problem = Problem("method", reason, f"possible: {allowed}")
         headers = {**(error.headers or {}), "Allow": allowed}
         return failure("METHOD_NOT_ALLOWED", reason, [problem], headers=headers)
@@ -210,7 +213,7 @@ async def _http_error(request: Request, error: Exception) -> Response:
 
 
 def _methods_of(request: Request) -> list[str]:
-    """What the path takes; Starlette's own `Allow` names the first fitting route's alone."""
+    """Return all methods allowed for a path. Starlette's `Allow` only covers the first route."""
     fitting = [
         route.methods or set()
         for route in request.app.routes
@@ -221,14 +224,16 @@ def _methods_of(request: Request) -> list[str]:
 
 
 async def _client_disconnected(_request: Request, _error: Exception) -> Response:
-    """Not an error of the node, so it logs no traceback. The client never sees this response."""
+    """Handle a client disconnect without logging a traceback. The response is never seen."""
     return from_chronos_error(invalid("body", "is incomplete, because the client disconnected"))
 
 
 async def _crash(_request: Request, error: Exception) -> Response:
-    """A fault of ours, which the server logs with its traceback, or of the installation."""
-    lacking = explain(error) if isinstance(error, ModuleNotFoundError) else None
-    return failure("STORE_ERROR", lacking or "the node met a fault of its own; its log says more")
+    """Handle a bug or a missing package with a 500. The server logs the traceback."""
+    missing_package = explain(error) if isinstance(error, ModuleNotFoundError) else None
+    return failure(
+        "STORE_ERROR", missing_package or "internal error; see the node's log for details"
+    )
 
 
 def _list(request: Request, header: str) -> list[str]:

@@ -1,4 +1,4 @@
-"""A question in SQL as a request puts it, and its answer in the form that the caller reads."""
+"""Parses SQL query requests and returns their results in the requested format."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ _ID: Final = re.compile(r"[A-Za-z0-9._-]{1,80}")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Question:
-    """What to ask, with which values, and how to answer."""
+    """A SQL query with its parameters, row limit, ID and explain mode."""
 
     sql: str
     limit: int
@@ -42,10 +42,10 @@ class Question:
 
 
 def question_of(document: Document) -> Question:
-    """The question of a body `{sql, limit, parameters, id, explain, analyze}`.
+    """Parse a request body of the form `{sql, limit, parameters, id, explain, analyze}`.
 
     Raises:
-        InvalidDocument: with every field at fault.
+        InvalidDocument: the body is invalid. Lists every invalid field.
     """
     problems = [
         Problem(str(name)[:60], "is not a known field", 'send {"sql": "SELECT ...", "limit": 1000}')
@@ -63,7 +63,13 @@ def question_of(document: Document) -> Question:
         problems.append(Problem("parameters", "is not an object", '{"since": "2026-01-31"}'))
     identity = document.get("id", "") or new_query_id()
     if not isinstance(identity, str) or not _ID.fullmatch(identity):
-        problems.append(Problem("id", "is not a name", "letters, digits, . _ -, 80 at most"))
+        problems.append(
+            Problem(
+                "id",
+                "is not a valid query id",
+                "use up to 80 letters, digits, dots, underscores and hyphens",
+            )
+        )
     for name in ("explain", "analyze"):
         if not isinstance(document.get(name, False), bool):
             problems.append(Problem(name, "is not a boolean", "true or false"))
@@ -76,7 +82,7 @@ def question_of(document: Document) -> Question:
 
 
 async def answered(request: Request, question: Question) -> Response:
-    """Run the question; `Accept` chooses JSON, CSV, Arrow or Parquet."""
+    """Run a SQL query. The `Accept` header selects JSON, CSV, Arrow or Parquet output."""
     sandbox = services_of(request).sandbox
     media = _accepted(request.headers.get("accept", ""))
     form: Format = "json" if question.explain else FORMATS.get(media, "json")
@@ -91,31 +97,31 @@ async def answered(request: Request, question: Question) -> Response:
             query_id=question.id,
         )
 
-    found = await run_in_threadpool(ask)
-    as_of = rfc3339(found.as_of_us or None)
+    result = await run_in_threadpool(ask)
+    as_of = rfc3339(result.as_of_us or None)
     if form != "json":
         headers = {
-            "X-Chronos-Truncated": str(found.truncated).lower(),
+            "X-Chronos-Truncated": str(result.truncated).lower(),
             "X-Chronos-As-Of": as_of or "",
             "X-Chronos-Query": question.id,
         }
-        return Response(found.data, headers=headers, media_type=media)
+        return Response(result.data, headers=headers, media_type=media)
     return answer(
         {
             "id": question.id,
-            "columns": found.columns,
-            "rows": found.rows or [],
-            "row_count": found.row_count,
-            "truncated": found.truncated,
-            "elapsed_ms": found.elapsed_ms,
+            "columns": result.columns,
+            "rows": result.rows or [],
+            "row_count": result.row_count,
+            "truncated": result.truncated,
+            "elapsed_ms": result.elapsed_ms,
             "as_of": as_of,
-            "plan": found.plan,
+            "plan": result.plan,
         }
     )
 
 
 def _accepted(header: str) -> str:
-    """The first media type of the caller's that we can write; JSON otherwise."""
+    """Return the first supported media type in an `Accept` header, or else JSON."""
     for part in header.split(","):
         media = part.partition(";")[0].strip().lower()
         if media in FORMATS or media in ("application/json", "*/*"):

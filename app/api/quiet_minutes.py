@@ -1,4 +1,4 @@
-"""Schedules for a kind of work at the minutes in which this cluster starts few jobs."""
+"""Suggests schedules for a type of work at the minutes when the cluster is least busy."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ DAY_US: Final = 86_400_000_000
 
 
 class Quiet(NamedTuple):
-    """The kind of the work, its schedules, and how many runs start in the fullest minute."""
+    """Suggested schedules for a type of work, and the run starts in the busiest minute."""
 
     kind: str
     slots: list[Slot]
@@ -22,10 +22,10 @@ class Quiet(NamedTuple):
 
 
 def quiet_slots(services: Services, work: str, timezone: str) -> Quiet:
-    """When what somebody describes had better run, on the clock of a time zone.
+    """Suggest low-load times in a time zone for the work that a user describes.
 
     Raises:
-        InvalidDocument: there is no such time zone.
+        InvalidDocument: the time zone does not exist.
     """
     now = services.clock.now_us()
     ahead = find_zone(timezone).offset_at(now // 1_000_000) // 60

@@ -1,4 +1,4 @@
-"""The quota of test requests: those of the webhook studio, of channels and of connections."""
+"""The quota on test requests from the webhook studio, channels and connections."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a list of jobs shows of each beside its document: its latest runs, its schedule in words."""
+"""Extra fields for job lists: each job's recent runs and a description of its schedule."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from engine.timing.explain import explain
 
 
 def looked_at(services: Services, jobs: Sequence[Job], most: int) -> list[Document]:
-    """For each job `words`, and `recent_runs`: its latest `most` scheduled runs, oldest first."""
+    """Return each job's schedule description and latest `most` scheduled runs, oldest first."""
     runs: dict[str, list[Document]] = defaultdict(list)
     table = services.queries.runs_of_jobs([job.id for job in jobs], most, with_injected=True)
     for row in table.to_pylist():

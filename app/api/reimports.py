@@ -1,4 +1,4 @@
-"""Jobs that were imported before: what was, and how they get what changed at their source."""
+"""Updates previously imported jobs with the changes made in their source system."""
 
 from __future__ import annotations
 
@@ -19,27 +19,27 @@ from engine.model.job import Document, Job
 
 HISTORY_WAIT_S: Final = 10.0
 AT_ONCE: Final = 50
-"""So many edits wait for the log together."""
+"""Maximum number of job updates that wait for the Raft log concurrently."""
 
 
 def imported_before(services: Services, jobs: Sequence[Job], system: str) -> dict[JobId, Document]:
-    """What was imported of jobs from a system, as their versions say it.
+    """Return what was last imported for each job from a system, based on the job versions.
 
     Raises:
-        NotReady: this node has not all versions yet.
+        NotReady: this node's history does not have all versions yet.
     """
-    ours = [job for job in jobs if job.spec.tags.get(SOURCE) == system]
-    edited = [job.id for job in ours if job.version > 1]
+    imported = [job for job in jobs if job.spec.tags.get(SOURCE) == system]
+    edited = [job.id for job in imported if job.version > 1]
     if edited and not services.history.wait_for(services.view.applied_index, HISTORY_WAIT_S):
         raise NotReady("this node's history is behind; retry after a moment")
     versions = imported_versions(services.history, edited, AGAIN) if edited else {}
-    return imported_as(ours, versions)
+    return imported_as(imported, versions)
 
 
 async def updated(
-    services: Services, items: Sequence[Item], how: dict[str, Any], *, dry_run: bool = False
+    services: Services, items: Sequence[Item], options: dict[str, Any], *, dry_run: bool = False
 ) -> list[Item]:
-    """Give jobs what changed at their source; one that is refused holds up no other."""
+    """Apply source changes to imported jobs. A refused update does not block the others."""
     at_once = asyncio.Semaphore(AT_ONCE)
 
     async def update(item: Item) -> Item:
@@ -50,8 +50,8 @@ async def updated(
                 await services.gate.jobs.update(
                     item.same.id,
                     item.again.document,
-                    actor=how["actor"],
-                    request_id=part_of(how["request_id"], item.same.id),
+                    actor=options["actor"],
+                    request_id=part_of(options["request_id"], item.same.id),
                     if_version=item.same.version,
                     comment=AGAIN,
                     dry_run=dry_run,
@@ -68,5 +68,5 @@ async def updated(
 
 
 def _refused(item: Item, problem: Problem) -> Item:
-    """A job that stays as it is, since the cluster does not take what its source says."""
+    """Mark an imported job as unchanged because the cluster rejected its update."""
     return replace(item.refused(problem), job=item.job, same=item.same, again=Again())

@@ -1,4 +1,4 @@
-"""Resources as the routes of their kinds find and show them."""
+"""Looks up resources and builds their API representations."""
 
 from __future__ import annotations
 
@@ -23,21 +23,21 @@ log = structlog.get_logger(__name__)
 
 
 def find_resource(services: Services, kind: Kind, ref: str) -> Resource:
-    """The resource of a name, or of `namespace/name`.
+    """Return a resource by name or `namespace/name`.
 
     Raises:
-        Refusal: NOT_FOUND.
+        Refusal: NOT_FOUND if there is no such resource.
     """
     resource = services.view.resource(kind.key(ref))
     if resource is None:
-        raise not_found(kind.name, ref, f"a name of GET /api/v1/{kind.plural}")
+        raise not_found(kind.name, ref, f"use a name listed by GET /api/v1/{kind.plural}")
     return resource
 
 
 def shown_resources(
     services: Services, kind: Kind, resources: Sequence[Resource]
 ) -> list[Document]:
-    """Resources as the API returns them, with their users. Blocks, so call it in a thread."""
+    """Return resources as the API shows them, with what uses each. Blocks; use a thread."""
     users = users_of(services, kind)
     documents = [shown_resource(services, kind, resource, users) for resource in resources]
     if kind.name == HOLD:
@@ -51,7 +51,10 @@ def shown_resources(
 def shown_resource(
     services: Services, kind: Kind, resource: Resource, users: dict[str, list[str]]
 ) -> Document:
-    """A resource as the public sees it, with what no document says; `users` as of `users_of`."""
+    """Return a resource's API representation, including derived fields.
+
+    `users` is the result of `users_of`.
+    """
     document = kind.document(resource) | {"used_by": users.get(resource.key, [])}
     if reason := services.view.suspension(resource.key):
         document["suspended_reason"] = reason
@@ -87,7 +90,7 @@ def _sso_binding(services: Services, user: str) -> Document | None:
 
 
 def planned_change(services: Services, document: Document) -> Document:
-    """A thing as it is written now, if there is one, and as a checked document has it."""
+    """Return a resource's stored document, if any, and the document that would replace it."""
     written = KINDS[document["kind"]].read(document)
     after = Resource(
         kind=written.kind,
@@ -101,13 +104,13 @@ def planned_change(services: Services, document: Document) -> Document:
 
 
 def users_of(services: Services, kind: Kind) -> dict[str, list[str]]:
-    """Who names each resource: others by their keys, and jobs, which name some kinds."""
-    found: dict[str, list[str]] = defaultdict(list)
-    for one in services.view.resources():
-        for key in one.refs:
-            found[key].append(one.key)
+    """Map each resource key to the resources and jobs that refer to it."""
+    users: dict[str, list[str]] = defaultdict(list)
+    for resource in services.view.resources():
+        for key in resource.refs:
+            users[key].append(resource.key)
     if named := NAMED_BY_JOBS.get(kind.name):
         for job in services.view.jobs():
             for name in named(job.spec):
-                found[f"{kind.name}/{name}"].append(f"{job.namespace}/{job.name}")
-    return found
+                users[f"{kind.name}/{name}"].append(f"{job.namespace}/{job.name}")
+    return users

@@ -1,8 +1,8 @@
-"""The API of Amazon EventBridge Scheduler, so that clients of AWS need another endpoint only.
+"""An Amazon EventBridge Scheduler compatible API. AWS clients only need a new endpoint.
 
-A schedule is a job that sends by the protocol `aws`, and its group the namespace of that job: names
-are unique there, and rights, quotas and lists go by it, as they would not by a tag. The service's
-own model says what each operation takes and answers.
+A schedule is a job that uses the `aws` protocol, and its group is the job's namespace. Namespaces
+are used instead of tags because names are unique within them, and permissions, quotas and listings
+are scoped to them. AWS's service model defines each operation's request and response.
 """
 
 from engine.core.registry import import_all

@@ -1,4 +1,4 @@
-"""Groups of schedules: namespaces that somebody described, whose labels are their tags."""
+"""EventBridge schedule groups, stored as `namespace` resources whose labels are the tags."""
 
 from __future__ import annotations
 
@@ -18,21 +18,21 @@ from engine.model.resource import NAMESPACE, Resource, as_written, key_of
 DEFAULT: Final = "default"
 _KIND: Final = KINDS[NAMESPACE]
 _NOBODYS: Final = Resource(kind=NAMESPACE, namespace="", name=DEFAULT, body={})
-"""The group that is there although nobody made it."""
+"""The default schedule group, which exists without having been created."""
 
 
 def find_group(call: Call, name: str) -> Resource:
-    """The group of that name.
+    """Return the schedule group with the given name.
 
     Raises:
-        Refusal: NOT_FOUND.
+        Refusal: NOT_FOUND if the group does not exist.
     """
-    found = call.services.view.resource(key_of(NAMESPACE, "", name))
-    if found is None and name == DEFAULT:
+    group = call.services.view.resource(key_of(NAMESPACE, "", name))
+    if group is None and name == DEFAULT:
         return _NOBODYS
-    if found is None:
+    if group is None:
         raise Refusal("NOT_FOUND", f"Schedule group {name} does not exist.")
-    return found
+    return group
 
 
 def _arn(call: Call, name: str) -> str:
@@ -45,13 +45,13 @@ def _shown(call: Call, group: Resource) -> dict[str, Any]:
         "Arn": _arn(call, group.name),
         "Name": group.name,
         "State": "ACTIVE",
-        **{name: at / SECOND_US for name, at in dates.items() if at},
+        **{name: instant / SECOND_US for name, instant in dates.items() if instant},
     }
 
 
 @operation("POST", "/schedule-groups/{Name}", Group)
 async def create_schedule_group(call: Call, asked: Group) -> Said:
-    """Describe a namespace."""
+    """Create a schedule group as a `namespace` resource."""
     labels = {tag.key: tag.value for tag in asked.tags}
     await _save(call, {"name": asked.name, "labels": labels}, if_version=0)
     return {"ScheduleGroupArn": _arn(call, asked.name)}
@@ -59,34 +59,38 @@ async def create_schedule_group(call: Call, asked: Group) -> Said:
 
 @operation("GET", "/schedule-groups/{Name}", OneGroup)
 async def get_schedule_group(call: Call, asked: OneGroup) -> Said:
-    """Show a group."""
+    """Return a schedule group."""
     return _shown(call, find_group(call, asked.name))
 
 
 @operation("GET", "/schedule-groups", Page)
 async def list_schedule_groups(call: Call, asked: Page) -> Said:
-    """List groups by name."""
+    """List schedule groups, ordered by name."""
     groups = {DEFAULT: _NOBODYS} | {
-        one.name: one for one in call.services.view.resources(NAMESPACE)
+        group.name: group for group in call.services.view.resources(NAMESPACE)
     }
-    found = [one for name, one in groups.items() if name.startswith(asked.name_prefix)]
-    page, cursor = page_of(found, lambda one: (one.name,), asked.max_results, asked.next_token)
+    matching = [group for name, group in groups.items() if name.startswith(asked.name_prefix)]
+    page, cursor = page_of(
+        matching, lambda group: (group.name,), asked.max_results, asked.next_token
+    )
     next_token = {"NextToken": cursor} if cursor else {}
-    return {"ScheduleGroups": [_shown(call, one) for one in page], **next_token}
+    return {"ScheduleGroups": [_shown(call, group) for group in page], **next_token}
 
 
 @operation("DELETE", "/schedule-groups/{Name}", OneGroup)
 async def delete_schedule_group(call: Call, asked: OneGroup) -> Said:
-    """Delete a group and its schedules; jobs that are no schedules keep it."""
+    """Delete a schedule group and its schedules, unless it contains other kinds of jobs."""
     if asked.name == DEFAULT:
-        raise invalid("Name", "is that of the group that every account has", "delete its schedules")
+        raise invalid(
+            "Name", "is the default group, which cannot be deleted", "delete its schedules instead"
+        )
     services = call.services
     if services.gate.proposer.accepted(call.key) is not None:
         return {}
     group = find_group(call, asked.name)
     jobs = [job for job in services.view.jobs() if job.namespace == asked.name]
-    if others := [job.name for job in jobs if carried_by(job) is None]:
-        reason = f"{asked.name} has jobs that are no schedules, such as {others[0]}"
+    if other_jobs := [job.name for job in jobs if carried_by(job) is None]:
+        reason = f"{asked.name} contains jobs that are not schedules, such as {other_jobs[0]}"
         raise Refusal("CONFLICT", f"{reason}: delete or move them first")
     for number, job in enumerate(deletion_order(jobs), 1):
         key = part_of(call.key, number)
@@ -97,14 +101,14 @@ async def delete_schedule_group(call: Call, asked: OneGroup) -> Said:
 
 @operation("GET", "/tags/{ResourceArn:path}", Tagged)
 async def list_tags_for_resource(call: Call, asked: Tagged) -> Said:
-    """Show the labels of a namespace."""
+    """List a schedule group's tags, which are the labels of its namespace."""
     labels = find_group(call, asked.resource_arn).body.get("labels", {})
     return {"Tags": [{"Key": key, "Value": value} for key, value in labels.items()]}
 
 
 @operation("POST", "/tags/{ResourceArn:path}", Tagging)
 async def tag_resource(call: Call, asked: Tagging) -> Said:
-    """Add labels, or change some."""
+    """Add or update tags on a schedule group."""
     group = find_group(call, asked.resource_arn)
     labels = group.body.get("labels", {}) | {tag.key: tag.value for tag in asked.tags}
     return await _label(call, group, labels)
@@ -112,14 +116,14 @@ async def tag_resource(call: Call, asked: Tagging) -> Said:
 
 @operation("DELETE", "/tags/{ResourceArn:path}", Untagging)
 async def untag_resource(call: Call, asked: Untagging) -> Said:
-    """Take labels away."""
+    """Remove tags from a schedule group."""
     group = find_group(call, asked.resource_arn)
-    kept = {
+    remaining = {
         key: value
         for key, value in group.body.get("labels", {}).items()
         if key not in asked.tag_keys
     }
-    return await _label(call, group, kept)
+    return await _label(call, group, remaining)
 
 
 async def _label(call: Call, group: Resource, labels: dict[str, str]) -> Said:

@@ -1,8 +1,8 @@
-"""A schedule as a job, and back.
+"""Converts between EventBridge schedules and Chronos jobs.
 
-With a dead-letter queue the job is a workflow of two steps, of which the second sends the message
-to the queue if the first one fails for good. So whatever fails over in between, it arrives there.
-Text from a client is escaped, because AWS knows neither secret references nor expressions.
+A schedule with a dead-letter queue becomes a two-step workflow. The second step sends the message
+to the queue if the first fails permanently, so the dead letter arrives even across a failover.
+Client text is escaped because AWS has neither secret references nor expressions.
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ _PARAMETERS: Final = {
     "kinesis": "KinesisParameters",
 }
 _WAITS: Final = {"initial_interval": "1s", "max_interval": "15m", "multiplier": 2.0}
-"""Between attempts: 185 of them take a day and more."""
+"""Backoff between attempts. With it, AWS's 185 retries last longer than a day."""
 _AGE_S: Final = 86_400
 _ENDS: Final = "26h"
-"""When attempts are over that may begin a day after the fire time, and the dead letter is sent."""
+"""Timeout that covers attempts starting up to a day after the fire time, plus the dead letter."""
 
 
 class Carried(NamedTuple):
-    """What a schedule sends: to whom, how often it tries, and which queue gets the rest."""
+    """How an EventBridge schedule delivers: its target, retry policy and dead-letter queue."""
 
     options: Aws
     retries: RetryPolicy
@@ -44,7 +44,7 @@ class Carried(NamedTuple):
 
 
 def carried_by(job: Job) -> Carried | None:
-    """What the schedule sends that a job is; None where a job is none."""
+    """Return a job's delivery settings, or None if it is not an EventBridge schedule."""
     spec = job.spec
     if spec.dialect is not Dialect.AWS:
         return None
@@ -66,23 +66,25 @@ def _options(spec: JobSpec) -> Aws:
 
 
 def as_job(schedule: Schedule, connections: Mapping[str, str]) -> Document:
-    """The document of the job that a schedule is.
+    """Convert an EventBridge schedule to a job document.
 
     Args:
-        schedule: what a client wrote.
-        connections: by services of AWS, or `region/service`.
+        schedule: the schedule as the client sent it.
+        connections: connection names, keyed by AWS service or by `region/service`.
 
     Raises:
-        InvalidDocument: no connection leads to its target.
+        InvalidDocument: no connection is configured for the schedule's target.
     """
     target, window = schedule.target, schedule.flexible_time_window.maximum_window_in_minutes
     age = f"{target.retry_policy.maximum_event_age_in_seconds}s"
-    own = target.sqs_parameters | target.event_bridge_parameters | target.kinesis_parameters
+    service_parameters = (
+        target.sqs_parameters | target.event_bridge_parameters | target.kinesis_parameters
+    )
     options = {
         "connection": _connection(target.arn, "Target.Arn", connections),
         "arn": target.arn,
         "body": escape(target.input),
-        "parameters": {name: escape(value) for name, value in own.items()},
+        "parameters": {name: escape(value) for name, value in service_parameters.items()},
         "max_age": age,
         "role": escape(target.role_arn),
     }
@@ -97,9 +99,9 @@ def as_job(schedule: Schedule, connections: Mapping[str, str]) -> Document:
         }
         steps = _steps(options, retries, letter)
         does = {"dispatch": {"type": "workflow", "workflow": steps}, "timeout": _ENDS}
-    # AWS ignores both where a schedule fires once.
+    # AWS ignores the start and end dates of a one-time schedule.
     bounds = (None, None) if _is_once(schedule) else (schedule.start_date, schedule.end_date)
-    starts, ends = (None if at is None else rfc3339(round(at * SECOND_US)) for at in bounds)
+    starts, ends = (None if date is None else rfc3339(round(date * SECOND_US)) for date in bounds)
     return {
         "name": schedule.name,
         "namespace": schedule.group_name,
@@ -122,7 +124,7 @@ def as_job(schedule: Schedule, connections: Mapping[str, str]) -> Document:
 
 
 def _about(schedule: Schedule) -> dict[str, str]:
-    """What a dead letter says beside its message, by AWS's names."""
+    """Return the message attributes of a dead letter, using AWS's names."""
     return {
         "ERROR_MESSAGE": f"${{{{ steps.{TARGET}.error }}}}",
         "EXECUTION_ID": "${{ run.id }}",
@@ -144,11 +146,15 @@ def _steps(options: Document, retries: Document, letter: Document) -> Document:
 
 def _connection(text: str, field: str, connections: Mapping[str, str]) -> str:
     arn = arn_of(text)
-    found = connections.get(f"{arn.region}/{arn.service}") or connections.get(arn.service)
-    if found is None:
+    connection = connections.get(f"{arn.region}/{arn.service}") or connections.get(arn.service)
+    if connection is None:
         hint = f"server: {{eventbridge: {{{arn.service}: NAMESPACE/CONNECTION}}}}"
-        raise invalid(field, f"is of {arn.service}, for which the node names no connection", hint)
-    return found
+        raise invalid(
+            field,
+            f"refers to {arn.service}, but this node has no connection configured for that service",
+            hint,
+        )
+    return connection
 
 
 def _is_once(schedule: Schedule) -> bool:
@@ -156,7 +162,7 @@ def _is_once(schedule: Schedule) -> bool:
 
 
 def summary(job: Job, sends: Carried) -> dict[str, Any]:
-    """A schedule as lists show it."""
+    """Return a job as an entry in a `ListSchedules` response."""
     return {
         "Arn": arn_of(sends.options.arn).schedule(job.namespace, job.name),
         "Name": job.name,
@@ -169,7 +175,7 @@ def summary(job: Job, sends: Carried) -> dict[str, Any]:
 
 
 def whole(job: Job, sends: Carried) -> dict[str, Any]:
-    """A schedule with all that `UpdateSchedule` wants to be told again."""
+    """Return a job as a full schedule, with every field that `UpdateSchedule` expects back."""
     spec, options = job.spec, sends.options
     age_us = parse_duration(options.max_age) if options.max_age else _AGE_S * SECOND_US
     target = {
@@ -193,7 +199,7 @@ def whole(job: Job, sends: Carried) -> dict[str, Any]:
     is_deleted = spec.after_last_run is AfterLastRun.DELETE
     return {
         **summary(job, sends),
-        **{name: at / SECOND_US for name, at in bounds.items() if at is not None},
+        **{name: instant / SECOND_US for name, instant in bounds.items() if instant is not None},
         "Description": spec.description,
         "ScheduleExpression": spec.schedule,
         "ScheduleExpressionTimezone": spec.timezone,

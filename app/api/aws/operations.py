@@ -1,4 +1,4 @@
-"""Operations as clients of AWS call them: each is declared once, with what it takes."""
+"""Declares EventBridge Scheduler operations and adapts their requests and errors."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ if TYPE_CHECKING:
 
 PREFIX: Final = "/aws"
 ROUTES: Final[list[Route]] = []
-"""All of them, as the application serves them."""
+"""Routes of all declared EventBridge operations."""
 Said: TypeAlias = dict[str, Any]
 T = TypeVar("T", bound=Shape)
 
 
 class Call(NamedTuple):
-    """Who calls, with which services, for which region, and by which intention."""
+    """Context of an EventBridge operation: services, caller, AWS region and idempotency key."""
 
     services: Services
     actor: Caller
@@ -41,13 +41,13 @@ class Call(NamedTuple):
 
 
 Act: TypeAlias = Callable[[Call, T], Awaitable[Said]]
-"""What an operation does."""
+"""Handler of an EventBridge operation."""
 _IN_QUERY: Final = {
     "groupName": "GroupName",
     "ScheduleGroup": "GroupName",
     "clientToken": "ClientToken",
 }
-"""What some members are called there."""
+"""Maps query parameter names to the request members that they set."""
 _LISTS: Final = ("TagKeys",)
 _OURS: Final = {
     "schedule": "ScheduleExpression",
@@ -59,7 +59,7 @@ _OURS: Final = {
     "namespace": "GroupName",
     "dispatch": "Target",
 }
-"""Fields of a job by the members that say them."""
+"""Maps job fields to the corresponding members of an EventBridge schedule."""
 _ERRORS: Final = {
     "FORBIDDEN": (403, "AccessDeniedException"),
     "POLICY_VIOLATION": (403, "AccessDeniedException"),
@@ -72,11 +72,11 @@ _ERRORS: Final = {
     "NO_LEADER": (503, "InternalServerException"),
     "STORE_ERROR": (500, "InternalServerException"),
 }
-"""Our errors by AWS's names; all others are faults of what was sent."""
+"""Maps error codes to AWS's HTTP statuses and exception names. All others are validation errors."""
 
 
 def operation(method: str, path: str, takes: type[T]) -> Callable[[Act[T]], Act[T]]:
-    """Declare an operation."""
+    """Return a decorator that registers a handler as an EventBridge operation."""
 
     def declare(act: Act[T]) -> Act[T]:
         async def answer(request: Request) -> Response:
@@ -85,10 +85,10 @@ def operation(method: str, path: str, takes: type[T]) -> Callable[[Act[T]], Act[
                 if caller is not actor_of(request) and (refusal := await _limited(request, caller)):
                     return _failure(refusal)
                 request.scope["chronos.actor"] = caller
-                asked = _checked(takes, await _said(request))
-                key = await request_key(request, getattr(asked, "client_token", "") or None)
+                parameters = _checked(takes, await _said(request))
+                key = await request_key(request, getattr(parameters, "client_token", "") or None)
                 call = Call(services_of(request), caller, region_of(request), key)
-                return JSONResponse(await _confirmed(act, call, asked))
+                return JSONResponse(await _confirmed(act, call, parameters))
             except ChronosError as error:
                 return _failure(await answer_error(request, _in_their_words(error)))
 
@@ -99,7 +99,10 @@ def operation(method: str, path: str, takes: type[T]) -> Callable[[Act[T]], Act[
 
 
 async def _limited(request: Request, caller: Caller) -> Response | None:
-    """The refusal of who asks too often; whoever was known before has been asked."""
+    """Return an error response if a caller identified by signature exceeds the rate limit.
+
+    Callers that were authenticated earlier have already been checked.
+    """
     limits = request.app.state.limits
     if limits.caller is None:
         return None
@@ -108,63 +111,65 @@ async def _limited(request: Request, caller: Caller) -> Response | None:
 
 
 async def _said(request: Request) -> Said:
-    """All that a request says, wherever it stands."""
-    said = await read_object(request) if await body_of(request) else {}
+    """Merge a request's body, query parameters and path parameters into one dict."""
+    parameters = await read_object(request) if await body_of(request) else {}
     for name in request.query_params:
         values = request.query_params.getlist(name)
-        said[_IN_QUERY.get(name, name)] = values if name in _LISTS else values[-1]
-    return said | request.path_params
+        parameters[_IN_QUERY.get(name, name)] = values if name in _LISTS else values[-1]
+    return parameters | request.path_params
 
 
-def _checked(takes: type[T], said: Said) -> T:
-    """What was said, as an operation takes it.
+def _checked(takes: type[T], parameters: Said) -> T:
+    """Validate request parameters against an operation's model.
 
     Raises:
-        InvalidDocument: every fault of it.
+        InvalidDocument: the parameters are invalid. Lists every problem.
     """
     try:
-        return takes.model_validate(said)
+        return takes.model_validate(parameters)
     except ValidationError as error:
         raise InvalidDocument(map(_problem, error.errors())) from None
 
 
-def _problem(fault: Mapping[str, Any]) -> Problem:
-    field = ".".join(map(str, fault["loc"]))
-    if fault["type"] == "extra_forbidden":
+def _problem(error: Mapping[str, Any]) -> Problem:
+    field = ".".join(map(str, error["loc"]))
+    if error["type"] == "extra_forbidden":
         return Problem(field, "is not known to Chronos", "leave it out")
-    reason = str(fault["msg"]).removeprefix("Value error, ")
-    return Problem(field, "is missing" if fault["type"] == "missing" else reason)
+    reason = str(error["msg"]).removeprefix("Value error, ")
+    return Problem(field, "is missing" if error["type"] == "missing" else reason)
 
 
-async def _confirmed(act: Act[T], call: Call, asked: T) -> Said:
-    """What comes of an operation; what this node does not know may be known to the others."""
+async def _confirmed(act: Act[T], call: Call, parameters: T) -> Said:
+    """Run an operation. On NOT_FOUND, catch up with the cluster and try once more."""
     try:
-        return await act(call, asked)
+        return await act(call, parameters)
     except ChronosError as error:
         if getattr(error, "code", "") != "NOT_FOUND":
             raise
         await call.services.gate.proposer.barrier()
-        return await act(call, asked)
+        return await act(call, parameters)
 
 
 def _in_their_words(error: ChronosError) -> ChronosError:
-    """The same; faults of a job name what the client wrote."""
+    """Rename the job fields in a validation error to the AWS members that the client sent."""
     if not isinstance(error, InvalidDocument):
         return error
     return InvalidDocument(_renamed(error))
 
 
 def _renamed(error: InvalidDocument) -> Iterator[Problem]:
-    for one in error.problems:
-        field = _OURS.get(one.field.partition(".")[0], one.field)
-        yield Problem(field, one.reason, one.hint)
+    for problem in error.problems:
+        field = _OURS.get(problem.field.partition(".")[0], problem.field)
+        yield Problem(field, problem.reason, problem.hint)
 
 
 def _failure(refusal: Response) -> Response:
-    """An error of the REST API as AWS's clients read it."""
+    """Convert a REST API error response to the format that AWS clients expect."""
     error = orjson.loads(refusal.body)["error"]
     status, name = _ERRORS.get(error["code"], (400, "ValidationException"))
-    faults = error["details"] if status == 400 else ()
-    said = "; ".join(f"{one['field']} {one['reason']} ({one['hint']})" for one in faults)
-    message = said.replace(" ()", "") or error["message"]
+    problems = error["details"] if status == 400 else ()
+    details = "; ".join(
+        f"{problem['field']} {problem['reason']} ({problem['hint']})" for problem in problems
+    )
+    message = details.replace(" ()", "") or error["message"]
     return JSONResponse({"Message": message}, status, {"x-amzn-ErrorType": name})

@@ -1,4 +1,4 @@
-"""Schedules: created, read, listed, replaced and deleted."""
+"""EventBridge operations that create, get, list, update and delete schedules."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ _KEPT: Final = (
     *("tags", "semaphores", "on_full", "calendar", "on_closed"),
     *("dependencies", "region_config"),
 )
-"""What only Chronos knows of a job: no client of AWS can say it again."""
+"""Job fields that AWS clients cannot send, and that an update therefore preserves."""
 
 
 def _find(call: Call, name: str, group: str) -> tuple[Job, Carried]:
-    """The schedule of that name.
+    """Return the job and delivery settings of the schedule with the given name.
 
     Raises:
-        Refusal: NOT_FOUND.
+        Refusal: NOT_FOUND if the schedule does not exist.
     """
     job = call.services.view.job(f"{group}/{name}")
     sends = carried_by(job) if job is not None else None
@@ -40,13 +40,13 @@ def _find(call: Call, name: str, group: str) -> tuple[Job, Carried]:
     return job, sends
 
 
-def _answered(asked: Schedule) -> Said:
-    return {"ScheduleArn": arn_of(asked.target.arn).schedule(asked.group_name, asked.name)}
+def _answered(schedule: Schedule) -> Said:
+    return {"ScheduleArn": arn_of(schedule.target.arn).schedule(schedule.group_name, schedule.name)}
 
 
 @operation("POST", "/schedules/{Name}", Schedule)
 async def create_schedule(call: Call, asked: Schedule) -> Said:
-    """Create a schedule in a group that is there."""
+    """Create a schedule in an existing group."""
     find_group(call, asked.group_name)
     document = as_job(asked, call.services.config.server.eventbridge)
     await call.services.gate.jobs.create([document], actor=call.actor, request_id=call.key)
@@ -55,19 +55,19 @@ async def create_schedule(call: Call, asked: Schedule) -> Said:
 
 @operation("GET", "/schedules/{Name}", OneSchedule)
 async def get_schedule(call: Call, asked: OneSchedule) -> Said:
-    """Show a schedule."""
+    """Return a schedule."""
     return whole(*_find(call, asked.name, asked.group_name))
 
 
 @operation("PUT", "/schedules/{Name}", Schedule)
 async def update_schedule(call: Call, asked: Schedule) -> Said:
-    """Replace a schedule: what is not said is as if it were new."""
+    """Replace a schedule. Omitted fields are reset to their defaults."""
     job, _ = _find(call, asked.name, asked.group_name)
     stored = job_document(job)
     document = {name: stored[name] for name in _KEPT}
     document |= as_job(asked, call.services.config.server.eventbridge)
-    gate = call.services.gate.jobs
-    await gate.update(job.id, document, actor=call.actor, request_id=call.key)
+    job_writer = call.services.gate.jobs
+    await job_writer.update(job.id, document, actor=call.actor, request_id=call.key)
     return _answered(asked)
 
 
@@ -82,34 +82,34 @@ async def delete_schedule(call: Call, asked: OneSchedule) -> Said:
 
 @operation("GET", "/schedules", Schedules)
 async def list_schedules(call: Call, asked: Schedules) -> Said:
-    """List schedules by group and name."""
+    """List schedules, ordered by group and name."""
     if asked.group_name is not None:
         find_group(call, asked.group_name)
-    # Not on the loop: there may be 100,000 jobs to look at.
+    # Run off the event loop, because there may be 100,000 jobs to scan.
     return await run_in_threadpool(_page, call.services.view, asked)
 
 
-def _page(view: View, asked: Schedules) -> Said:
-    found = list(islice(_wanted(view, asked), asked.max_results + 1))
-    page = found[: asked.max_results]
-    said: dict[str, Any] = {"Schedules": [summary(*one) for one in page]}
-    if len(found) > len(page):
+def _page(view: View, query: Schedules) -> Said:
+    matches = list(islice(_wanted(view, query), query.max_results + 1))
+    page = matches[: query.max_results]
+    response: dict[str, Any] = {"Schedules": [summary(*entry) for entry in page]}
+    if len(matches) > len(page):
         last, _ = page[-1]
-        said["NextToken"] = encode_cursor(last.namespace, last.name)
-    return said
+        response["NextToken"] = encode_cursor(last.namespace, last.name)
+    return response
 
 
-def _wanted(view: View, asked: Schedules) -> Iterator[tuple[Job, Carried]]:
-    """The schedules behind a place that are asked for."""
+def _wanted(view: View, query: Schedules) -> Iterator[tuple[Job, Carried]]:
+    """Yield the schedules that match a list request, starting after its page token."""
     jobs, first = view.jobs(), 0
-    if asked.next_token is not None:
-        place = decode_cursor(asked.next_token, (str, str))
-        first = bisect_right(jobs, place, key=lambda job: (job.namespace, job.name))
+    if query.next_token is not None:
+        cursor = decode_cursor(query.next_token, (str, str))
+        first = bisect_right(jobs, cursor, key=lambda job: (job.namespace, job.name))
     for job in islice(jobs, first, None):
         if (
-            asked.group_name in (None, job.namespace)
-            and job.name.startswith(asked.name_prefix)
-            and asked.state in (None, "ENABLED" if job.enabled else "DISABLED")
+            query.group_name in (None, job.namespace)
+            and job.name.startswith(query.name_prefix)
+            and query.state in (None, "ENABLED" if job.enabled else "DISABLED")
             and (sends := carried_by(job)) is not None
         ):
             yield job, sends

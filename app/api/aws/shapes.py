@@ -1,4 +1,4 @@
-"""What clients of EventBridge Scheduler say, by the names that its model has for it."""
+"""Request models of the EventBridge Scheduler API, using the names in AWS's model."""
 
 from __future__ import annotations
 
@@ -16,19 +16,19 @@ _GROUP: Final = re.compile(r"arn:aws[a-z-]*:scheduler:[a-z0-9-]*:\d*:schedule-gr
 
 
 class Shape(BaseModel):
-    """Base of all: what Chronos does not know is refused, and not passed over."""
+    """Base class of EventBridge request models. Unknown fields are rejected, not ignored."""
 
     model_config = ConfigDict(alias_generator=to_pascal, extra="forbid", frozen=True)
 
 
 class Idempotent(Shape):
-    """An operation that takes effect once for its token."""
+    """A request that takes effect only once per client token."""
 
     client_token: Annotated[str, Field(max_length=64)] = ""
 
 
 class FlexibleTimeWindow(Shape):
-    """Within how many minutes after its time a schedule starts."""
+    """The number of minutes after its scheduled time within which a schedule starts."""
 
     mode: Literal["OFF", "FLEXIBLE"]
     maximum_window_in_minutes: Annotated[int | None, Field(ge=1, le=1440)] = None
@@ -36,12 +36,14 @@ class FlexibleTimeWindow(Shape):
     @model_validator(mode="after")
     def _says_how_long(self) -> Self:
         if (self.mode == "FLEXIBLE") != (self.maximum_window_in_minutes is not None):
-            raise ValueError("MaximumWindowInMinutes belongs to the mode FLEXIBLE")
+            raise ValueError(
+                "MaximumWindowInMinutes must be set if and only if the mode is FLEXIBLE"
+            )
         return self
 
 
 class RetryPolicy(Shape):
-    """How long, and how often, a message is sent again."""
+    """For how long and how many times the delivery of a message is retried."""
 
     maximum_event_age_in_seconds: Annotated[int, Field(ge=60, le=86_400)] = 86_400
     maximum_retry_attempts: Annotated[int, Field(ge=0, le=185)] = 185
@@ -54,18 +56,18 @@ def _takes_messages(arn: str) -> str:
 
 def _is_queue(arn: str) -> str:
     if arn_of(arn).service != "sqs":
-        raise ValueError("is no queue of SQS")
+        raise ValueError("is not the ARN of an SQS queue")
     return arn
 
 
 class DeadLetterConfig(Shape):
-    """The queue that gets what could not be delivered."""
+    """The SQS queue that receives messages that could not be delivered."""
 
     arn: Annotated[str, AfterValidator(_is_queue)] | None = None
 
 
 class Target(Shape):
-    """What gets which message."""
+    """A schedule's target and the message to send to it."""
 
     arn: Annotated[str, AfterValidator(_takes_messages)]
     role_arn: str
@@ -78,7 +80,7 @@ class Target(Shape):
 
 
 class Schedule(Idempotent):
-    """`CreateSchedule` and `UpdateSchedule`."""
+    """Request of `CreateSchedule` and `UpdateSchedule`."""
 
     name: Name
     group_name: Name = "default"
@@ -94,14 +96,14 @@ class Schedule(Idempotent):
 
 
 class OneSchedule(Idempotent):
-    """`GetSchedule` and `DeleteSchedule`."""
+    """Request of `GetSchedule` and `DeleteSchedule`."""
 
     name: Name
     group_name: Name = "default"
 
 
 class Page(Shape):
-    """A part of a list."""
+    """Name filter and pagination parameters of a list request."""
 
     name_prefix: str = ""
     next_token: str | None = None
@@ -109,55 +111,55 @@ class Page(Shape):
 
 
 class Schedules(Page):
-    """`ListSchedules`."""
+    """Request of `ListSchedules`."""
 
     group_name: Name | None = None
     state: State | None = None
 
 
 class OneGroup(Idempotent):
-    """`GetScheduleGroup` and `DeleteScheduleGroup`."""
+    """Request of `GetScheduleGroup` and `DeleteScheduleGroup`."""
 
     name: Name
 
 
 class Tag(Shape):
-    """A label of a group."""
+    """A tag on a schedule group."""
 
     key: Annotated[str, Field(min_length=1, max_length=128)]
     value: Annotated[str, Field(max_length=256)]
 
 
 class Group(OneGroup):
-    """`CreateScheduleGroup`."""
+    """Request of `CreateScheduleGroup`."""
 
     tags: tuple[Tag, ...] = ()
 
 
 def _is_group(arn: str) -> str:
-    found = _GROUP.fullmatch(arn)
-    if found is None:
-        raise ValueError("is no ARN of a schedule group")
-    return found[1]
+    match = _GROUP.fullmatch(arn)
+    if match is None:
+        raise ValueError("is not the ARN of a schedule group")
+    return match[1]
 
 
 GroupArn = Annotated[str, AfterValidator(_is_group)]
-"""The ARN of a group, read as its name."""
+"""The ARN of a schedule group, parsed to the group's name."""
 
 
 class Tagged(Shape):
-    """`ListTagsForResource`."""
+    """Request of `ListTagsForResource`."""
 
     resource_arn: GroupArn
 
 
 class Tagging(Tagged):
-    """`TagResource`."""
+    """Request of `TagResource`."""
 
     tags: tuple[Tag, ...]
 
 
 class Untagging(Tagged):
-    """`UntagResource`."""
+    """Request of `UntagResource`."""
 
     tag_keys: tuple[str, ...]

@@ -1,7 +1,8 @@
-"""Who calls with a signature of AWS: its access key id and its secret are one key of the cluster.
+"""Authenticates AWS-signed requests. One API key is both access key ID and secret.
 
-Of its own keys the cluster has hashes only, by which no signature can be checked. So the key comes
-with the request, as it does everywhere else, and the signature shows that nobody changed that.
+The cluster stores only hashes of its API keys, and a hash cannot verify a signature. The key is
+therefore sent with the request, as in the rest of the API, and the signature proves that the
+request was not modified.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from engine.dispatch.sigv4 import ALGORITHM, Access, authorization
 from engine.guard.caller import ANONYMOUS, Caller, address_of
 
 REGION: Final = "us-east-1"
-"""Where whoever signs nothing is taken to be."""
+"""AWS region assumed for unsigned requests."""
 APART_US_MAX: Final = 15 * MINUTE_US
 _SIGNED: Final = re.compile(
     rf"{ALGORITHM} Credential=(.+)/(\d{{8}})/([a-z0-9-]+)/([a-z0-9-]+)/aws4_request, ?"
@@ -32,43 +33,45 @@ _SIGNED: Final = re.compile(
 
 
 def region_of(request: Request) -> str:
-    """The region for which a request was signed."""
-    found = _SIGNED.fullmatch(request.headers.get("authorization", ""))
-    return found[3] if found else REGION
+    """Return the AWS region for which a request was signed."""
+    match = _SIGNED.fullmatch(request.headers.get("authorization", ""))
+    return match[3] if match else REGION
 
 
 async def signer_of(request: Request) -> Caller:
-    """Who calls: whoever signed, unless the node knows them already, or asks nobody.
+    """Return the caller that signed a request.
+
+    The signature is not checked if the caller is already authenticated or authentication is off.
 
     Raises:
-        Refusal: UNAUTHENTICATED.
+        Refusal: UNAUTHENTICATED if the signature is missing, outdated or invalid.
     """
-    services, known = node_services(request), actor_of(request)
-    if known != ANONYMOUS or services.config.auth.type == "none":
-        assert isinstance(known, Caller)
-        return known
-    given = request.headers.get("authorization", "")
-    found = _SIGNED.fullmatch(given)
-    if found is None:
+    services, actor = node_services(request), actor_of(request)
+    if actor != ANONYMOUS or services.config.auth.type == "none":
+        assert isinstance(actor, Caller)
+        return actor
+    header = request.headers.get("authorization", "")
+    match = _SIGNED.fullmatch(header)
+    if match is None:
         _refuse("is not signed")
-    key, _, region, service, names = found.groups()
-    caller = services.callers.by_key(key, address_of(known))
+    key, _, region, service, names = match.groups()
+    caller = services.callers.by_key(key, address_of(actor))
     if caller is None:
-        _refuse("names no key of this cluster as its access key id")
+        _refuse("has an access key id that is not an API key of this cluster")
     headers = {name: request.headers.get(name, "") for name in names.split(";")}
     if abs(services.clock.now_us() - _moment(headers)) > APART_US_MAX:
-        _refuse("was signed at another time")
+        _refuse("has a signing time that is missing or too far from this node's clock")
     path, query = request.scope["raw_path"].decode(), request.scope["query_string"].decode()
     digest = sha256(await body_of(request)).hexdigest()
     access = Access(key, key, region, service)
-    wanted = authorization(access, request.method, path.partition("?")[0], query, headers, digest)
-    if not hmac.compare_digest(wanted.rpartition("=")[2], given.rpartition("=")[2]):
-        _refuse("has another signature than its key makes")
+    expected = authorization(access, request.method, path.partition("?")[0], query, headers, digest)
+    if not hmac.compare_digest(expected.rpartition("=")[2], header.rpartition("=")[2]):
+        _refuse("has a signature that does not match its key")
     return caller
 
 
 def _moment(headers: dict[str, str]) -> int:
-    """When a request was signed; long ago, where that is not signed."""
+    """Return when a request was signed, or 0 if it has no valid signed date."""
     try:
         return from_datetime(datetime.strptime(headers.get("x-amz-date", ""), "%Y%m%dT%H%M%S%z"))
     except ValueError:
@@ -76,7 +79,10 @@ def _moment(headers: dict[str, str]) -> int:
 
 
 def _refuse(reason: str) -> NoReturn:
-    hint = "use a key of chronosctl key create as access key id and as secret access key"
+    hint = (
+        "create a key with chronosctl key create, and use it as both the access key id and "
+        "the secret access key"
+    )
     raise Refusal(
         "UNAUTHENTICATED", f"the request {reason}: {hint}", [Problem("Authorization", reason, hint)]
     )

@@ -1,1 +1,1 @@
-"""Commands that people type in a chat: what there is, and how each service asks and is answered."""
+"""ChatOps: the chat commands, and the request and reply formats of each chat service."""

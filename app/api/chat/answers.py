@@ -1,4 +1,4 @@
-"""What a chat is answered: text stays text, as links and moments are told apart from it."""
+"""Chat replies, in which links and times are typed so that text is never read as markup."""
 
 from __future__ import annotations
 
@@ -11,17 +11,17 @@ from engine.core.ids import Instant
 
 
 class At(NamedTuple):
-    """A moment, shown in the zone of whoever reads it."""
+    """A time in a chat reply, displayed in the reader's time zone."""
 
     instant: Instant
 
     def words(self, zone: tzinfo = UTC) -> str:
-        """It in a zone, such as "Thu 24 Dec 02:00 UTC"."""
+        """Format the time in a time zone, such as "Thu 24 Dec 02:00 UTC"."""
         return to_datetime(self.instant).astimezone(zone).strftime("%a %d %b %H:%M %Z")
 
 
 class Link(NamedTuple):
-    """Text that leads to a page; only text where the URL is empty."""
+    """A link in a chat reply. It is shown as plain text if the URL is empty."""
 
     text: str
     url: str
@@ -31,16 +31,16 @@ Line: TypeAlias = tuple[str | At | Link, ...]
 
 
 class Button(NamedTuple):
-    """Means what it `types`, as if whoever presses it had."""
+    """A button in a chat reply. Pressing it is the same as typing the command `types`."""
 
     text: str
     types: str
 
 
 class Answer(NamedTuple):
-    """Lines that fit a phone.
+    """A chat reply, with lines short enough for a phone.
 
-    `later` waits for what follows, where a service can be told more than once.
+    `later` waits for a follow-up reply, for chat services that accept more than one.
     """
 
     lines: tuple[Line, ...]
@@ -49,12 +49,12 @@ class Answer(NamedTuple):
 
 
 def say(*lines: str | Line, buttons: tuple[Button, ...] = ()) -> Answer:
-    """An answer of some lines."""
-    return Answer(tuple((one,) if isinstance(one, str) else one for one in lines), buttons)
+    """Build a chat reply from lines of text and optional buttons."""
+    return Answer(tuple((line,) if isinstance(line, str) else line for line in lines), buttons)
 
 
 def plain(line: Line, zone: tzinfo = UTC) -> str:
-    """A line without its links."""
+    """Format a line of a chat reply as plain text, without links."""
     return "".join(_plain(piece, zone) for piece in line)
 
 

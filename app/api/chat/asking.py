@@ -1,6 +1,6 @@
-"""Commands by their names: `@command` in a module of `commands` is all that one needs.
+"""The chat command registry. A function decorated with `@command` becomes a command.
 
-A command sees and does what whoever typed it may see and do: its services ask for that.
+Each command runs with the permissions of the user who typed it, which its services enforce.
 """
 
 from __future__ import annotations
@@ -26,35 +26,36 @@ from engine.model.job import Job
 
 SHOWN_MAX: Final = 5
 ID_SHOWN: Final = 10
-"""So much of an id is enough to type."""
+"""Length of the ID prefix that chat replies show and users can type."""
 _NEAR_MAX: Final = 3
 _COMPARED_MAX: Final = 20_000
-"""More names would take seconds."""
+"""Maximum number of job names compared for suggestions. More would take seconds."""
 
 
 class Asked(NamedTuple):
-    """Who asks, and what for; `services` are as they may see and use them."""
+    """The context of a chat command: the caller, and services limited to their permissions."""
 
     services: Services
     caller: Caller
     request_id: RequestId
 
     async def job(self, ref: str) -> Job:
-        """The job of an id, `namespace/name`, or a name that one job has.
+        """Look up a job by ID, by `namespace/name`, or by a name that is unique.
 
         Raises:
-            Refusal: there is none, or there are several; those that may be meant are named.
+            Refusal: no job or more than one matches. The hint lists likely candidates.
         """
-        found = await run_in_threadpool(self._named, ref)
-        if not found:
-            await self.services.gate.proposer.barrier()  # another node may know it already
-            found = await run_in_threadpool(self._named, ref)
-        if len(found) == 1:
-            return found[0]
-        near = found or await run_in_threadpool(self._near, ref)
-        hint = " or ".join(f"{one.namespace}/{one.name}" for one in near[:_NEAR_MAX])
+        matches = await run_in_threadpool(self._named, ref)
+        if not matches:
+            # catch up, in case another node just created it
+            await self.services.gate.proposer.barrier()
+            matches = await run_in_threadpool(self._named, ref)
+        if len(matches) == 1:
+            return matches[0]
+        near = matches or await run_in_threadpool(self._near, ref)
+        hint = " or ".join(f"{job.namespace}/{job.name}" for job in near[:_NEAR_MAX])
         hint = f"perhaps {hint}" if hint else ""
-        if not found:
+        if not matches:
             raise not_found("job", ref, hint)
         reason = f"several jobs are called {ref}"
         raise Refusal("CONFLICT", reason, [Problem("job", reason, hint)])
@@ -63,26 +64,32 @@ class Asked(NamedTuple):
         view = self.services.view
         if (job := view.job(ref)) is not None:
             return [job]
-        return [] if "/" in ref else [one for one in view.jobs() if one.name == ref]
+        return (
+            [] if "/" in ref else [candidate for candidate in view.jobs() if candidate.name == ref]
+        )
 
     def _near(self, ref: str) -> list[Job]:
-        """Jobs whose names begin alike and are spelled nearly so."""
+        """Return the jobs whose names have the same first letter and a similar spelling."""
         name = ref.rpartition("/")[2]
-        alike = (one for one in self.services.view.jobs() if one.name[:1] == name[:1])
-        jobs = {one.name: one for one in islice(alike, _COMPARED_MAX)}
-        return [jobs[one] for one in difflib.get_close_matches(name, jobs, n=_NEAR_MAX)]
+        alike = (job for job in self.services.view.jobs() if job.name[:1] == name[:1])
+        jobs = {job.name: job for job in islice(alike, _COMPARED_MAX)}
+        return [jobs[match] for match in difflib.get_close_matches(name, jobs, n=_NEAR_MAX)]
 
     def link(self, job: Job) -> Link:
-        """The job's name, which leads to its page."""
+        """Return a job's name as a link to its console page."""
         return Link(name_of(job), self.page("job", id=job.id))
 
     def page(self, name: str, **asked: str) -> str:
-        """The address of a page of the console; empty where nobody said where that is."""
+        """Return the URL of a console page, or "" if no console URL is configured."""
         return page_at(self.services.config.notifications.console_url, name, **asked)
 
 
 class Command(NamedTuple):
-    """`arguments` as help shows them; what `run` takes behind `Asked` is what must be typed."""
+    """A chat command.
+
+    `arguments` is the syntax shown in help. The parameters of `run` after the context are the
+    arguments that the user must type.
+    """
 
     name: str
     arguments: str
@@ -90,12 +97,12 @@ class Command(NamedTuple):
 
     @property
     def usage(self) -> str:
-        """How to type it."""
+        """The command's name and arguments, as shown in help."""
         return f"{self.name} {self.arguments}".rstrip()
 
     @property
     def about(self) -> str:
-        """What it does, in one sentence."""
+        """One-sentence description of the command."""
         return str(self.run.__doc__).partition("\n")[0]
 
 
@@ -107,7 +114,7 @@ COMMANDS: Final[Registry[Command]] = Registry(
 def command(
     name: str, arguments: str = ""
 ) -> Callable[[Callable[..., Awaitable[Answer]]], Callable[..., Awaitable[Answer]]]:
-    """Declare a command; the docstring of what it does is its help."""
+    """Return a decorator that registers a chat command. Its docstring is the help text."""
 
     def keep(run: Callable[..., Awaitable[Answer]]) -> Callable[..., Awaitable[Answer]]:
         COMMANDS.register(name)(Command(name, arguments, run))
@@ -116,19 +123,19 @@ def command(
     return keep
 
 
-async def obey(asked: Asked, typed: str) -> Answer:
-    """Do what was typed.
+async def obey(context: Asked, typed: str) -> Answer:
+    """Parse and run a chat command.
 
     Raises:
-        ChronosError: it cannot be done, or whoever typed it may not.
+        ChronosError: the command failed, or the user lacks permission.
     """
-    name, *words = typed.split() or ["help"]
+    name, *arguments = typed.split() or ["help"]
     try:
-        found = COMMANDS.get(name.lower())
+        chat_command = COMMANDS.get(name.lower())
     except UnknownName as error:
         return say(str(error))
     try:
-        inspect.signature(found.run).bind(asked, *words)
+        inspect.signature(chat_command.run).bind(context, *arguments)
     except TypeError:
-        return say(f"{found.usage}: {found.about}")
-    return await found.run(asked, *words)
+        return say(f"{chat_command.usage}: {chat_command.about}")
+    return await chat_command.run(context, *arguments)

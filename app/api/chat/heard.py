@@ -1,4 +1,4 @@
-"""What somebody said in a chat, whichever it is."""
+"""An incoming chat message, independent of the chat service."""
 
 from __future__ import annotations
 
@@ -7,15 +7,15 @@ from typing import NamedTuple
 
 
 class Heard(NamedTuple):
-    """See the module.
+    """A command or button press received from a chat service.
 
     Attributes:
-        account: whose words they are, as a person's document names it.
-        place: where they were typed, for the audit.
-        typed: the command, or what a button stands for.
-        answer_at: where further answers are taken; empty where none is.
-        is_pressed: whether it was a button, to which all answers are further ones.
-        zone: of whoever typed.
+        account: the sender's chat account, in the form used in user documents.
+        place: the channel or conversation, for the audit log.
+        typed: the command that was typed or that the button stands for.
+        answer_at: the URL for follow-up replies, or empty if there is none.
+        is_pressed: whether it was a button press, in which case every reply is a follow-up.
+        zone: the sender's time zone.
     """
 
     account: str

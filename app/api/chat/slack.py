@@ -1,6 +1,7 @@
-"""Slack: slash commands, and the buttons of our answers.
+"""Slack integration: slash commands and the buttons in replies.
 
-Text is sent as `rich_text`, in which nothing is markup and moments are shown in the reader's zone.
+Replies are sent as `rich_text`, so nothing is interpreted as markup and times are shown in the
+reader's time zone.
 """
 
 from __future__ import annotations
@@ -22,33 +23,33 @@ from engine.core.clock import SECOND_US
 from engine.model.job import Document
 
 PATIENCE_S: Final = 2.0
-"""Slack waits for three seconds."""
+"""Time allowed for the first reply. Slack waits three seconds."""
 HOOKS: Final = re.compile(r"https://hooks\.slack(-gov)?\.com/.+")
-"""Where further answers are taken."""
+"""Pattern of the Slack URLs to which follow-up replies may be sent."""
 BUTTON_MAX: Final = 75
 _TIME: Final = re.compile(r"[0-9]{1,11}")
 _SIGNATURE: Final = re.compile(r"v0=([0-9a-f]{64})")
 
 
 def signed(headers: Headers, body: bytes) -> Signed:
-    """The message, and how Slack proves that it is theirs.
+    """Extract the signed content and the signature from a Slack request.
 
     Raises:
-        Untrusted: it does not.
+        Untrusted: the request has no well-formed Slack signature.
     """
-    at = headers.get("x-slack-request-timestamp", "")
-    shown = _SIGNATURE.fullmatch(headers.get("x-slack-signature", ""))
-    if shown is None or not _TIME.fullmatch(at):
-        raise Untrusted("has no signature of Slack's")
-    message = f"v0:{at}:".encode() + body
-    return Signed("slack", message, bytes.fromhex(shown[1]), int(at) * SECOND_US, str.encode)
+    timestamp = headers.get("x-slack-request-timestamp", "")
+    match = _SIGNATURE.fullmatch(headers.get("x-slack-signature", ""))
+    if match is None or not _TIME.fullmatch(timestamp):
+        raise Untrusted("has no Slack signature")
+    message = f"v0:{timestamp}:".encode() + body
+    return Signed("slack", message, bytes.fromhex(match[1]), int(timestamp) * SECOND_US, str.encode)
 
 
 def heard(body: bytes) -> Heard:
-    """What was typed, or which button was pressed.
+    """Parse a Slack slash command or button press.
 
     Raises:
-        KeyError, TypeError, ValueError: it is neither.
+        KeyError, TypeError, ValueError: the body is neither.
     """
     form = {name: values[0] for name, values in parse_qs(body.decode()).items()}
     if "payload" in form:
@@ -74,19 +75,19 @@ def _pressed(payload: Any) -> Heard:
     )
 
 
-def written(answer: Answer) -> Document:
-    """An answer that only whoever asked is shown."""
-    from app.notify.markup import slack_fallback  # not needed at start-up
+def written(reply: Answer) -> Document:
+    """Format a reply as a Slack message that only the requesting user sees."""
+    from app.notify.markup import slack_fallback  # not needed at startup
 
-    text = "\n".join(map(plain, answer.lines))
+    text = "\n".join(map(plain, reply.lines))
     blocks: list[Document] = [
         {
             "type": "rich_text",
-            "elements": [{"type": "rich_text_section", "elements": [*_elements(answer)]}],
+            "elements": [{"type": "rich_text_section", "elements": [*_elements(reply)]}],
         }
     ]
-    if answer.buttons:
-        blocks.append({"type": "actions", "elements": [*_buttons(answer)]})
+    if reply.buttons:
+        blocks.append({"type": "actions", "elements": [*_buttons(reply)]})
     return {
         "response_type": "ephemeral",
         "replace_original": False,
@@ -95,8 +96,8 @@ def written(answer: Answer) -> Document:
     }
 
 
-def _elements(answer: Answer) -> Iterator[Document]:
-    for number, line in enumerate(answer.lines):
+def _elements(reply: Answer) -> Iterator[Document]:
+    for number, line in enumerate(reply.lines):
         for piece in ("\n" if number else "", *line):
             if isinstance(piece, At):
                 yield {
@@ -111,7 +112,7 @@ def _elements(answer: Answer) -> Iterator[Document]:
                 yield {"type": "text", "text": text}
 
 
-def _buttons(answer: Answer) -> Iterator[Document]:
-    for number, one in enumerate(answer.buttons):
-        text = {"type": "plain_text", "text": one.text[:BUTTON_MAX]}
-        yield {"type": "button", "action_id": str(number), "text": text, "value": one.types}
+def _buttons(reply: Answer) -> Iterator[Document]:
+    for number, button in enumerate(reply.buttons):
+        text = {"type": "plain_text", "text": button.text[:BUTTON_MAX]}
+        yield {"type": "button", "action_id": str(number), "text": text, "value": button.types}

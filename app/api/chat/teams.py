@@ -1,6 +1,6 @@
-"""Microsoft Teams: outgoing webhooks, which are answered once, for all in the channel to read.
+"""Microsoft Teams integration: outgoing webhooks, with one reply visible to the channel.
 
-Text is sent as `RichTextBlock`, in which nothing is markup.
+Replies are sent as `RichTextBlock`, so nothing is interpreted as markup.
 """
 
 from __future__ import annotations
@@ -24,71 +24,71 @@ from engine.core.clock import from_datetime
 from engine.model.job import Document
 
 PATIENCE_S: Final = 4.0
-"""Teams waits for five seconds."""
+"""Time allowed for the reply. Teams waits five seconds."""
 _CARD: Final = "application/vnd.microsoft.card.adaptive"
 _MARKUP: Final = re.compile(r"<at\b[^>]*>.*?</at>|<[^>]*>", re.DOTALL)
-"""Whom a message mentions, as it must this webhook, and other tags."""
+"""Matches HTML tags and mentions, including the mention of this webhook that Teams requires."""
 
 
 def signed(headers: Headers, body: bytes) -> Signed:
-    """The message, and how Teams proves that it is theirs.
+    """Extract the signed content and the signature from a Teams request.
 
     Raises:
-        Untrusted: it does not, or does not say when it was sent.
+        Untrusted: the request has no well-formed signature or no timestamp.
     """
-    scheme, _, shown = headers.get("authorization", "").partition(" ")
+    scheme, _, encoded = headers.get("authorization", "").partition(" ")
     try:
-        at = datetime.fromisoformat(orjson.loads(body)["timestamp"]).astimezone(UTC)
-        signature = b64decode(shown, validate=True)
+        sent_at = datetime.fromisoformat(orjson.loads(body)["timestamp"]).astimezone(UTC)
+        signature = b64decode(encoded, validate=True)
     except (KeyError, TypeError, ValueError):
         signature = b""
     if scheme.upper() != "HMAC" or not signature:
-        raise Untrusted("has no signature of Teams'")
-    return Signed("teams", body, signature, from_datetime(at), b64decode)
+        raise Untrusted("has no Teams signature")
+    return Signed("teams", body, signature, from_datetime(sent_at), b64decode)
 
 
 def heard(body: bytes) -> Heard:
-    """What was typed.
+    """Parse a command from a Teams message.
 
     Raises:
-        KeyError, TypeError, ValueError: nothing was.
+        KeyError, TypeError, ValueError: the body is not a Teams message.
     """
-    said = orjson.loads(body)
-    tenant = said["channelData"]["tenant"]["id"]
+    activity = orjson.loads(body)
+    tenant = activity["channelData"]["tenant"]["id"]
     return Heard(
-        account=f"teams:{tenant}/{said['from']['aadObjectId']}",
-        place=f"teams:{said['conversation']['id']}",
-        typed=unescape(_MARKUP.sub(" ", said["text"])),
-        zone=_zone_of(said),
+        account=f"teams:{tenant}/{activity['from']['aadObjectId']}",
+        place=f"teams:{activity['conversation']['id']}",
+        typed=unescape(_MARKUP.sub(" ", activity["text"])),
+        zone=_zone_of(activity),
     )
 
 
-def _zone_of(said: Any) -> tzinfo:
-    """The zone of whoever typed, or at least its present offset."""
+def _zone_of(activity: Any) -> tzinfo:
+    """Return the sender's time zone, falling back to their current UTC offset."""
     try:
-        return ZoneInfo(said["localTimezone"])
+        return ZoneInfo(activity["localTimezone"])
     except (KeyError, TypeError, ValueError, OSError):
         pass
     try:
-        return datetime.fromisoformat(said["localTimestamp"]).tzinfo or UTC
+        return datetime.fromisoformat(activity["localTimestamp"]).tzinfo or UTC
     except (KeyError, TypeError, ValueError):
         return UTC
 
 
-def written(answer: Answer, zone: tzinfo) -> Document:
-    """An answer as a card."""
+def written(reply: Answer, zone: tzinfo) -> Document:
+    """Format a reply as a Teams Adaptive Card."""
     card = {
         "type": "AdaptiveCard",
         "version": "1.4",
         "body": [
-            {"type": "RichTextBlock", "inlines": [*_runs(line, zone)]} for line in answer.lines
+            {"type": "RichTextBlock", "inlines": [*_runs(line, zone)]} for line in reply.lines
         ],
     }
     return {"type": "message", "attachments": [{"contentType": _CARD, "content": card}]}
 
 
 def _runs(line: Line, zone: tzinfo) -> Iterator[Document]:
-    from app.notify.markup import teams_text_run  # not needed at start-up
+    from app.notify.markup import teams_text_run  # not needed at startup
 
     for piece in line:
         if text := plain((piece,), zone):

@@ -47,36 +47,38 @@ OPEN_PATHS: Final = frozenset(
         *("/chat/slack", "/chat/teams"),
     }
 )
-"""Health is for load balancers and supervisors; peers show a token of their own; `/echo` is a
-target, for the demo's jobs among others, and tells a caller nothing but what it sent. Under `/auth`
-nobody is known yet. What chats send is signed."""
+"""Paths that need no API key.
+
+Health checks are for load balancers and supervisors. Peer nodes present their own token. `/echo` is
+a job target, used by the demo among others, and only returns what the caller sent. Under `/auth`
+the user is not logged in yet. Chat requests are signed.
+"""
 _ROOMS_OF_PEERS: Final = "/internal/rooms/"
 _KNOWN_TO_FEW: Final = re.compile(
     r"/(?:ping/)?(?:[0-9A-Fa-f-]{36}|\{key\})(?:/.*)?|/answer/[^/]+|/in/.+"
 )
-"""Addresses that are keys themselves: where a job elsewhere reports, where a message asks, and
-where a bin takes whatever comes."""
+"""URLs that contain their own secret: heartbeat pings, acknowledgment links and request bins."""
 _SIGNED: Final = re.compile(r"/hooks/([^/]+|-/repositories)/[^/]+|/aws/.+")
-"""Whoever calls there signs what they say."""
+"""Paths whose requests are authenticated by a signature."""
 _WITH_TOKENS: Final = re.compile(r"/api/v1/executions/[^/]+/(?:complete|heartbeat|log)")
-"""Whoever reports an attempt there shows the token that it was given with it."""
+"""Paths for reporting on an attempt, authenticated by the token issued with that attempt."""
 JWT_DOTS: Final = 2
 _ACTOR: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._@:-]{0,63}")
 
 
 def is_open(path: str) -> bool:
-    """Whether no key is needed."""
+    """Return whether a path can be called without an API key."""
     few = _KNOWN_TO_FEW.fullmatch(path) or _WITH_TOKENS.fullmatch(path) or _SIGNED.fullmatch(path)
     return path in OPEN_PATHS or few is not None or path.startswith(_ROOMS_OF_PEERS)
 
 
 class Authenticate:
-    """Finds the actor by the configured method.
+    """Middleware that identifies the caller with the configured authentication method.
 
     Args:
-        settings: the method.
-        callers: know who shows what.
-        also_open: paths that need no key either.
+        settings: the authentication settings.
+        callers: resolves credentials to callers.
+        also_open: additional paths that need no API key.
     """
 
     def __init__(
@@ -93,7 +95,7 @@ class Authenticate:
         self._callers = callers
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass on with an actor, or answer a refusal."""
+        """Pass the request on with its caller, or respond with 401."""
         if scope["type"] not in ("http", "websocket"):
             await self.app(scope, receive, send)
             return
@@ -123,7 +125,7 @@ class Authenticate:
     async def _identify(
         self, scope: Scope, headers: Headers, address: str
     ) -> tuple[Caller | None, Problem]:
-        """Return the caller as of now, and the problem to report if there is none."""
+        """Return the current caller, and the problem to report if there is none."""
         text = shown(headers)
         # A browser presents its client certificate whichever page causes the request.
         if text or ("origin" not in headers and is_cross_site(headers)):
@@ -132,7 +134,7 @@ class Authenticate:
         return self._callers.by_certificate(names, address), _KEY_NEEDED
 
     async def _known(self, text: str, address: str) -> tuple[Caller | None, Problem]:
-        """Who shows a key, a session or a JWT; and what is wrong where that is nobody."""
+        """Return the caller for an API key, session or JWT, and the problem if there is none."""
         caller = self._callers.by_key(text, address)
         if caller is not None:
             await self._callers.record_groups(text)
@@ -145,21 +147,21 @@ class Authenticate:
 
 
 def shown(headers: Headers) -> str:
-    """The key or session that a caller shows."""
-    given = headers.get("x-api-key", "")
+    """Return the API key or session token in a request's headers."""
+    api_key = headers.get("x-api-key", "")
     scheme, _, token = headers.get("authorization", "").partition(" ")
-    return token.strip() if not given and scheme.lower() == "bearer" else given
+    return token.strip() if not api_key and scheme.lower() == "bearer" else api_key
 
 
 _KEY_NEEDED: Final = Problem(
     "Authorization",
-    "names no key of this cluster, and no session that lasts",
-    "chronosctl login, or Authorization: Bearer <key>",
+    "has no valid API key or session for this cluster",
+    "run chronosctl login, or send Authorization: Bearer <key>",
 )
 
 
 def _claimed(headers: Headers, scope: Scope) -> str:
-    """The name that a caller on this machine gives itself."""
+    """Return the actor name that a local caller declares in `X-Chronos-Actor`."""
     client = scope.get("client")
     name = headers.get("x-chronos-actor", "")
     if _ACTOR.fullmatch(name) and (client is None or _is_local(client[0])):

@@ -1,4 +1,4 @@
-"""Web pages of other origins that may call: those of `server.http.cors_origins`, and no others."""
+"""CORS support, limited to the origins in `server.http.cors_origins`."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ SHOWN: Final = (
 
 
 class Cors(CORSMiddleware):
-    """Starlette's own, for listed origins; anybody else is answered as if there were none."""
+    """Starlette's CORS middleware for the listed origins. Others get no CORS headers at all."""
 
     def __init__(self, app: ASGIApp, *, origins: Collection[str]):
         super().__init__(
@@ -38,7 +38,7 @@ class Cors(CORSMiddleware):
         self._origins = origins
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass on, with the headers by which a browser shows the answer to the page."""
+        """Pass the request on, adding CORS headers if its origin is listed."""
         if scope["type"] == "http" and is_listed(Headers(scope=scope).get("origin"), self._origins):
             await super().__call__(scope, receive, send)
         else:

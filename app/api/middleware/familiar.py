@@ -1,7 +1,7 @@
-"""What clients of Healthchecks are used to, under `/api/v3`.
+"""Applies the conventions of the Healthchecks API to requests under `/api/v3`.
 
-A slash at the end says nothing, the key may stand in the body as `api_key`, and an error is
-`{"error": "what was wrong"}`.
+A trailing slash is ignored, the API key may be sent in the body as `api_key`, and errors have the
+form `{"error": "what was wrong"}`.
 """
 
 from __future__ import annotations
@@ -19,18 +19,18 @@ from engine.core.errors import ChronosError
 
 PREFIX: Final = "/api/v3/"
 KEYED_BYTES_MAX: Final = 1 << 16
-"""About so much of a body is kept, and no more, before it is known who sends it."""
+"""Approximate limit on how much of a body is buffered before the caller is authenticated."""
 _KEYS: Final = ("x-api-key", "authorization")
 
 
 class Familiar:
-    """See the module; it stands before whoever asks for a key."""
+    """Middleware that adapts Healthchecks API requests. It must run before authentication."""
 
     def __init__(self, app: ASGIApp):
         self.app = app
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass on what our routes understand, and back what the caller does."""
+        """Translate a Healthchecks request for the routes, and translate error responses back."""
         if scope["type"] != "http" or not scope["path"].startswith(PREFIX):
             await self.app(scope, receive, send)
             return
@@ -48,7 +48,7 @@ class Familiar:
 
 
 async def _keyed(scope: Scope, receive: Receive) -> Receive:
-    """Have the key of the body among the headers; the body can still be read."""
+    """Copy `api_key` from the body to a header. Return a `receive` that replays the body."""
     body, message = bytearray(), await receive()
     while message["type"] == "http.request":
         body += message.get("body", b"")
@@ -69,7 +69,7 @@ async def _keyed(scope: Scope, receive: Receive) -> Receive:
 
 
 def _plainly(send: Send) -> Send:
-    """The same, but that an error's envelope becomes its message."""
+    """Wrap `send` so that an error envelope is replaced by `{"error": message}`."""
     start: Message | None = None
     body = bytearray()
 
@@ -84,11 +84,11 @@ def _plainly(send: Send) -> Send:
         body.extend(message.get("body", b""))
         if message.get("more_body"):
             return
-        told = bytes(body)
+        content = bytes(body)
         with contextlib.suppress(orjson.JSONDecodeError, TypeError, KeyError):
-            told = orjson.dumps({"error": orjson.loads(told)["error"]["message"]})
-        MutableHeaders(scope=start)["Content-Length"] = str(len(told))
+            content = orjson.dumps({"error": orjson.loads(content)["error"]["message"]})
+        MutableHeaders(scope=start)["Content-Length"] = str(len(content))
         await send(start)
-        await send({"type": "http.response.body", "body": told})
+        await send({"type": "http.response.body", "body": content})
 
     return plain

@@ -1,7 +1,7 @@
-"""Refuses who asks too often: by address before anybody is known, then by caller.
+"""Rate limiting: by client address before authentication, then by caller.
 
-Every answer says what is left, as the IETF's draft of `RateLimit` fields has it, and in the older
-`X-RateLimit-*`, whose reset is in seconds since 1970.
+Every response reports the remaining allowance in the `RateLimit` headers of the IETF draft, and in
+the older `X-RateLimit-*` headers, whose reset time is in seconds since 1970.
 """
 
 from __future__ import annotations
@@ -21,19 +21,19 @@ from engine.core.errors import Problem
 from engine.guard.caller import ANONYMOUS
 
 UNLIMITED: Final = frozenset({"/health", "/live", "/ready", "/api/v1/events"})
-"""Supervisors must hear that a node lives, and a follower of events asks once and reads on."""
+"""Paths without rate limits: health probes must always work, and an event stream is one request."""
 OF_PEERS: Final = "/internal/"
 STANDINGS: Final = "chronos.limits"
-"""Where the scope keeps the limits that a request met, and the buckets it took from."""
+"""ASGI scope key for the rate limits applied to a request and the buckets that it drew from."""
 _ADDRESS_MAX: Final = 45
-"""No address is written longer."""
+"""Maximum length of an IP address in text form."""
 _UNKNOWN: Final = "unknown"
 
 Standings = list[tuple[Limit, Bucket]]
 
 
 class LimitAddresses:
-    """Bounds an address, and has each answer say what its caller has left."""
+    """Middleware that rate limits by client address and adds the rate limit headers."""
 
     def __init__(self, app: ASGIApp, *, limits: Limits, clock: Clock):
         self.app = app
@@ -41,7 +41,7 @@ class LimitAddresses:
         self._clock = clock
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass on, or answer 429."""
+        """Pass the request on, or respond with 429."""
         path = scope.get("path", "")
         if scope["type"] != "http" or path in UNLIMITED or path.startswith(OF_PEERS):
             await self.app(scope, receive, send)
@@ -64,30 +64,30 @@ class LimitAddresses:
         await self.app(scope, receive, send_with_limits)
 
     def _said(self, standings: Standings) -> list[tuple[bytes, bytes]]:
-        """The header fields; the older ones know one limit, the last that was met."""
+        """Build the rate limit headers. The `X-RateLimit-*` ones describe only the last limit."""
         items = []
         for limit, bucket in standings:
-            left, seconds = limit.left(bucket)
-            items.append(b'"%b";r=%d;t=%d' % (limit.name.encode(), left, seconds))
+            remaining, seconds = limit.left(bucket)
+            items.append(b'"%b";r=%d;t=%d' % (limit.name.encode(), remaining, seconds))
         reset = self._clock.now_us() // SECOND_US + seconds
         return [
             (b"ratelimit-policy", b", ".join(limit.policy for limit, _ in standings)),
             (b"ratelimit", b", ".join(items)),
             (b"x-ratelimit-limit", b"%d" % limit.rate.requests),
-            (b"x-ratelimit-remaining", b"%d" % left),
+            (b"x-ratelimit-remaining", b"%d" % remaining),
             (b"x-ratelimit-reset", b"%d" % reset),
         ]
 
 
 class LimitCallers:
-    """Bounds who is known by now, whatever addresses they call from."""
+    """Middleware that rate limits authenticated callers across all their addresses."""
 
     def __init__(self, app: ASGIApp, *, limits: Limits):
         self.app = app
         self._limits = limits
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass on, or answer 429."""
+        """Pass the request on, or respond with 429."""
         standings: Standings | None = scope.get(STANDINGS)
         limit = self._limits.caller
         if standings is not None and limit is not None:
@@ -102,21 +102,26 @@ class LimitCallers:
 
 
 def refused(limit: Limit, bucket: Bucket) -> Response:
-    """The answer to who asked too often."""
+    """Return the 429 response for a client that exceeded a rate limit."""
     _, seconds = limit.left(bucket)
     count, window_s = limit.rate
-    reason = f"asked more than {count} times in {window_s} s"
-    problem = Problem(limit.name, reason, "ask again after Retry-After, and then more slowly")
+    reason = f"sent more than {count} requests in {window_s} s"
+    problem = Problem(
+        limit.name, reason, "wait for the time in Retry-After, then send requests more slowly"
+    )
     headers = {"Retry-After": str(max(1, seconds))}
     return failure("RATE_LIMITED", f"this {limit.name} {reason}", [problem], headers=headers)
 
 
 def key_of(scope: Scope) -> str:
-    """Whose bucket an address is; an IPv6 one is its whole /64, which one machine may have."""
+    """Return the rate limit key for a client address.
+
+    IPv6 addresses are grouped by /64, because one machine may have the whole network.
+    """
     client = scope.get("client")
     host: str = client[0] if client else _UNKNOWN
     if len(host) > _ADDRESS_MAX:
-        return _UNKNOWN  # what a proxy passed on
+        return _UNKNOWN  # an invalid value forwarded by a proxy
     return _network(host) if ":" in host else host
 
 

@@ -1,8 +1,8 @@
-"""Settles what a request is about, before a route is looked for.
+"""Normalizes a request's method and path before routing.
 
-`HEAD` is answered wherever `GET` is. A job's name is told from what stands under a job: the path
-`jobs/default/forecast` means the job of that name where there is one, and otherwise a part of the
-job `default`.
+`HEAD` works wherever `GET` does. Job names are distinguished from job subresources:
+`jobs/default/forecast` means the job `default/forecast` if it exists, and otherwise the forecast of
+the job `default`.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from engine.model.job import Job
 from engine.model.redaction import HIDDEN
 
 ASKED: Final = "chronos.path"
-"""Where the scope keeps the path as it was asked for."""
+"""ASGI scope key for the path as the client sent it."""
 JOINED: Final = "\x1f"
-"""Stands for the slash of `namespace/name` where that is settled; no name has it."""
+"""Replaces the slash in a resolved `namespace/name`. No name can contain this character."""
 _JOBS: Final = "/api/v1/jobs/"
 _SECRET_SEGMENT: Final = re.compile(
     r"^(/ping/|/api/v3/checks/|/answer/|/in/[^/]+/[^/]+/|/(?=[0-9A-Fa-f-]{32}))[^/]+"
@@ -27,13 +27,13 @@ _SECRET_SEGMENT: Final = re.compile(
 
 
 def asked_path(scope: Scope) -> str:
-    """The path that the caller wrote."""
+    """Return the request path as the client sent it."""
     path: str = scope.get(ASKED, scope["path"])
     return path
 
 
 def redacted_path(scope: Scope) -> str:
-    """The same path for logs and the audit, without the secret part of a capability URL.
+    """Return the request path for logs and the audit, redacting a capability URL's secret.
 
     >>> redacted_path({"path": "/ping/5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278/fail"})
     '/ping/***/fail'
@@ -42,10 +42,11 @@ def redacted_path(scope: Scope) -> str:
 
 
 class Settle:
-    """See the module; `find_job` knows jobs by id and by `namespace/name`.
+    """Middleware that resolves job names in paths and serves `HEAD` through `GET` routes.
 
-    A job stays named by its name: the one of that name may be another by the time that the route,
-    which may ask the other nodes first, looks for it.
+    `find_job` looks up jobs by ID and by `namespace/name`. The path keeps the job's name and not
+    its ID, because the name may refer to another job by the time the route, which may first catch
+    up with other nodes, looks it up.
     """
 
     def __init__(self, app: ASGIApp, *, find_job: Callable[[str], Job | None]):
@@ -53,7 +54,7 @@ class Settle:
         self._find_job = find_job
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass on, with the job's name in one piece, and as a `GET` where that is meant."""
+        """Pass the request on with a job's name as one path segment, and `HEAD` as `GET`."""
         if scope["type"] != "http":
             await self.app(scope, receive, send)
             return
@@ -75,7 +76,7 @@ class Settle:
         return _JOBS + "/".join([f"{namespace}{JOINED}{name}", *below])
 
     async def _head(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """The head of what `GET` answers; a stream without end stops behind it."""
+        """Send only the headers of the `GET` response, and stop a stream after them."""
         scope["method"] = "GET"
         ended = False
 
@@ -85,7 +86,7 @@ class Settle:
         async def send_head(message: Message) -> None:
             nonlocal ended
             if message["type"] == "http.response.start":
-                scope["method"] = "HEAD"  # the server writes no body by it
+                scope["method"] = "HEAD"  # tells the server not to write a body
                 await send(message)
                 await send({"type": "http.response.body", "body": b"", "more_body": False})
                 ended = True

@@ -1,6 +1,7 @@
-"""How long a caller may take to send a body and to take an answer, and the end of all patience.
+"""Timeouts for slow clients, and the response to requests that a shutdown interrupts.
 
-What a request itself waits for (`?wait=30s`, a query) is not counted: only the caller's part is.
+Only the time that the client takes to send the body and read the response counts. Time that the
+request itself spends waiting, such as `?wait=30s` or a query, does not.
 """
 
 from __future__ import annotations
@@ -15,16 +16,16 @@ from app.api.problems import Refusal, failure
 from engine.core.errors import Problem
 
 STALLED: Final = "chronos.stalled"
-"""Set in the scope of a request whose answer is not taken any more; an answer without end stops."""
+"""ASGI scope key set when the client has stopped reading the response, so that streams can end."""
 _LOG: Final = structlog.get_logger("app.api")
 
 
 class Patience:
-    """Bounds a caller's slowness, so that a stalled one does not hold a connection for ever.
+    """Middleware that stops a stalled client from holding a connection forever.
 
     Args:
-        read_us: from the end of a request's head to the end of its body, microseconds.
-        write_us: for each piece of an answer to be taken, microseconds.
+        read_us: the time allowed from the end of the request headers to the end of the body.
+        write_us: the time allowed for the client to read each chunk of the response.
     """
 
     def __init__(self, app: ASGIApp, *, read_us: int, write_us: int):
@@ -33,16 +34,16 @@ class Patience:
         self.write_s = write_us / 1e6
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass on; a body that comes too slowly is answered 408, and 503 what a stop cuts off."""
+        """Pass the request on. Respond with 408 to a slow body, and with 503 on shutdown."""
         if scope["type"] != "http":
             await self.app(scope, receive, send)
             return
         until = asyncio.get_running_loop().time() + self.read_s
-        reading, taken, begun = True, True, False
+        reading, is_client_reading, begun = True, True, False
 
         async def receive_in_time() -> Message:
             nonlocal reading
-            if not reading:  # the next message is the caller's leaving, whenever that is
+            if not reading:  # the next message is the disconnect, which may come at any time
                 return await receive()
             try:
                 async with asyncio.timeout_at(until):
@@ -55,23 +56,27 @@ class Patience:
             return message
 
         async def send_in_time(message: Message) -> None:
-            nonlocal taken, begun
+            nonlocal is_client_reading, begun
             begun = True
-            if not taken:
+            if not is_client_reading:
                 return
             try:
                 async with asyncio.timeout(self.write_s):
                     await send(message)
             except TimeoutError:
-                # The server closes the connection of an answer that is never completed.
-                taken = False
+                # The server closes the connection if a response is never completed.
+                is_client_reading = False
                 scope[STALLED] = True
-                _LOG.warning("answer not taken in time, dropped", path=scope["path"])
+                _LOG.warning(
+                    "response dropped because the client stopped reading", path=scope["path"]
+                )
 
         try:
             await self.app(scope, receive_in_time, send_in_time)
         except asyncio.CancelledError:
-            # The server stops and has waited long enough; nobody else cancels a request.
+            # Only the server cancels requests, when its shutdown grace period has expired.
             if not begun:
-                refusal = failure("NO_LEADER", "this node stops; ask again, or ask another node")
+                refusal = failure(
+                    "NO_LEADER", "this node is shutting down; retry, or use another node"
+                )
                 await refusal(scope, receive, send)

@@ -1,4 +1,4 @@
-"""Has refused calls noted in the audit, where nobody further in did."""
+"""Records refused requests in the audit log, unless an inner layer already has."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ from app.audit.attempts import Noted
 from engine.guard.caller import address_of
 
 NOTED: Final = "chronos.noted"
-"""Set in the scope of a call whose refusal is noted already, with what was missing."""
+"""ASGI scope key set when a request's refusal is already audited, with the missing permission."""
 _CODES: Final = {401: "UNAUTHENTICATED", 403: "FORBIDDEN", 429: "RATE_LIMITED"}
 
 
 class NoteRefusals:
-    """See the module; `note` takes what was refused."""
+    """Middleware that passes 401, 403 and 429 responses to `note` for the audit log."""
 
     def __init__(self, app: ASGIApp, *, note: Callable[[Noted], None]):
         self.app = app
         self._note = note
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass on, and look at what is answered."""
+        """Pass the request on and record it if its response is a refusal."""
         if scope["type"] != "http":
             await self.app(scope, receive, send)
             return
@@ -40,7 +40,7 @@ class NoteRefusals:
 
 
 def _refused(scope: Scope, code: str) -> Noted:
-    """What is known of a call; of one that nobody made it is no use to keep what it asked for."""
+    """Build the audit entry for a refused request. Anonymous ones are logged without a path."""
     actor = scope.get("chronos.actor", "")
     address = address_of(actor) or str((scope.get("client") or ("",))[0])
     route = getattr(scope.get("route"), "name", "")

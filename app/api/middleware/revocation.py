@@ -24,7 +24,7 @@ log = structlog.get_logger(__name__)
 CHECK_S: Final = 1.0
 """The interval at which the caller of an open request is authenticated again."""
 GRACE_S: Final = 1.0
-"""The time left to a request that may have ended the access itself, such as a password change."""
+"""Time allowed for a request that may itself have ended the access, such as a password change."""
 TRY_AGAIN_LATER: Final = 1013
 """The WebSocket close code. The client reconnects, and that handshake decides what it may do."""
 
@@ -35,7 +35,7 @@ Identify = Callable[[], Awaitable[Caller | None]]
 async def serve_while_permitted(
     app: ASGIApp, scope: Scope, receive: Receive, send: Send, *, caller: Caller, identify: Identify
 ) -> None:
-    """Run `app`, and cancel it once `identify` returns no caller or another access."""
+    """Run `app`, and cancel it once the caller's credentials or permissions change."""
     response = _Response(scope, send)
     watcher: asyncio.Task[Refusal] | None = None
     is_running = True
@@ -83,12 +83,16 @@ async def _revocation(caller: Caller, identify: Identify, response: _Response) -
 
 
 def _may_continue(before: Access, now: Access, *, is_stream: bool) -> bool:
-    """Any request ends at a loss. A stream also ends at a gain, and reopens to show more."""
+    """Return whether an open request may continue after its caller's permissions changed.
+
+    Every request ends if permissions are lost. A stream also ends if they are gained, so that it
+    reopens and shows more.
+    """
     return now.has_same_grants(before) or (not is_stream and lacking(now, before) is None)
 
 
 class _Response:
-    """Tracks how far the response has been sent, in order to end it in a way the client notices."""
+    """Tracks how much of a response was sent, so it can be ended in a way the client notices."""
 
     __slots__ = ("_is_complete", "_scope", "_send", "_start")
 
@@ -110,14 +114,14 @@ class _Response:
 
     @property
     def is_stream(self) -> bool:
-        """Whether it is a WebSocket or an event stream, which clients reopen by themselves."""
+        """Whether the response is a WebSocket or event stream, which clients reopen themselves."""
         if self._scope["type"] == "websocket":
             return True
         headers = Headers(raw=list(self._start.get("headers", ())) if self._start else [])
         return headers.get("content-type", "").startswith("text/event-stream")
 
     async def end(self, refusal: Refusal, receive: Receive) -> None:
-        """End the response. A download stays incomplete, so that no client takes it for whole."""
+        """End the response. A download is left incomplete, so no client mistakes it for whole."""
         if self._is_complete:
             return
         reason = refusal.message

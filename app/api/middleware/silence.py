@@ -1,4 +1,4 @@
-"""Requests that wait while an experiment has this node answer nobody."""
+"""Holds requests while a chaos experiment makes this node unresponsive."""
 
 from __future__ import annotations
 
@@ -10,19 +10,20 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from engine.core.lasting import Lasting
 
 ORDERS: Final = "/internal/faults"
-"""By which the leader ends it."""
+"""Path that stays available, so that the leader can end the injected fault."""
 LOOK_S: Final = 0.1
 
 
 class Silence:
-    """See the module."""
+    """Middleware that delays requests while an injected fault silences this node."""
 
     def __init__(self, app: ASGIApp, *, is_on: Lasting[bool]):
         self.app = app
         self.is_on = is_on
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass on, once somebody may be answered."""
-        while self.is_on.value and scope.get("path") != ORDERS:  # noqa: ASYNC110  # it ends by itself
+        """Wait until the injected fault has ended, then pass the request on."""
+        # the fault expires by itself
+        while self.is_on.value and scope.get("path") != ORDERS:  # noqa: ASYNC110
             await asyncio.sleep(LOOK_S)
         await self.app(scope, receive, send)

@@ -1,4 +1,4 @@
-"""Names each request, counts it and logs it, once, when its answer is out."""
+"""Assigns each request an ID, and counts and logs it once its response is sent."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _LOG = structlog.get_logger("app.api")
 
 
 class Trace:
-    """`X-Request-Id` in and out, one metric and one log line a request."""
+    """Middleware that handles `X-Request-Id` and emits one metric and log line per request."""
 
     def __init__(self, app: ASGIApp, *, metrics: Metrics, clock: Clock):
         self.app = app
@@ -27,12 +27,12 @@ class Trace:
         self.clock = clock
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass on; what the application raises goes through."""
+        """Pass the request on and record it. Exceptions from the application propagate."""
         if scope["type"] != "http":
             await self.app(scope, receive, send)
             return
-        given = Headers(scope=scope).get("x-request-id", "")
-        name = given if _ID.fullmatch(given) else new_request_id()
+        client_id = Headers(scope=scope).get("x-request-id", "")
+        name = client_id if _ID.fullmatch(client_id) else new_request_id()
         began = self.clock.monotonic_us()
         status = 500
 

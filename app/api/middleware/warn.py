@@ -1,4 +1,4 @@
-"""Says in `X-Chronos-Warnings` which policies warn of what was written, as a JSON list."""
+"""Reports policy warnings about a write in the `X-Chronos-Warnings` header, as JSON."""
 
 from __future__ import annotations
 
@@ -13,18 +13,18 @@ from engine.guard.policy.rules import Violation
 
 HEADER: Final = "X-Chronos-Warnings"
 LENGTH_MAX: Final = 4_000
-"""Proxies refuse answers with long headers; what does not fit is left out."""
+"""Maximum header length, because proxies reject long headers. Warnings beyond it are dropped."""
 _READING: Final = frozenset({"GET", "HEAD", "OPTIONS"})
 
 
 class Warn:
-    """See the module."""
+    """Middleware that adds a write's policy warnings to its response as a header."""
 
     def __init__(self, app: ASGIApp):
         self.app = app
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass on, and gather the warnings of this request."""
+        """Pass the request on and collect the policy warnings that it causes."""
         if scope["type"] != "http" or scope["method"] in _READING:
             await self.app(scope, receive, send)
             return
@@ -43,12 +43,17 @@ class Warn:
 
 
 def _text(warnings: list[Violation]) -> str:
-    """As many as fit, in ASCII, as headers are."""
+    """Encode as many warnings as fit in the header, as an ASCII-only JSON list."""
     texts: list[str] = []
     length = 2
-    for one in warnings:
-        said = {"policy": one.policy, "rule": one.rule, "field": one.field, "message": one.message}
-        text = json.dumps(said)
+    for warning in warnings:
+        fields = {
+            "policy": warning.policy,
+            "rule": warning.rule,
+            "field": warning.field,
+            "message": warning.message,
+        }
+        text = json.dumps(fields)
         length += len(text) + 2
         if length > LENGTH_MAX:
             break

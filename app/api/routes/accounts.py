@@ -1,4 +1,4 @@
-"""People log in and out, and have passwords."""
+"""Routes for logging in, logging out and setting passwords."""
 
 from __future__ import annotations
 
@@ -34,11 +34,13 @@ TEXT_MAX: Final = 1_000
     openapi_extra=takes(Credentials),
 )
 async def log_in(request: Request) -> Response:
-    """Begin a session of a local account; its `token` is shown like a key."""
+    """Log in with a local account. Send the returned `token` in the same way as an API key."""
     services = node_services(request)
     body = _texts(await read_object(request), "user", "password")
     if services.config.auth.type == "none":
-        raise Refusal("CONFLICT", "this node asks nobody to log in")
+        raise Refusal(
+            "CONFLICT", "authentication is turned off on this node, so there is no need to log in"
+        )
     user = body["user"]
     token = await services.accounts.log_in(user, body["password"], _address(request))
     if token is None:
@@ -48,12 +50,14 @@ async def log_in(request: Request) -> Response:
 
 @router.post("/auth/logout", responses=documents(200, Envelope[LoggedOut], 409, 503))
 async def log_out(request: Request, key: Key, everywhere: bool = False) -> Response:
-    """End the session that the call shows, or all of its person."""
+    """End the current session, or all of the user's sessions if `everywhere` is set."""
     services = node_services(request)
     session = services.callers.sessions.read(shown(request.headers))
     if session is None:
-        problem = Problem("Authorization", "is a key", "disable or delete it")
-        raise Refusal("CONFLICT", "this call shows no session that could end", [problem])
+        problem = Problem("Authorization", "is a key", "to revoke an API key, disable or delete it")
+        raise Refusal(
+            "CONFLICT", "cannot log out, because this request does not use a session", [problem]
+        )
     name, ends_us = session.name, session.ends_us
     if everywhere:
         name, ends_us = all_of(session.user), services.clock.now_us() + LENGTH_US
@@ -69,16 +73,16 @@ async def log_out(request: Request, key: Key, everywhere: bool = False) -> Respo
     openapi_extra=takes(NewPassword),
 )
 async def set_password(request: Request, name: str, key: Key) -> Response:
-    """Give a person a password, which ends their sessions; oneself, with the old one.
+    """Set a user's password, which ends all of that user's sessions.
 
-    Who changes their own gets a new session.
+    Users who change their own password must send the old one, and receive a new session.
     """
     services, actor = node_services(request), actor_of(request)
     is_own = access_of(actor).person == name
     view = services.view if is_own else services_of(request).view
     stored = view.resource(KINDS["user"].key(name))
     if stored is None:
-        raise not_found("user", name, "your own name, or one of GET /api/v1/users")
+        raise not_found("user", name, "use your own name, or one listed by GET /api/v1/users")
     body = await read_object(request)
     old = body.pop("old_password", "")
     body = _texts(body, "password")
@@ -86,10 +90,14 @@ async def set_password(request: Request, name: str, key: Key) -> Response:
     if is_own and services.callers.password_of(name):
         is_text = isinstance(old, str) and len(old) <= TEXT_MAX
         if not is_text or not await services.accounts.is_right(name, old, _address(request)):
-            raise invalid("old_password", "is not your password", "the one that you log in with")
-    own = stored.own | await services.accounts.kept(name, new)
+            raise invalid(
+                "old_password",
+                "is not your password",
+                "send the password that you currently log in with",
+            )
+    private_fields = stored.own | await services.accounts.kept(name, new)
     await services.gate.resources.keep(
-        stored, own, actor=actor, request_id=str(key), comment="another password"
+        stored, private_fields, actor=actor, request_id=str(key), comment="another password"
     )
     token = ""
     if is_own:
@@ -100,10 +108,10 @@ async def set_password(request: Request, name: str, key: Key) -> Response:
 
 
 def logged_in(services: Services, user: str, token: str) -> Response:
-    """Whose session begins, and what to show from now on; no session where there is no token."""
+    """Return the user, token and expiry of a new session. An empty token means no session."""
     ends = rfc3339(services.clock.now_us() + LENGTH_US) if token else None
-    said = {"user": user, "token": token or None, "expires_at": ends}
-    return answer(said, headers={"Cache-Control": "no-store"})
+    session = {"user": user, "token": token or None, "expires_at": ends}
+    return answer(session, headers={"Cache-Control": "no-store"})
 
 
 def _address(request: Request) -> str:
@@ -111,14 +119,16 @@ def _address(request: Request) -> str:
 
 
 def _texts(body: Document, *names: str) -> dict[str, Any]:
-    """Fields that are all needed, and all that there may be."""
+    """Check that a body has exactly the given fields, each a short non-empty string."""
     problems = [
-        Problem(name, "is missing or no short text", "a text")
+        Problem(name, "is missing, too long or not a string", "a text")
         for name in names
         if not isinstance(body.get(name), str) or not 0 < len(body[name]) <= TEXT_MAX
     ]
-    known = ", ".join(names)
-    problems += [Problem(one[:60], "is not a known field", known) for one in body.keys() - {*names}]
+    allowed = ", ".join(names)
+    problems += [
+        Problem(unknown[:60], "is not a known field", allowed) for unknown in body.keys() - {*names}
+    ]
     if problems:
         raise InvalidDocument(problems)
     return dict(body)

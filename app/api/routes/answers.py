@@ -1,6 +1,6 @@
-"""The page behind the link of a message: it asks, and notes that somebody has seen the incident.
+"""The incident acknowledgment page that notifications link to.
 
-The link alone changes nothing, as mail programs open links to look at them.
+Opening the link changes nothing, because mail programs open links to scan them.
 """
 
 from __future__ import annotations
@@ -26,38 +26,41 @@ _BUTTON: Final = '<form method="post"><button>I look after it</button></form>'
 
 @router.get(PATH + "{token}")
 async def ask(request: Request, token: str) -> HTMLResponse:
-    """Show the incident, and a button while nobody has answered."""
-    found = _unanswered(node_services(request), token)
-    if isinstance(found, HTMLResponse):
-        return found
-    incident, _ = found
+    """Show the incident, with a button to acknowledge it if nobody has yet."""
+    result = _unanswered(node_services(request), token)
+    if isinstance(result, HTMLResponse):
+        return result
+    incident, _ = result
     return page(incident.title, incident.cause, _BUTTON)
 
 
 @router.post(PATH + "{token}")
 async def acknowledge(request: Request, token: str) -> HTMLResponse:
-    """Note that whoever was told by this link has seen it."""
+    """Acknowledge the incident on behalf of the recipient of this link."""
     services = node_services(request)
-    found = _unanswered(services, token)
-    if isinstance(found, HTMLResponse):
-        return found
-    incident, channel = found
+    result = _unanswered(services, token)
+    if isinstance(result, HTMLResponse):
+        return result
+    incident, channel = result
     note, key = "by the link of a message", new_request_id()
     await services.gate.incidents.answer(
         incident.id, note, is_over=False, actor=channel.partition("/")[2], request_id=key
     )
-    return page("Thank you", f"Nobody else is called about this: {incident.title}")
+    return page("Thank you", f"Nobody else will be paged about this incident: {incident.title}")
 
 
 def _unanswered(services: Services, token: str) -> tuple[Incident, str] | HTMLResponse:
-    """The incident of a link and the channel that was told; or the page that says who was first."""
+    """Return a link's incident and channel, or a page on why it cannot be acknowledged."""
     invitation = invitation_of(token, services.keyring)
     incident = services.view.incident(invitation.incident) if invitation else None
     if incident is None or invitation is None:
-        return page("This link is not valid any more", "Its incident is long over.", status=404)
+        return page("This link is no longer valid", "Its incident ended long ago.", status=404)
     if not incident.is_open or incident.openings != invitation.openings:
-        return page("It is over", incident.title)
+        return page("This incident is resolved", incident.title)
     if incident.acknowledged_us:
-        at = rfc3339(incident.acknowledged_us)
-        return page("Somebody looks after it", f"{incident.by}, since {at}: {incident.title}")
+        acknowledged_at = rfc3339(incident.acknowledged_us)
+        return page(
+            "This incident is already acknowledged",
+            f"{incident.by}, since {acknowledged_at}: {incident.title}",
+        )
     return incident, invitation.channel

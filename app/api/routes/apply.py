@@ -1,4 +1,4 @@
-"""Many job documents at once: what is new is created, what differs is updated, the rest is left."""
+"""Applies many job documents at once: creates new jobs and updates those that differ."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ router = ApiRouter(
 
 JOBS_MAX: Final = 1_000
 AT_ONCE: Final = 50
-"""So many edits wait for the log together."""
+"""Maximum number of job updates that wait for the Raft log concurrently."""
 
 
 @router.post(
@@ -47,34 +47,36 @@ AT_ONCE: Final = 50
 async def apply_jobs(
     request: Request, key: Key, dry_run: bool = False, detail: bool = False
 ) -> Response:
-    """Create or update up to 1,000 jobs by their names; all are checked before any is written.
+    """Create or update up to 1,000 jobs by name. All are validated before any is written.
 
-    With `dry_run` nothing is written; with `detail`, too, those that change are shown before and
-    after.
+    With `dry_run`, nothing is written. If `detail` is also set, each changed job is shown before
+    and after the change.
     """
     services = services_of(request)
-    given = _given(await read_object(request))
-    names = [f"jobs[{place}]" for place in range(len(given))]
-    live, wanted = await planned(services, given, names, actor_of(request), dry_run=dry_run)
+    job_documents = _given(await read_object(request))
+    names = [f"jobs[{index}]" for index in range(len(job_documents))]
+    live, resulting = await planned(
+        services, job_documents, names, actor_of(request), dry_run=dry_run
+    )
     rows = [
         {"job": f"{job.namespace}/{job.name}", "result": result_of(before, job), "id": job.id}
-        for before, job in zip(live, wanted, strict=True)
+        for before, job in zip(live, resulting, strict=True)
     ]
     if dry_run and detail:
         changed = [
             (row, Planned(before, after))
-            for row, before, after in zip(rows, live, wanted, strict=True)
+            for row, before, after in zip(rows, live, resulting, strict=True)
             if row["result"] != "unchanged"
         ]
-        plans = [one for _, one in changed]
+        plans = [plan for _, plan in changed]
         costs = await run_in_threadpool(
             planned_costs, seen_by(request), plans, services.clock.now_us()
         )
-        for (row, one), cost in zip(changed, costs, strict=True):
-            row.update(await run_in_threadpool(_shown, services, *one) | {"cost": cost})
+        for (row, plan), cost in zip(changed, costs, strict=True):
+            row.update(await run_in_threadpool(_shown, services, *plan) | {"cost": cost})
     if not dry_run:
-        done = await carried_out(services, given, live, wanted, actor_of(request), key)
-        rows = [row | one for row, one in zip(rows, done, strict=True)]
+        done = await carried_out(services, job_documents, live, resulting, actor_of(request), key)
+        rows = [row | result for row, result in zip(rows, done, strict=True)]
     return answer({"jobs": rows})
 
 
@@ -86,36 +88,40 @@ async def planned(
     *,
     dry_run: bool,
 ) -> tuple[list[Job | None], list[Job]]:
-    """Each job as it is, and as it would be; `names` say where its document stands.
+    """Return the current and the resulting job for each document, without writing anything.
+
+    `names` gives each document's path in the request, for error messages.
 
     Raises:
-        InvalidDocument: every fault of every document, as `jobs[3].schedule`.
+        InvalidDocument: lists every problem of every document, with fields like `jobs[3].schedule`.
     """
     live = [services.view.job(_name(document)) for document in given]
-    if None in live and not dry_run:  # they may be news to this node
+    if None in live and not dry_run:  # catch up, in case another node just created them
         await services.gate.proposer.barrier()
         live = [services.view.job(_name(document)) for document in given]
-    wanted = await _checked(services, given, live, names, actor)
-    _refuse_circles(services, wanted, names)
-    return live, wanted
+    resulting = await _checked(services, given, live, names, actor)
+    _refuse_circles(services, resulting, names)
+    return live, resulting
 
 
-def _refuse_circles(services: Services, wanted: Sequence[Job], names: Sequence[str]) -> None:
-    """Refuse jobs that would wait for each other, before the first of them is written.
+def _refuse_circles(services: Services, jobs: Sequence[Job], names: Sequence[str]) -> None:
+    """Reject jobs that would form a dependency cycle, before any of them is written.
 
     Raises:
-        InvalidDocument: some would.
+        InvalidDocument: the jobs would depend on each other in a cycle.
     """
-    waits = {f"{job.namespace}/{job.name}": job.spec.depends_on for job in wanted}
-    places = dict(zip(waits, names, strict=True))
+    waits = {f"{job.namespace}/{job.name}": job.spec.depends_on for job in jobs}
+    paths = dict(zip(waits, names, strict=True))
 
     def known(name: str) -> Sequence[str]:
         job = services.view.job(name)
         return job.spec.depends_on if job is not None else ()
 
     if circle := circle_through(waits, known):
-        place = next(places[one] for one in circle if one in places)
-        raise InvalidDocument([Problem(f"{place}.{FIELD}", circle_words(circle), "leave one out")])
+        path = next(paths[member] for member in circle if member in paths)
+        raise InvalidDocument(
+            [Problem(f"{path}.{FIELD}", circle_words(circle), "remove one of these dependencies")]
+        )
 
 
 async def carried_out(
@@ -126,7 +132,7 @@ async def carried_out(
     actor: str,
     key: str,
 ) -> list[Document]:
-    """Write what was planned; the `id` and the `result` of each job."""
+    """Write the planned job changes, and return each job's `id` and `result`."""
     proposer = services.gate.proposer
     await proposer.claim(actor, key)
     ids = await _write(services, given, live, wanted, actor, key)
@@ -139,18 +145,18 @@ def _given(body: Document) -> list[Document]:
     if set(body) != {"jobs"} or not isinstance(jobs, list) or not 1 <= len(jobs) <= JOBS_MAX:
         raise invalid("jobs", f"is not a list of 1 to {JOBS_MAX} jobs", 'send {"jobs": [...]}')
     problems = [
-        Problem(f"jobs[{place}]", "is not an object", 'send {"name": ..., ...}')
-        for place, job in enumerate(jobs)
+        Problem(f"jobs[{index}]", "is not an object", 'send {"name": ..., ...}')
+        for index, job in enumerate(jobs)
         if not isinstance(job, dict)
     ]
     if problems:
         raise InvalidDocument(problems)
     names: dict[str, int] = {}
-    for place, job in enumerate(jobs):
-        first = names.setdefault(_name(job), place)
-        if first != place:
-            reason = f"{_name(job)} is jobs[{first}], too"
-            problems.append(Problem(f"jobs[{place}].name", reason, "keep one of them"))
+    for index, job in enumerate(jobs):
+        first = names.setdefault(_name(job), index)
+        if first != index:
+            reason = f"{_name(job)} is already defined in jobs[{first}]"
+            problems.append(Problem(f"jobs[{index}].name", reason, "keep one of them"))
     if problems:
         raise InvalidDocument(problems)
     return jobs
@@ -161,14 +167,14 @@ def _name(document: Document) -> str:
 
 
 def result_of(before: Job | None, after: Job) -> str:
-    """What applying a document does, or did."""
+    """Return whether applying a document leaves a job created, updated or unchanged."""
     if before is None:
         return "created"
     return "unchanged" if after.version == before.version else "updated"
 
 
 def _written(services: Services, key: str, identity: str) -> str:
-    """What the request did to a job, also when it is repeated."""
+    """Return what a request did to a job. A repeated request gets the same result."""
     created = services.gate.proposer.accepted(part_of(key, "new"))
     if created and identity in created.value:
         return "created"
@@ -177,37 +183,39 @@ def _written(services: Services, key: str, identity: str) -> str:
 
 async def _checked(
     services: Services,
-    given: Sequence[Document],
+    job_documents: Sequence[Document],
     live: Sequence[Job | None],
     names: Sequence[str],
     actor: str,
 ) -> list[Job]:
     problems: list[Problem] = []
     broken: list[Violated] = []
-    wanted: list[Job] = []
-    for place, (document, before) in enumerate(zip(given, live, strict=True)):
-        how: dict[str, Any] = {"actor": actor, "request_id": f"dry:{place}", "dry_run": True}
+    resulting: list[Job] = []
+    for index, (document, before) in enumerate(zip(job_documents, live, strict=True)):
+        options: dict[str, Any] = {"actor": actor, "request_id": f"dry:{index}", "dry_run": True}
         try:
             if before is None:
-                wanted += await services.gate.jobs.create([document], **how)
+                resulting += await services.gate.jobs.create([document], **options)
             else:
-                wanted.append(await services.gate.jobs.update(before.id, document, **how))
+                resulting.append(await services.gate.jobs.update(before.id, document, **options))
         except InvalidDocument as error:
             problems += [
-                replace(one, field=f"{names[place]}.{one.field}") for one in error.problems
+                replace(problem, field=f"{names[index]}.{problem.field}")
+                for problem in error.problems
             ]
         except Violated as error:
             broken.append(
                 error.at(
-                    replace(one, field=f"{names[place]}.{one.field}") for one in error.problems
+                    replace(problem, field=f"{names[index]}.{problem.field}")
+                    for problem in error.problems
                 )
             )
-        await asyncio.sleep(0)  # others are answered meanwhile
+        await asyncio.sleep(0)  # let other requests run in between
     if problems:
         raise InvalidDocument(problems)
     if broken:
         raise together(broken)
-    return wanted
+    return resulting
 
 
 def _shown(services: Services, before: Job | None, after: Job) -> Document:
@@ -223,27 +231,29 @@ def _shown(services: Services, before: Job | None, after: Job) -> Document:
 
 async def _write(
     services: Services,
-    given: Sequence[Document],
+    job_documents: Sequence[Document],
     live: Sequence[Job | None],
-    wanted: Sequence[Job],
+    resulting: Sequence[Job],
     actor: str,
     key: str,
 ) -> list[str]:
-    """Create what is new, all or none, then update what differs; the id of each job."""
-    new = [place for place, before in enumerate(live) if before is None]
-    ids = [job.id for job in wanted]
+    """Create the new jobs atomically, then update the changed ones. Return all job IDs."""
+    new = [index for index, before in enumerate(live) if before is None]
+    ids = [job.id for job in resulting]
     if new:
         created = await services.gate.jobs.create(
-            [given[place] for place in new], actor=actor, request_id=part_of(key, "new")
+            [job_documents[index] for index in new], actor=actor, request_id=part_of(key, "new")
         )
-        made = {(job.namespace, job.name): job.id for job in created}
-        for place in new:
-            name = wanted[place].namespace, wanted[place].name
-            if name not in made:  # a repeated request meets the jobs of the first time
-                message = f"the job that this request created as {'/'.join(name)} was renamed since"
+        created_ids = {(job.namespace, job.name): job.id for job in created}
+        for index in new:
+            name = resulting[index].namespace, resulting[index].name
+            if name not in created_ids:  # a repeated request finds the jobs that it created before
+                message = (
+                    f"the job that this request created as {'/'.join(name)} has since been renamed"
+                )
                 raise Refused("CONFLICT", message)
-            ids[place] = made[name]
-    if services.gate.proposer.is_closed(key):  # what differs now was edited since
+            ids[index] = created_ids[name]
+    if services.gate.proposer.is_closed(key):  # a repeat: any differences are later edits
         return ids
     at_once = asyncio.Semaphore(AT_ONCE)
 
@@ -259,13 +269,13 @@ async def _write(
 
     edits = {
         f"{after.namespace}/{after.name}": (document, before)
-        for document, before, after in zip(given, live, wanted, strict=True)
+        for document, before, after in zip(job_documents, live, resulting, strict=True)
         if before is not None and after.version != before.version
     }
-    waits = {f"{job.namespace}/{job.name}": job.spec.depends_on for job in wanted}
+    waits = {f"{job.namespace}/{job.name}": job.spec.depends_on for job in resulting}
     free = [edit for name, edit in edits.items() if not waits[name]]
     await asyncio.gather(*(update(*edit) for edit in free))
-    # Each after those that it waits for: so none meets a circle that another edit is to open.
+    # Update each job after its dependencies, so none hits a cycle that another update removes.
     for full_name in in_order(waits)[0]:
         if waits[full_name] and full_name in edits:
             await update(*edits[full_name])

@@ -1,4 +1,4 @@
-"""Jobs and things of other kinds at once: the plan, or the plan carried out."""
+"""Applies job and resource documents together, or plans the result as a dry run."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ router = ApiRouter(prefix="/api/v1", needs="", tags=["kinds"], dependencies=[Dep
 MOST: Final = 1_000
 JOB: Final = "job"
 JOBS: Final = (JOB, workflow_document.KIND)
-"""Kinds of documents that stand for jobs."""
+"""Document kinds that are stored as jobs."""
 
 
 @router.post(
@@ -42,36 +42,39 @@ JOBS: Final = (JOB, workflow_document.KIND)
 async def apply_documents(
     request: Request, key: Key, dry_run: bool = False, detail: bool = False
 ) -> Response:
-    """Create or update up to 1,000 things by their names; all are checked before any is written.
+    """Create or update up to 1,000 jobs and resources by name.
 
-    Those that are no jobs are written first, all or none. With `dry_run` nothing is written;
-    with `detail`, too, those that change are shown before and after.
+    All documents are validated before any is written. Resources other than jobs are written first,
+    atomically. With `dry_run`, nothing is written. If `detail` is also set, each changed document
+    is shown before and after the change.
     """
     services, actor = services_of(request), actor_of(request)
-    given = _given(await read_object(request))
-    jobs = [place for place, one in enumerate(given) if one.get("kind", JOB) in JOBS]
-    others = [place for place in range(len(given)) if place not in set(jobs)]
-    told = [(KINDS[given[place]["kind"]], given[place]) for place in others]
-    wanted = [_as_job(given[place]) for place in jobs]
-    names = [f"documents[{place}]" for place in jobs]
-    how: dict[str, Any] = {
+    submitted = _given(await read_object(request))
+    jobs = [index for index, document in enumerate(submitted) if document.get("kind", JOB) in JOBS]
+    resource_indexes = [index for index in range(len(submitted)) if index not in set(jobs)]
+    resources = [(KINDS[submitted[index]["kind"]], submitted[index]) for index in resource_indexes]
+    job_documents = [_as_job(submitted[index]) for index in jobs]
+    names = [f"documents[{index}]" for index in jobs]
+    options: dict[str, Any] = {
         "actor": actor,
         "request_id": part_of(key, "others"),
-        "jobs": [_job_name(given[place]) for place in jobs],
+        "jobs": [_job_name(submitted[index]) for index in jobs],
     }
     problems: list[Problem] = []
     broken: list[Violated] = []
-    results = dict.fromkeys(range(len(given)), "")
+    results = dict.fromkeys(range(len(submitted)), "")
     try:
         results |= zip(
-            others, await services.gate.resources.apply(told, dry_run=True, **how), strict=True
+            resource_indexes,
+            await services.gate.resources.apply(resources, dry_run=True, **options),
+            strict=True,
         )
     except InvalidDocument as error:
-        problems += [_placed(one, others) for one in error.problems]
+        problems += [_placed(problem, resource_indexes) for problem in error.problems]
     except Violated as error:
-        broken.append(error.at(_placed(one, others) for one in error.problems))
+        broken.append(error.at(_placed(problem, resource_indexes) for problem in error.problems))
     try:
-        live, after = await planned(services, wanted, names, actor, dry_run=dry_run)
+        live, after = await planned(services, job_documents, names, actor, dry_run=dry_run)
         results |= zip(jobs, map(result_of, live, after), strict=True)
     except InvalidDocument as error:
         problems += error.problems
@@ -82,82 +85,90 @@ async def apply_documents(
     if broken:
         raise together(broken)
     if not dry_run:
-        if told:
-            results |= zip(others, await services.gate.resources.apply(told, **how), strict=True)
+        if resources:
+            results |= zip(
+                resource_indexes,
+                await services.gate.resources.apply(resources, **options),
+                strict=True,
+            )
         if jobs:
-            done = await carried_out(services, wanted, live, after, actor, key)
-            results |= zip(jobs, (one["result"] for one in done), strict=True)
+            done = await carried_out(services, job_documents, live, after, actor, key)
+            results |= zip(jobs, (outcome["result"] for outcome in done), strict=True)
     rows = [
         {
-            "kind": one.get("kind", JOB),
-            "name": _shown_name(one),
-            "result": results[place],
+            "kind": document.get("kind", JOB),
+            "name": _shown_name(document),
+            "result": results[index],
         }
-        for place, one in enumerate(given)
+        for index, document in enumerate(submitted)
     ]
     if dry_run and detail:
-        shown = {place: planned_change(services, given[place]) for place in others}
-        for place, before, job in zip(jobs, live, after, strict=True):
-            shown[place] = {
+        changes = {index: planned_change(services, submitted[index]) for index in resource_indexes}
+        for index, before, job in zip(jobs, live, after, strict=True):
+            changes[index] = {
                 "before": job_document(before) if before else None,
                 "after": job_document(job),
             }
-        for place, row in enumerate(rows):
+        for index, row in enumerate(rows):
             if row["result"] != "unchanged":
-                row.update(shown[place])
+                row.update(changes[index])
     return answer({"documents": rows})
 
 
 def _as_job(document: Document) -> Document:
     if document.get("kind") == workflow_document.KIND:
         return workflow_document.as_job(document)
-    return {name: one for name, one in document.items() if name != "kind"}
+    return {name: value for name, value in document.items() if name != "kind"}
 
 
 def _job_name(document: Document) -> str:
-    """`namespace/name` of a job whose document has not been validated yet."""
+    """Return `namespace/name` for a job document that has not been validated yet."""
     return f"{document.get('namespace') or 'default'}/{document.get('name')}"
 
 
 def _shown_name(document: Document) -> str:
-    """Its name, behind its namespace where it is in one."""
+    """Return a document's name, prefixed with its namespace unless its kind is global."""
     kind = KINDS.get(document.get("kind", JOB))
-    place = [] if kind and kind.is_global else [document.get("namespace") or "default"]
-    return "/".join([*place, _name(document)])
+    prefix = [] if kind and kind.is_global else [document.get("namespace") or "default"]
+    return "/".join([*prefix, _name(document)])
 
 
 def _given(body: Document) -> list[Document]:
-    found = body.get("documents")
-    if set(body) != {"documents"} or not isinstance(found, list) or not 1 <= len(found) <= MOST:
+    submitted = body.get("documents")
+    if (
+        set(body) != {"documents"}
+        or not isinstance(submitted, list)
+        or not 1 <= len(submitted) <= MOST
+    ):
         hint = 'send {"documents": [...]}'
         raise invalid("documents", f"is not a list of 1 to {MOST} documents", hint)
-    problems, seen = [], dict[tuple[object, ...], int]()
-    for place, one in enumerate(found):
-        here = f"documents[{place}]"
-        if not isinstance(one, dict):
-            problems.append(Problem(here, "is not an object", 'send {"kind": ..., "name": ...}'))
+    problems, first_indexes = [], dict[tuple[object, ...], int]()
+    for index, document in enumerate(submitted):
+        path = f"documents[{index}]"
+        if not isinstance(document, dict):
+            problems.append(Problem(path, "is not an object", 'send {"kind": ..., "name": ...}'))
             continue
-        kind = one.get("kind", JOB)
+        kind = document.get("kind", JOB)
         if kind not in (*JOBS, *KINDS):
             reason = f"{shown(kind)} is not a kind"
-            problems.append(Problem(f"{here}.kind", reason, one_of(kind, [*JOBS, *KINDS])))
-        name = str(kind), one.get("namespace") or "default", str(_name(one))
-        first = seen.setdefault(name, place)
-        if first != place:
-            reason = f"{'/'.join(map(str, name))} is documents[{first}], too"
-            problems.append(Problem(f"{here}.name", reason, "keep one of them"))
+            problems.append(Problem(f"{path}.kind", reason, one_of(kind, [*JOBS, *KINDS])))
+        name = str(kind), document.get("namespace") or "default", str(_name(document))
+        first = first_indexes.setdefault(name, index)
+        if first != index:
+            reason = f"{'/'.join(map(str, name))} is already defined in documents[{first}]"
+            problems.append(Problem(f"{path}.name", reason, "keep one of them"))
     if problems:
         raise InvalidDocument(problems)
-    return found
+    return submitted
 
 
 def _name(document: Document) -> Any:
-    """By what a document is known among those of its kind."""
+    """Return the name that identifies a document within its kind."""
     kind = KINDS.get(str(document.get("kind", JOB)))
     return kind.name_in(document) if kind else document.get("name")
 
 
-def _placed(problem: Problem, places: list[int]) -> Problem:
-    """A problem of the other kinds, by its place among all documents."""
+def _placed(problem: Problem, indexes: list[int]) -> Problem:
+    """Rewrite a resource problem's field to use the document's index in the whole request."""
     number, _, field = problem.field.removeprefix("[").partition("]")
-    return replace(problem, field=f"documents[{places[int(number)]}]{field}")
+    return replace(problem, field=f"documents[{indexes[int(number)]}]{field}")

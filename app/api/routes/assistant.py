@@ -1,4 +1,4 @@
-"""The assistant: it drafts and plans, and writes nothing."""
+"""Assistant routes that draft and plan jobs without writing anything."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ router = ApiRouter(prefix="/api/v1/assistant", needs="", tags=["assistant"])
     "/parse", responses=documents(200, Envelope[Parsed], 400), openapi_extra=takes(Sentence)
 )
 async def parse_sentence(request: Request) -> Response:
-    """Draft the job that a sentence describes, and plan it; nothing is written."""
+    """Draft and plan the job that a natural-language sentence describes. Nothing is written."""
     return answer(await _parsed(request))
 
 
@@ -34,16 +34,19 @@ async def parse_sentence(request: Request) -> Response:
     openapi_extra=takes(Sentence),
 )
 async def parse_simply(request: Request) -> Response:
-    """The same in short: the schedule, and each part of the sentence as text."""
-    found = await _parsed(request)
-    draft = found["draft"]
+    """Parse a sentence into a schedule and the other job fields, each as plain text.
+
+    This is a simplified form of `POST /api/v1/assistant/parse`.
+    """
+    result = await _parsed(request)
+    draft = result["draft"]
     return answer(
         {
-            "schedule": found["schedule"] or "",
+            "schedule": result["schedule"] or "",
             "name": draft.get("name", ""),
-            "timezone": found["timezone"],
-            "confidence": found["confidence"],
-            "suggestions": found["choices"],
+            "timezone": result["timezone"],
+            "confidence": result["confidence"],
+            "suggestions": result["choices"],
             "parsed": {name: str(value) for name, value in draft.items()},
         }
     )
@@ -52,33 +55,33 @@ async def parse_simply(request: Request) -> Response:
 async def _parsed(request: Request) -> Document:
     problems: list[Problem] = []
     reader = Reader(await read_object(request), "", problems)
-    asked = Asked(
+    query = Asked(
         reader.text("input"),
         reader.text("timezone") or "UTC",
         reader.text("namespace") or "default",
     )
     if problems:
         raise InvalidDocument(problems)
-    if not asked.sentence.strip():
+    if not query.sentence.strip():
         raise invalid("input", "is missing", "such as: call https://example.com every day at 6am")
-    return await parsed(request, asked)
+    return await parsed(request, query)
 
 
 @router.post(
     "/plan", responses=documents(200, Envelope[JobPlan], 400, 404), openapi_extra=takes(ToPlan)
 )
 async def plan_job(request: Request) -> Response:
-    """Say what a new job, or a change of one, would do; nothing is written.
+    """Preview what creating or changing a job would do. Nothing is written.
 
-    The answer has what policies say, the next ten fire times and what the clocks do to them. To
-    carry it out, send its `document`: `POST /api/v1/jobs` for a new job, otherwise
+    The response includes policy results, the next ten fire times and the effect of daylight saving
+    changes. To apply the plan, send its `document` to `POST /api/v1/jobs` for a new job, or to
     `PATCH /api/v1/jobs/{job_id}` with its `version` as `If-Match`.
     """
-    services, given = services_of(request), await read_object(request)
-    document, ref = given.get("document"), given.get("job") or ""
+    services, body = services_of(request), await read_object(request)
+    document, ref = body.get("document"), body.get("job") or ""
     if not isinstance(document, dict):
-        raise invalid("document", "is no object", 'send {"document": {"schedule": ...}}')
+        raise invalid("document", "is not an object", 'send {"document": {"schedule": ...}}')
     if not isinstance(ref, str):
-        raise invalid("job", "is not text", "an id, or namespace/name")
+        raise invalid("job", "is not a string", "use a job id or namespace/name")
     job = find_job(services, ref).id if ref else ""
     return answer(await plan_of(request, document, job))

@@ -1,4 +1,4 @@
-"""Questions about the past become SQL, which whoever asked reads, changes and runs."""
+"""Translates questions about run history into SQL that the user can review and run."""
 
 from __future__ import annotations
 
@@ -41,34 +41,36 @@ _PLAIN: Final = frozenset(
     }
 )
 STEM: Final = 5
-"""Letters by which words are compared: "failures" and "failure" are one."""
+"""Number of leading letters by which words are compared, so "failures" matches "failure"."""
 
 
 @router.post(
     "/query", responses=documents(200, Envelope[Statement], 400), openapi_extra=takes(Question)
 )
 async def ask_history(request: Request) -> Response:
-    """Write the SQL that answers a question about the past; `POST /api/v1/sql` runs it."""
+    """Translate a question about run history into SQL. Run it with `POST /api/v1/sql`."""
     services, problems = services_of(request), list[Problem]()
     reader = Reader(await read_object(request), "", problems)
-    said = reader.text("input")
+    question = reader.text("input")
     timezone = reader.text("timezone") or "UTC"
-    if not said.strip():
+    if not question.strip():
         reader.fault("input", "is missing", "such as: which jobs failed last night?")
     if problems:
         raise InvalidDocument(problems)
-    here = ZoneInfo(find_zone(timezone).name)
-    now = datetime.fromtimestamp(services.clock.now_us() / 1e6, here)
-    if saved := _saved(said, all_queries(services.view)):
+    zone = ZoneInfo(find_zone(timezone).name)
+    now = datetime.fromtimestamp(services.clock.now_us() / 1e6, zone)
+    if saved := _saved(question, all_queries(services.view)):
         return answer(_told("saved", saved.sql, query=saved.name))
     try:
-        asked = asked_in(said, now, lambda name: services.view.job(f"default/{name}") is not None)
+        parsed = asked_in(
+            question, now, lambda name: services.view.job(f"default/{name}") is not None
+        )
     except Unclear as unclear:
-        found = _told("grammar", message=unclear.question, choices=unclear.choices)
+        response = _told("grammar", message=unclear.question, choices=unclear.choices)
         if isinstance(unclear, Unknown) and services.config.assistant.url:
-            found = await _by_model(services, said, found)
-        return answer(found)
-    return answer(_told("grammar", statement(said, asked)))
+            response = await _by_model(services, question, response)
+        return answer(response)
+    return answer(_told("grammar", statement(question, parsed)))
 
 
 def _told(
@@ -84,33 +86,36 @@ def _told(
 
 
 def _saved(question: str, queries: Iterable[SavedQuery]) -> SavedQuery | None:
-    """The saved query whose title has all that a question says."""
-    words = {word for word in re.findall(r"[a-z]+", question.lower()) if word not in _PLAIN}
+    """Return a saved query whose title contains all significant words of a question."""
+    keywords = {word for word in re.findall(r"[a-z]+", question.lower()) if word not in _PLAIN}
     for query in queries:
         title = " ".join(re.findall(r"[a-z]+", query.title.lower()))
-        if len(words) > 1 and all(f" {word[:STEM]}" in f" {title}" for word in words):
+        if len(keywords) > 1 and all(f" {word[:STEM]}" in f" {title}" for word in keywords):
             return query
     return None
 
 
-async def _by_model(services: Services, question: str, found: Document) -> Document:
-    """What a language model writes, if the sandbox would run it; else what was found without."""
+async def _by_model(services: Services, question: str, fallback: Document) -> Document:
+    """Ask a language model for SQL, and return it only if the sandbox would accept it.
+
+    Otherwise, return the grammar's response or the reason for the rejection.
+    """
     settings, sandbox = services.config.assistant, services.sandbox
     task = SQL_TASK + tables_text(await run_in_threadpool(sandbox.schema))
     route, now = services.egress.route(), services.clock.now_us()
-    said = {"question": question, "now": rfc3339(now) or ""}
+    prompt = {"question": question, "now": rfc3339(now) or ""}
     try:
-        written = await ask_model(settings, route, task, said)
+        written = await ask_model(settings, route, task, prompt)
     except NoAnswer as error:
-        return found | {"message": f"{found['message']} ({settings.model}: {error})"}
+        return fallback | {"message": f"{fallback['message']} ({settings.model}: {error})"}
     if asked_back := question_of(written):
         return _told(settings.model, message=asked_back)
     sql = written.get("sql")
     if not isinstance(sql, str) or not sql.strip():
-        return found
+        return fallback
     try:
         await run_in_threadpool(sandbox.query, sql, 1, explain="plan")
     except InvalidDocument as error:
-        why = f"{settings.model} wrote SQL that is refused: {error.problems[0].reason}"
-        return _told("grammar", message=why)
+        reason = f"{settings.model} wrote SQL that was rejected: {error.problems[0].reason}"
+        return _told("grammar", message=reason)
     return _told(settings.model, sql)

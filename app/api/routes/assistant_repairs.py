@@ -1,4 +1,4 @@
-"""Why a job fails, and what would mend it; nothing is changed by asking."""
+"""Assistant routes that explain why a job fails and suggest fixes, without changing it."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ _NAME: Final = re.compile(r"[A-Za-z0-9][\w.-]*(?:/[A-Za-z0-9][\w.-]*)?")
 
 
 class Told(NamedTuple):
-    """What somebody says of a failure; its text is looked at for known words, and no more."""
+    """A failure as a user describes it. The text is only searched for known keywords."""
 
     error: str
     status_code: int
@@ -51,23 +51,22 @@ class Told(NamedTuple):
     openapi_extra=takes(Trouble),
 )
 async def troubleshoot(request: Request) -> Response:
-    """Say what would mend a job that fails, and how many of its failures speak for it.
+    """Suggest fixes for a failing job, each with the number of failures that support it.
 
-    Without a job, what an error alone says. `change` is a merge patch: `POST
-    /api/v1/assistant/plan` shows what it would do, and `PATCH /api/v1/jobs/{job_id}` carries it
-    out.
+    Without a job, the suggestions are based on the error alone. `change` is a merge patch: preview
+    it with `POST /api/v1/assistant/plan`, and apply it with `PATCH /api/v1/jobs/{job_id}`.
     """
     services, problems = services_of(request), list[Problem]()
     reader = Reader(await read_object(request), "", problems)
     error = f"{reader.text('error_type')} {reader.text('error_message')}".strip()
-    told = Told(error, reader.number("status_code", 0, 0, 999, int))
+    reported = Told(error, reader.number("status_code", 0, 0, 999, int))
     ref = reader.text("job_id")
-    if not (ref or error or told.status_code):
-        reader.fault("job_id", "is missing", "a job, an error_message or a status_code")
+    if not (ref or error or reported.status_code):
+        reader.fault("job_id", "is missing", "send a job_id, an error_message or a status_code")
     if problems:
         raise InvalidDocument(problems)
     job = find_job(services, ref) if ref else None
-    return answer(await run_in_threadpool(_repairs, services, job, told))
+    return answer(await run_in_threadpool(_repairs, services, job, reported))
 
 
 @router.post(
@@ -76,16 +75,19 @@ async def troubleshoot(request: Request) -> Response:
     openapi_extra=takes(ProblemShape),
 )
 async def suggest_fix(request: Request) -> Response:
-    """The same for a problem in somebody's own words: its job, status code and error are found."""
+    """Suggest fixes for a problem described in free text.
+
+    The job name, status code and error are extracted from the text.
+    """
     services, problems = services_of(request), list[Problem]()
     reader = Reader(await read_object(request), "", problems)
-    said = reader.text("problem")
+    description = reader.text("problem")
     context = reader.take("context")
-    if not said.strip():
+    if not description.strip():
         reader.fault("problem", "is missing", "such as: orders-backup fails with 503")
     if problems:
         raise InvalidDocument(problems)
-    text = f"{said} {str(context or '')[:CONTEXT_MAX]}"
+    text = f"{description} {str(context or '')[:CONTEXT_MAX]}"
     code = _CODE.search(text)
     job = _job_in(services, text)
     return answer(
@@ -94,56 +96,56 @@ async def suggest_fix(request: Request) -> Response:
 
 
 def _job_in(services: Services, text: str) -> Job | None:
-    """The first job that a text names."""
-    for word in _NAME.findall(text):
-        job = services.view.job(word if "/" in word else f"default/{word}")
+    """Return the first job whose name appears in a text."""
+    for name in _NAME.findall(text):
+        job = services.view.job(name if "/" in name else f"default/{name}")
         if job is not None:
             return job
     return None
 
 
-def _repairs(services: Services, job: Job | None, told: Told) -> Document:
-    found, failures = list[Repair](), list[Failed]()
+def _repairs(services: Services, job: Job | None, reported: Told) -> Document:
+    suggestions, failures = list[Repair](), list[Failed]()
     if job is not None:
         since = services.clock.now_us() - DAYS * DAY_US
         failures = failures_of(services.history, job.id, _host(job), since, FAILURES_MAX)
         runs = Runs.of_table(services.queries.job_runs(job.id, RUNS_MAX), job.spec.timezone)
-        found = [
+        suggestions = [
             *_shared(services, job),
             *repairs(Case(spec=job.spec, runs=runs, failures=failures)),
         ]
-    cause = cause_of(told.status_code, told.error)
-    if cause and all(one.title != cause.title for one in found):
-        found.append(Repair(cause.title, cause.description, cause.category, "medium", 0, 0))
+    cause = cause_of(reported.status_code, reported.error)
+    if cause and all(repair.title != cause.title for repair in suggestions):
+        suggestions.append(Repair(cause.title, cause.description, cause.category, "medium", 0, 0))
     return {
         "job_id": job.id if job else None,
         "job": f"{job.namespace}/{job.name}" if job else "",
         "failures": len(failures),
         "days": DAYS,
         "latest": _shown(failures[0]) if failures else None,
-        "suggestions": [_document(one) for one in found],
+        "suggestions": [_document(repair) for repair in suggestions],
     }
 
 
 def _host(job: Job) -> str:
-    """What the addresses begin with of all jobs that call the same host."""
+    """Return the URL prefix shared by all jobs that call the same host as this job."""
     parts = urlsplit(job.spec.url)
     return f"{parts.scheme}://{parts.netloc}/" if parts.netloc else ""
 
 
 def _shared(services: Services, job: Job) -> list[Repair]:
-    """Incidents that are about other jobs, too: then it is not this one that needs a repair."""
+    """Point out open incidents that affect other jobs too, where the cause lies elsewhere."""
     return [
         Repair(
-            "Look at what several jobs have in common",
-            f"{one.title}: {one.jobs_total - 1} other jobs fail with it.",
+            "Check what the failing jobs have in common",
+            f"{incident.title}: {incident.jobs_total - 1} other jobs are failing too.",
             "shared",
             "high",
-            one.jobs_total,
-            one.jobs_total,
+            incident.jobs_total,
+            incident.jobs_total,
         )
-        for one in services.view.incidents()
-        if one.is_open and one.jobs_total > 1 and job.id in one.jobs
+        for incident in services.view.incidents()
+        if incident.is_open and incident.jobs_total > 1 and job.id in incident.jobs
     ]
 
 

@@ -1,4 +1,4 @@
-"""Schedules explained, checked and suggested; nothing is written."""
+"""Assistant routes that explain, validate and suggest schedules without writing anything."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ router = ApiRouter(prefix="/api/v1/assistant", needs="", tags=["assistant"])
 
 
 class Said(NamedTuple):
-    """A text and a time zone."""
+    """A text field from a request, with the request's time zone."""
 
     text: str
     timezone: str
@@ -47,9 +47,9 @@ class Said(NamedTuple):
     openapi_extra=takes(Schedule),
 )
 async def explain_schedule(request: Request) -> Response:
-    """Put a schedule into words, with its next ten fire times and what clock changes do to it."""
-    said = await _said(request, "schedule", "25 2 * * MON-FRI")
-    return answer(_explained(services_of(request), said))
+    """Describe a schedule in words, with its next ten fire times and daylight saving effects."""
+    query = await _said(request, "schedule", "25 2 * * MON-FRI")
+    return answer(_explained(services_of(request), query))
 
 
 @router.post(
@@ -58,16 +58,18 @@ async def explain_schedule(request: Request) -> Response:
     openapi_extra=takes(Schedule),
 )
 async def validate_schedule(request: Request) -> Response:
-    """Say whether a schedule is one: what it means, or what is wrong with it."""
-    said = await _said(request, "schedule", "25 2 * * MON-FRI")
+    """Validate a schedule, and explain what it means or what is wrong with it."""
+    query = await _said(request, "schedule", "25 2 * * MON-FRI")
     try:
-        found = _explained(services_of(request), said)
+        result = _explained(services_of(request), query)
     except InvalidDocument as error:
-        why = "; ".join(map(str, error.problems))
-        return answer({"schedule": said.text, "valid": False, "explanation": why, "preview": None})
-    is_dead = not found["preview"]["next"] and not is_reboot(said.text)
-    why = "it never fires again" if is_dead else found["explanation"]
-    return answer({**found, "valid": not is_dead, "explanation": why})
+        explanation = "; ".join(map(str, error.problems))
+        return answer(
+            {"schedule": query.text, "valid": False, "explanation": explanation, "preview": None}
+        )
+    is_dead = not result["preview"]["next"] and not is_reboot(query.text)
+    explanation = "the schedule never fires again" if is_dead else result["explanation"]
+    return answer({**result, "valid": not is_dead, "explanation": explanation})
 
 
 @router.post(
@@ -76,43 +78,43 @@ async def validate_schedule(request: Request) -> Response:
     openapi_extra=takes(WorkToSchedule),
 )
 async def suggest_schedule(request: Request) -> Response:
-    """Suggest schedules for what a job does, at minutes in which few other jobs start."""
-    said = await _said(request, "description", "nightly backup of the orders database")
-    return answer(await run_in_threadpool(_suggested, services_of(request), said))
+    """Suggest schedules for a described task, at minutes when few other jobs start."""
+    query = await _said(request, "description", "nightly backup of the orders database")
+    return answer(await run_in_threadpool(_suggested, services_of(request), query))
 
 
 async def _said(request: Request, field: str, example: str) -> Said:
     problems = list[Problem]()
     reader = Reader(await read_object(request), "", problems)
-    said = Said(reader.text(field), reader.text("timezone") or "UTC")
-    if not said.text.strip():
+    query = Said(reader.text(field), reader.text("timezone") or "UTC")
+    if not query.text.strip():
         reader.fault(field, "is missing", f"such as: {example}")
     if problems:
         raise InvalidDocument(problems)
-    return said
+    return query
 
 
-def _explained(services: Services, said: Said) -> Document:
+def _explained(services: Services, query: Said) -> Document:
     now = services.clock.now_us()
-    job = unsaved(parse_timing({"schedule": said.text, "timezone": said.timezone}, ""), at=now)
+    job = unsaved(parse_timing({"schedule": query.text, "timezone": query.timezone}, ""), at=now)
     preview = timing_document(job, services.view.fires(job), now, FIRES)
-    return {"schedule": said.text, "explanation": preview["words"], "preview": preview}
+    return {"schedule": query.text, "explanation": preview["words"], "preview": preview}
 
 
-def _suggested(services: Services, said: Said) -> Document:
-    found = quiet_slots(services, said.text, said.timezone)
+def _suggested(services: Services, query: Said) -> Document:
+    quiet = quiet_slots(services, query.text, query.timezone)
     return {
-        "kind": found.kind,
-        "timezone": said.timezone,
-        "fullest_minute": found.fullest,
+        "kind": quiet.kind,
+        "timezone": query.timezone,
+        "fullest_minute": quiet.fullest,
         "days": DAYS,
         "suggestions": [
             {
-                "description": explain(Timing(text=one.schedule, timezone=said.timezone)),
-                "schedule": one.schedule,
-                "use_case": one.use_case,
-                "starts": one.starts,
+                "description": explain(Timing(text=slot.schedule, timezone=query.timezone)),
+                "schedule": slot.schedule,
+                "use_case": slot.use_case,
+                "starts": slot.starts,
             }
-            for one in found.slots
+            for slot in quiet.slots
         ],
     }

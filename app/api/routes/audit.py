@@ -1,4 +1,4 @@
-"""The audit: search, exports, proofs, and whom it forgets."""
+"""Audit log routes: search, export, Merkle proofs and erasure of personal data."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ PROOF: Final = "proof"
 REASON_MAX: Final = 2_000
 RESOLVE_FLAGS: Final = ("restart_signing", "accept_old_erasures")
 ERASURES_MAX: Final = 20
-"""The most erasures that one request makes for one name."""
+"""Maximum number of erasure commands that one request proposes for one name."""
 PATIENCE_S: Final = 60.0
 _PLACE: Final = re.compile(r"(\d{1,18})-(\d{1,9})")
 _LINES: Final = "application/x-ndjson"
@@ -70,20 +70,40 @@ _LINES: Final = "application/x-ndjson"
 
 def wanted_records(
     request: Request,
-    user_id: Annotated[str, Query(description="Who did it.")] = "",
-    action: Annotated[str, Query(description="Such as update_job.")] = "",
+    user_id: Annotated[
+        str, Query(description="Only records of actions by this user or API key.")
+    ] = "",
+    action: Annotated[
+        str, Query(description="Only records of this action, such as update_job.")
+    ] = "",
     resource: Annotated[
         str,
-        Query(description="What it was about: a job, by id or namespace/name; an execution."),
+        Query(
+            description=(
+                "Only records about this resource: a job's ID or namespace/name, or an execution "
+                "ID."
+            )
+        ),
     ] = "",
     namespace: str = "",
     ip_address: str = "",
-    success: Annotated[bool | None, Query(description="false: what was refused.")] = None,
-    start_time: Annotated[str | None, Query(description="RFC 3339; from then on.")] = None,
-    end_time: Annotated[str | None, Query(description="RFC 3339; before then.")] = None,
-    q: Annotated[str, Query(max_length=500, description="Words that all stand in it.")] = "",
+    success: Annotated[
+        bool | None,
+        Query(
+            description=("Set to false for refused actions only, or true for successful ones only.")
+        ),
+    ] = None,
+    start_time: Annotated[
+        str | None, Query(description=("Only records at or after this time (RFC 3339)."))
+    ] = None,
+    end_time: Annotated[
+        str | None, Query(description="Only records before this time (RFC 3339).")
+    ] = None,
+    q: Annotated[
+        str, Query(max_length=500, description=("Only records that contain all of these words."))
+    ] = "",
 ) -> Wanted:
-    """Which records a caller asks for."""
+    """Build the audit record filter from a request's query parameters."""
     job = services_of(request).view.job(resource) if resource else None
     return Wanted(
         user=user_id,
@@ -105,18 +125,18 @@ Wants = Annotated[Wanted, Depends(wanted_records)]
 async def list_audit(
     request: Request, wanted: Wants, limit: Limit = 100, cursor: Cursor = None
 ) -> Response:
-    """List what was done, refused or read, the latest first."""
+    """List audit records of changes, refusals and reads, newest first."""
     services = services_of(request)
     await run_in_threadpool(_catch_up, services)
     before = _place(cursor, "cursor") if cursor else None
-    total, found = await run_in_threadpool(latest, services.history, wanted, before, limit + 1)
-    page = found[:limit]
+    total, records = await run_in_threadpool(latest, services.history, wanted, before, limit + 1)
+    page = records[:limit]
     return fetched(
         request,
         {
-            "records": [public(one) for one in page],
+            "records": [public(record) for record in page],
             "total": total,
-            "next_cursor": page[-1]["id"] if len(found) > limit else None,
+            "next_cursor": page[-1]["id"] if len(records) > limit else None,
         },
     )
 
@@ -126,50 +146,69 @@ async def list_audit(
     response_class=StreamingResponse,
     responses={
         **documents(200, None, 400, 403, 409),
-        200: {"description": "Records, the oldest first.", "content": {_LINES: {}, "text/csv": {}}},
+        200: {
+            "description": "The audit records, oldest first.",
+            "content": {_LINES: {}, "text/csv": {}},
+        },
     },
 )
 async def export_audit(
     request: Request,
     wanted: Wants,
-    format: Annotated[  # the API's word
-        str, Query(description="jsonl, csv, ocsf; or proof: all, for `chronosctl audit verify`.")
+    format: Annotated[  # the parameter's public name
+        str,
+        Query(
+            description=(
+                "Export format: jsonl, csv, ocsf or proof. A proof contains all records and is "
+                "the input for `chronosctl audit verify`."
+            )
+        ),
     ] = "jsonl",
     after: Annotated[
-        int, Query(ge=0, description="Of a proof: leave out so many, which were checked before.")
+        int,
+        Query(
+            ge=0,
+            description=("For the proof format, the number of already verified records to skip."),
+        ),
     ] = 0,
 ) -> Response:
-    """Export records, the oldest first, however many there are."""
+    """Export all matching audit records, oldest first."""
     services = services_of(request)
     await run_in_threadpool(_catch_up, services)
     if format == PROOF:
         return await _proof(request, wanted, after)
     form = FORMS.get(format)
     if form is None:
-        known = ", ".join((*FORMS, PROOF))
-        raise invalid("format", f"{format[:60]!r} is not a format", f"one of {known}")
+        formats = ", ".join((*FORMS, PROOF))
+        raise invalid("format", f"{format[:60]!r} is not a format", f"one of {formats}")
     return _file(_written(services, wanted, form), form.media, form.suffix)
 
 
 @router.get("/head", responses=documents(200, Envelope[AuditState]))
 async def show_audit_head(request: Request) -> Response:
-    """Show how many records this node has, and what was signed last."""
+    """Show the size and root hash of this node's audit log, and the latest signed head."""
     services = node_services(request)
     grown = await run_in_threadpool(services.audit_tree.now)
     head = services.view.audit_head
     root = (await run_in_threadpool(grown.root, grown.size)).hex() if grown.size else ""
-    shown = _head(head) if head else None
-    return fetched(request, {"size": grown.size, "root": root, "head": shown})
+    head_document = _head(head) if head else None
+    return fetched(request, {"size": grown.size, "root": root, "head": head_document})
 
 
 @router.get("/status", responses=documents(200, Envelope[AuditVerdict]))
 async def show_audit_status(
     request: Request,
     thorough: Annotated[
-        bool, Query(description="Read all of this node's records first, however many there are.")
+        bool,
+        Query(
+            description=(
+                "Re-read all of this node's audit records before responding, however many there "
+                "are."
+            )
+        ),
     ] = False,
 ) -> Response:
-    """Show whether the audit log verifies on all nodes, and why."""
+    """Show whether the audit log passes verification on all nodes, and the reason."""
     return fetched(request, await run_in_threadpool(_verdict, node_services(request), thorough))
 
 
@@ -179,11 +218,13 @@ async def show_audit_status(
     openapi_extra=takes(ResolveAuditAlarm),
 )
 async def resolve_audit_alarm(request: Request, key: Key) -> Response:
-    """Close the alarms about an altered audit log, which verifies again only if it is repaired."""
+    """Close the alarms about an altered audit log. It only verifies again once it is repaired."""
     body = await read_object(request)
     reason = body.get("reason")
     if not isinstance(reason, str) or not reason.strip() or len(reason) > REASON_MAX:
-        raise invalid("reason", f"must have 1 to {REASON_MAX:,} characters", "say what happened")
+        raise invalid(
+            "reason", f"must have 1 to {REASON_MAX:,} characters", "describe what happened"
+        )
     for flag in RESOLVE_FLAGS:
         if not isinstance(body.get(flag, False), bool):
             raise invalid(flag, "is not a boolean", "true or false")
@@ -195,10 +236,10 @@ async def resolve_audit_alarm(request: Request, key: Key) -> Response:
     await services.audit_keeper.look()
     is_repeated = services.view.answer_to(key) is not None
     if restart and not is_repeated and services.audit_keeper.can_continue_signing():
-        why = "a node may still have the log that was signed"
-        problem = Problem("restart_signing", why, "repair the other nodes from that one")
+        detail = "a node may still have the signed audit log"
+        problem = Problem("restart_signing", detail, "repair the other nodes from that one")
         _note_conflict(services, actor, RESOLUTION)
-        raise Refusal("CONFLICT", f"signing was not restarted: {why}", [problem])
+        raise Refusal("CONFLICT", f"signing was not restarted: {detail}", [problem])
     blanks = await run_in_threadpool(services.audit_keeper.unproven_blanks) if accepts else []
     accepted = tuple((blank.record, blank.part, blank.pseudonym) for blank in blanks)
     await services.gate.audit.resolve(
@@ -208,7 +249,7 @@ async def resolve_audit_alarm(request: Request, key: Key) -> Response:
 
 
 def _note_conflict(services: Services, actor: str, action: str, target: str = "") -> None:
-    """Record a refusal that does not reach the log as a rejected command."""
+    """Audit a refusal that never reaches the Raft log as a rejected command."""
     services.attempts.note(Noted(action, str(actor), address_of(actor), target, code="CONFLICT"))
 
 
@@ -220,25 +261,33 @@ def _verdict(services: Services, is_thorough: bool) -> Document:
 @router.get("/inclusion", responses=documents(200, Envelope[InclusionProof], 400, 404))
 async def prove_inclusion(
     request: Request,
-    record: Annotated[str, Query(description="The id of a record.")],
+    record: Annotated[str, Query(description="ID of the audit record to prove.")],
     size: Annotated[
-        int | None, Query(ge=1, description="In the tree of so many; else what was signed last.")
+        int | None,
+        Query(
+            ge=1,
+            description=("Size of the tree to prove against. Defaults to the latest signed size."),
+        ),
     ] = None,
 ) -> Response:
-    """Prove that a record stands in the tree."""
+    """Return a Merkle proof that a record is included in the audit log."""
     from engine.history.audit_export import number_of  # rarely used
 
     services = node_services(request)
     grown = await run_in_threadpool(services.audit_tree.now)
-    place = _place(record, "record")
-    number = await run_in_threadpool(number_of, services.history, grown, place)
+    position = _place(record, "record")
+    number = await run_in_threadpool(number_of, services.history, grown, position)
     if number is None:
-        raise not_found("record", record, "an id of GET /api/v1/audit")
+        raise not_found("record", record, "use an id listed by GET /api/v1/audit")
     head = services.view.audit_head
     if size is None:
         size = head.size if head and number < head.size <= grown.size else grown.size
     if not number < size <= grown.size:
-        raise invalid("size", f"{size} does not cover it", f"{number + 1} to {grown.size}")
+        raise invalid(
+            "size",
+            f"a tree of size {size} does not include this record",
+            f"{number + 1} to {grown.size}",
+        )
     path = await run_in_threadpool(grown.inclusion, number, size)
     return fetched(
         request,
@@ -256,10 +305,12 @@ async def prove_inclusion(
 @router.get("/consistency", responses=documents(200, Envelope[ConsistencyProof], 400))
 async def prove_consistency(
     request: Request,
-    before: Annotated[int, Query(ge=1, description="The size of the earlier tree.")],
-    size: Annotated[int | None, Query(ge=1, description="Of the later one; else all.")] = None,
+    before: Annotated[int, Query(ge=1, description="Size of the earlier tree.")],
+    size: Annotated[
+        int | None, Query(ge=1, description=("Size of the later tree. Defaults to all records."))
+    ] = None,
 ) -> Response:
-    """Prove that nothing of an earlier tree was changed since."""
+    """Return a Merkle proof that an earlier state of the audit log has not been altered."""
     grown = await run_in_threadpool(node_services(request).audit_tree.now)
     size = grown.size if size is None else size
     if not before <= size <= grown.size:
@@ -284,38 +335,51 @@ async def prove_consistency(
 )
 @needs("admin:users")
 async def erase_person(request: Request, key: Key) -> Response:
-    """Erase the name and addresses of a person who is no longer a user, and of their API keys."""
+    """Erase a former user's name and addresses, and those of their API keys, from the audit."""
     from engine.history.erasure import count_mentions, keys_of  # rarely used
     from engine.model.erasure import REMAINS  # rarely used
 
     body = await read_object(request)
     name = body.get("person")
     if not isinstance(name, str) or not 1 <= len(name) <= 320:
-        raise invalid("person", "is missing or no name", "as the audit shows it")
+        raise invalid(
+            "person",
+            "is missing or not a valid name",
+            "use the name as it appears in the audit log",
+        )
     if unknown := next((field for field in body if field != "person"), None):
         raise invalid(unknown, "is not a known field", "person")
     services, actor = node_services(request), actor_of(request)
     await services.attempts.flush(whole=True)
     await _written_down(services)
     keys = await run_in_threadpool(keys_of, services.history, name)
-    gone = [OF_KEYS + own for own in keys if services.view.resource(KINDS["key"].key(own)) is None]
-    if hold := await run_in_threadpool(services.holds.hold_blocking_erasure, [name, *gone]):
-        message = f"the legal hold {hold.name} keeps records that name {name}"
+    deleted_keys = [
+        OF_KEYS + key_name
+        for key_name in keys
+        if services.view.resource(KINDS["key"].key(key_name)) is None
+    ]
+    if hold := await run_in_threadpool(services.holds.hold_blocking_erasure, [name, *deleted_keys]):
+        message = f"the legal hold {hold.name} protects records that mention {name}"
         # With the account as its target, a later erasure covers this record too.
         kind = "key" if name.startswith(OF_KEYS) else "user"
         _note_conflict(services, actor, ERASURE, f"{kind}//{name.removeprefix(OF_KEYS)}")
         raise Refusal("CONFLICT", message, [Problem("person", message, "lift the hold first")])
-    matched = await run_in_threadpool(count_mentions, services.history, [name, *gone])
+    matched = await run_in_threadpool(count_mentions, services.history, [name, *deleted_keys])
     person = await _erase(services, name, actor, key)
-    for own in gone:  # a key that exists has a new owner
-        await _erase(services, own, actor, part_of(key, own.removeprefix(OF_KEYS)))
+    for key_name in deleted_keys:  # keys that still exist have a new owner
+        await _erase(services, key_name, actor, part_of(key, key_name.removeprefix(OF_KEYS)))
     return answer(
-        {"person": person, "matched_records": matched, "matched_keys": gone, "remains": REMAINS}
+        {
+            "person": person,
+            "matched_records": matched,
+            "matched_keys": deleted_keys,
+            "remains": REMAINS,
+        }
     )
 
 
 async def _erase(services: Services, name: str, actor: str, request_id: str) -> str:
-    """Erase until no audit record has the name, and return the first pseudonym.
+    """Repeat an erasure until no audit record has the name, and return the first pseudonym.
 
     An erasure changes only the records that it lists, and more may be written while it is proposed.
     """
@@ -325,33 +389,33 @@ async def _erase(services: Services, name: str, actor: str, request_id: str) -> 
     for number in range(ERASURES_MAX):
         previous = next(reversed([*services.view.erased()]), "")
         await _written_down(services)
-        rest = await run_in_threadpool(plan, services.history, name)
-        if person and rest == Plan():
+        remaining = await run_in_threadpool(plan, services.history, name)
+        if person and remaining == Plan():
             return person
         part = part_of(request_id, f"again {number}") if number else request_id
         pseudonym = await services.gate.audit.erase(
-            name, *rest, previous=previous, actor=actor, request_id=part
+            name, *remaining, previous=previous, actor=actor, request_id=part
         )
         person = person or pseudonym
-    raise Refusal("CONFLICT", "some audit records still have the name; erase it again")
+    raise Refusal("CONFLICT", "some audit records still contain the name; repeat the erasure")
 
 
 async def _written_down(services: Services) -> None:
     index = services.view.applied_index
     if not await run_in_threadpool(services.history.wait_for, index, PATIENCE_S):
-        raise NotReady("this node's history is behind the log; try again, or ask another node")
+        raise NotReady("this node's history is behind the log; try again, or use another node")
 
 
 def _catch_up(services: Services) -> None:
-    """Have the records of what this node knows by now."""
+    """Wait briefly until the history has all entries that this node has applied."""
     services.history.wait_for(services.view.applied_index, 2.0)
 
 
 def _place(text: str, field: str) -> Place:
-    found = _PLACE.fullmatch(text)
-    if found is None:
+    match = _PLACE.fullmatch(text)
+    if match is None:
         raise invalid(field, f"{text[:60]!r} is not the id of a record", "such as 120-0")
-    return Place(int(found[1]), int(found[2]))
+    return Place(int(match[1]), int(match[2]))
 
 
 def _head(head: AuditHead) -> Document:
@@ -365,29 +429,35 @@ def _head(head: AuditHead) -> Document:
     }
 
 
-def _written(services: Services, wanted: Wanted, form: Form) -> Iterator[bytes]:
+def _written(services: Services, record_filter: Wanted, form: Form) -> Iterator[bytes]:
     yield form.head
-    for page in pages(services.history, wanted):
+    for page in pages(services.history, record_filter):
         yield form.write(page)
 
 
-async def _proof(request: Request, wanted: Wanted, after: int) -> Response:
-    """All records with their hashes; those of other namespaces than one may see as hashes alone."""
+async def _proof(request: Request, record_filter: Wanted, after: int) -> Response:
+    """Export all records with their hashes, hiding the content that the caller may not see."""
     from engine.history.audit_export import proof_lines  # rarely used
 
-    if wanted != Wanted():
-        raise invalid("format", "a proof has all records", "leave out the filters")
+    if record_filter != Wanted():
+        raise invalid("format", "a proof must contain all records", "leave out the filters")
     if after % BLOCK:
-        raise invalid("after", f"{after} is not a number of full blocks", f"a multiple of {BLOCK}")
+        raise invalid("after", f"{after} is not a whole number of blocks", f"a multiple of {BLOCK}")
     services = node_services(request)
     size = (await run_in_threadpool(services.audit_tree.now)).size
     if after > size:
-        problem = Problem("after", f"only {size} records are on this node", "compare its alarms")
-        raise Refusal("CONFLICT", f"{after} records were checked, and {size} are here", [problem])
-    places = sight_of(access_of(actor_of(request))).audit
+        problem = Problem(
+            "after", f"this node has only {size} records", "check this node's audit alarms"
+        )
+        raise Refusal(
+            "CONFLICT",
+            f"{after} records were verified before, but this node has only {size}",
+            [problem],
+        )
+    visible = sight_of(access_of(actor_of(request))).audit
 
     def is_shown(namespace: str) -> bool:
-        return namespace in places if namespace else places.is_everywhere
+        return namespace in visible if namespace else visible.is_everywhere
 
     head = services.view.audit_head
     await _written_down(services)

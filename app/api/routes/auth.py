@@ -1,4 +1,4 @@
-"""Who one is, what one may do, and who may do something."""
+"""Routes that report the caller's identity and permissions, and who has a permission."""
 
 from __future__ import annotations
 
@@ -21,28 +21,37 @@ from engine.model.kinds.role import permissions
 
 router = ApiRouter(prefix="/api/v1/auth", needs="", tags=["auth"])
 
-Permission = Annotated[str, Query(description="Such as job:delete.")]
-Namespace = Annotated[str, Query(description="Where; in the whole cluster if none is named.")]
+Permission = Annotated[str, Query(description="The permission to check, such as job:delete.")]
+Namespace = Annotated[
+    str,
+    Query(
+        description=(
+            "The namespace to check. If omitted, the permission is checked for the whole cluster."
+        )
+    ),
+]
 
 
 @router.get("/whoami", responses=documents(200, Envelope[WhoAmI]))
 async def whoami(request: Request) -> Response:
-    """Show who calls, and where each permission holds."""
+    """Show the caller's name and the namespaces in which they have each permission."""
     caller = actor_of(request)
     access = access_of(caller)
-    found = {one: access.where(one) for one in sorted(permissions())}
+    scopes = {permission: access.where(permission) for permission in sorted(permissions())}
     return fetched(
         request,
         {
             "name": str(caller),
-            "permissions": {one: _shown(places) for one, places in found.items() if places},
+            "permissions": {
+                permission: _shown(scope) for permission, scope in scopes.items() if scope
+            },
         },
     )
 
 
 @router.get("/can-i", responses=documents(200, Envelope[CanI], 400))
 async def can_i(request: Request, permission: Permission, namespace: Namespace = "") -> Response:
-    """Tell whether the caller has a permission, and who could grant it."""
+    """Check whether the caller has a permission and, if not, list who can grant it."""
     caller, need = actor_of(request), _need(permission, namespace)
     is_allowed = access_of(caller).permits(need, caller)
     granters = [] if is_allowed else list(services_of(request).callers.directory.granters())
@@ -52,24 +61,26 @@ async def can_i(request: Request, permission: Permission, namespace: Namespace =
 @router.get("/who-can", responses=documents(200, Envelope[WhoCan], 400, 403))
 @needs("admin:users")
 async def who_can(request: Request, permission: Permission, namespace: Namespace = "") -> Response:
-    """List the people and keys that have a permission."""
+    """List the users and API keys that have a permission."""
     directory, need = services_of(request).callers.directory, _need(permission, namespace)
     keys = {
-        known.name
-        for known in directory.keys.values()
-        if directory.access_of_key(known.spec).permits(need)
+        api_key.name
+        for api_key in directory.keys.values()
+        if directory.access_of_key(api_key.spec).permits(need)
     }
     return fetched(request, {"users": directory.who_can(need), "keys": sorted(keys)})
 
 
 def _need(permission: str, namespace: str) -> Need:
     if permission not in permissions():
-        reason = f"{permission[:60]!r} is no permission"
-        raise invalid("permission", reason, "such as job:read; chronosctl explain role names all")
+        reason = f"{permission[:60]!r} is not a permission"
+        raise invalid(
+            "permission", reason, "such as job:read; chronosctl explain role lists all of them"
+        )
     return Need(permission, namespace)
 
 
-def _shown(places: Places) -> Document:
-    """Some namespaces, or all but some."""
-    names = sorted(places.names)
-    return {"everywhere": True, "except": names} if places.others else {"namespaces": names}
+def _shown(scope: Places) -> Document:
+    """Represent a permission's scope as a list of namespaces, or as all except some."""
+    names = sorted(scope.names)
+    return {"everywhere": True, "except": names} if scope.others else {"namespaces": names}

@@ -1,4 +1,4 @@
-"""Backfills: past fire times that are run now; and what was missed."""
+"""Routes for backfills, which run past fire times, and for listing missed fire times."""
 
 from __future__ import annotations
 
@@ -52,23 +52,28 @@ router = ApiRouter(
 )
 @needs("backfill:create")
 async def start_backfill(request: Request, ref: str, key: Key, dry_run: bool = False) -> Response:
-    """Run past fire times of a job, a few at a time; with `dry_run` only tell what that means."""
+    """Start a backfill that runs a job's past fire times, a few at a time.
+
+    With `dry_run`, only preview the backfill.
+    """
     services = services_of(request)
     job = find_job(services, ref)
-    wanted = parse_backfill(await read_object(request), services.clock.now_us())
+    options = parse_backfill(await read_object(request), services.clock.now_us())
     actor = actor_of(request)
-    known = [one for one in services.view.backfills() if one.id == backfill_id(key)]
-    if known and not dry_run:  # the same request once more
-        return answer(_shown(services, known[0]), 202)
+    existing = [
+        backfill for backfill in services.view.backfills() if backfill.id == backfill_id(key)
+    ]
+    if existing and not dry_run:  # a repeated request
+        return answer(_shown(services, existing[0]), 202)
     if not dry_run and await run_in_threadpool(was_backfilled, services.history, backfill_id(key)):
-        reason = "this Idempotency-Key started a backfill long ago"
+        reason = "this Idempotency-Key was already used for an earlier backfill"
         raise Refusal("CONFLICT", reason, [Problem("Idempotency-Key", reason, "send a new key")])
     plan = await run_in_threadpool(
         plan_backfill,
         services.history,
         job,
         services.view.fires(job),
-        wanted,
+        options,
         backfill_id(key),
         actor,
     )
@@ -82,22 +87,25 @@ async def start_backfill(request: Request, ref: str, key: Key, dry_run: bool = F
 
 @router.get("/backfills", responses=documents(200, Envelope[Backfills], 404))
 async def list_backfills(
-    request: Request, job: Annotated[str, Query(description="An id, or namespace/name.")] = ""
+    request: Request,
+    job: Annotated[
+        str, Query(description=("Only backfills of this job, given by ID or namespace/name."))
+    ] = "",
 ) -> Response:
-    """List backfills, the newest first."""
+    """List backfills, newest first."""
     services = services_of(request)
-    wanted = find_job(services, job).id if job else None
-    found = [
+    job_id = find_job(services, job).id if job else None
+    backfills = [
         _shown(services, backfill)
         for backfill in reversed(services.view.backfills())
-        if wanted in (None, backfill.job_id)
+        if job_id in (None, backfill.job_id)
     ]
-    return fetched(request, {"backfills": found, "total": len(found)})
+    return fetched(request, {"backfills": backfills, "total": len(backfills)})
 
 
 @router.get("/backfills/{identity}", responses=documents(200, Envelope[BackfillShape], 404))
 async def read_backfill(request: Request, identity: str) -> Response:
-    """Show how far a backfill is."""
+    """Show a backfill's progress."""
     services = services_of(request)
     return fetched(request, _shown(services, _find(services, identity)))
 
@@ -105,7 +113,7 @@ async def read_backfill(request: Request, identity: str) -> Response:
 @router.delete("/backfills/{identity}", responses=documents(200, Envelope[BackfillShape], 404, 503))
 @needs("backfill:delete")
 async def cancel_backfill(request: Request, identity: str, key: Key) -> Response:
-    """Begin no more of a backfill; what runs goes on."""
+    """Cancel a backfill. No more runs are started, and runs in progress continue."""
     services = services_of(request)
     await services.gate.backfills.cancel(identity, actor=actor_of(request), request_id=key)
     return answer(_shown(services, _find(services, identity)))
@@ -115,18 +123,28 @@ async def cancel_backfill(request: Request, identity: str, key: Key) -> Response
 @needs("execution:read")
 async def list_missed(
     request: Request,
-    since: Annotated[str, Query(description="RFC 3339; recorded since. A week ago.")] = "",
-    job: Annotated[str, Query(description="An id, or namespace/name.")] = "",
+    since: Annotated[
+        str,
+        Query(
+            description=(
+                "Only missed fire times recorded since this time (RFC 3339). Default: a week ago."
+            )
+        ),
+    ] = "",
+    job: Annotated[
+        str,
+        Query(description=("Only missed fire times of this job, given by ID or namespace/name.")),
+    ] = "",
 ) -> Response:
-    """List the fire times that nobody could decide in time and that were not made up for."""
+    """List the fire times that the scheduler missed and did not catch up on."""
     services = services_of(request)
     now = services.clock.now_us()
     since_us = instant(since, "since") if since else now - MISSED_DAYS * DAY_US
-    wanted = find_job(services, job).id if job else None
+    job_id = find_job(services, job).id if job else None
     rows = await run_in_threadpool(
-        missed_stretches, services.history, since_us, wanted, MISSED_MAX + 1
+        missed_stretches, services.history, since_us, job_id, MISSED_MAX + 1
     )
-    shown = rows[:MISSED_MAX]
+    page = rows[:MISSED_MAX]
     return fetched(
         request,
         {
@@ -142,9 +160,9 @@ async def list_missed(
                     "last": rfc3339(row.last_us),
                     "recorded_at": rfc3339(row.recorded_us),
                 }
-                for row in shown
+                for row in page
             ],
-            "fires": sum(row.fires for row in shown),
+            "fires": sum(row.fires for row in page),
             "more": len(rows) > MISSED_MAX,
         },
     )
@@ -154,7 +172,7 @@ def _find(services: Services, identity: str) -> Backfill:
     for backfill in services.view.backfills():
         if backfill.id == identity:
             return backfill
-    raise not_found("backfill", identity, "an id of GET /api/v1/backfills")
+    raise not_found("backfill", identity, "use an id listed by GET /api/v1/backfills")
 
 
 def _shown(services: Services, backfill: Backfill) -> Document:
@@ -171,6 +189,6 @@ def _preview(services: Services, plan: BackfillPlan) -> Document:
 
 
 def _rounded(duration_us: int) -> int:
-    """An estimate without the digits that it cannot have."""
+    """Round an estimated duration up to whole seconds, or milliseconds if it is short."""
     step = 1_000_000 if duration_us > 1_000_000 else 1_000
     return -(-duration_us // step) * step

@@ -1,4 +1,4 @@
-"""Backups: how far each is, and copies made now."""
+"""Routes that show the status of backups and start one on demand."""
 
 from __future__ import annotations
 
@@ -28,15 +28,15 @@ router = ApiRouter(
 
 @router.get("/-/status", responses=documents(200, Envelope[BackupStates]))
 async def list_backup_states(request: Request) -> Response:
-    """Say how far each backup is."""
+    """Show the status of every backup."""
     services = services_of(request)
-    found = [_shown(services, one) for one in services.view.resources(BACKUP)]
-    return fetched(request, {"backups": found, "total": len(found)})
+    statuses = [_shown(services, backup) for backup in services.view.resources(BACKUP)]
+    return fetched(request, {"backups": statuses, "total": len(statuses)})
 
 
 @router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[BackupStatus], 404))
 async def backup_status(request: Request, ref: str) -> Response:
-    """Say how far a backup is."""
+    """Show a backup's status and the period that it covers."""
     services = services_of(request)
     return fetched(request, _shown(services, find_resource(services, KINDS[BACKUP], ref)))
 
@@ -47,24 +47,24 @@ async def backup_status(request: Request, ref: str) -> Response:
     responses=documents(202, Envelope[BackupStatus], 400, 404),
 )
 async def run_backup(request: Request, ref: str, key: Key) -> Response:
-    """Copy the state now, and compare the copy."""
+    """Back up the cluster state now, and verify the copy."""
     services = services_of(request)
-    one = find_resource(services, KINDS[BACKUP], ref)
-    gate = node_services(request).gate
-    await gate.backups.ask(one.name, actor=actor_of(request), request_id=key)
-    return answer(_shown(services, one), 202)
+    backup = find_resource(services, KINDS[BACKUP], ref)
+    write_service = node_services(request).gate
+    await write_service.backups.ask(backup.name, actor=actor_of(request), request_id=key)
+    return answer(_shown(services, backup), 202)
 
 
-def _shown(services: Services, one: Resource) -> Document:
-    archived = services.view.archived(one.name)
-    if not one.body.get("enabled", True):
+def _shown(services: Services, backup: Resource) -> Document:
+    archived = services.view.archived(backup.name)
+    if not backup.body.get("enabled", True):
         state = "off"
     elif archived.fault:
         state = "failing"
     else:
         state = "kept" if archived.point else "new"
     return {
-        "backup": one.name,
+        "backup": backup.name,
         "state": state,
         "since": rfc3339(archived.since_us or None),
         "through": rfc3339(archived.through_us or None),

@@ -1,4 +1,4 @@
-"""Herds of jobs: what a week looks like minute by minute, and with the jobs that may move moved."""
+"""Routes that plan, apply and undo moves which spread out simultaneous job starts."""
 
 from __future__ import annotations
 
@@ -47,8 +47,8 @@ HISTORY_WAIT_S: Final = 5.0
 _BATCH: Final = re.compile(r"bal_[0-9a-f]{12}")
 _DAY: Final = 1440
 
-SwitchedOff = Annotated[bool, Query(description="Count jobs that are switched off, too.")]
-Namespace = Annotated[str | None, Query(description="Move jobs of this namespace only.")]
+SwitchedOff = Annotated[bool, Query(description="Include disabled jobs.")]
+Namespace = Annotated[str | None, Query(description="Only move jobs in this namespace.")]
 
 
 @router.get("", responses=documents(200, Envelope[BalancePlan]))
@@ -56,7 +56,7 @@ Namespace = Annotated[str | None, Query(description="Move jobs of this namespace
 async def read_balance(
     request: Request, switched_off: SwitchedOff = False, namespace: Namespace = None
 ) -> Response:
-    """Show the coming week's herds before and after the moves that the jobs' windows allow."""
+    """Show next week's start peaks, and the moves within start windows that would reduce them."""
     services = services_of(request)
     await _catch_up(services)
     plan = await run_in_threadpool(_plan, services, switched_off, namespace)
@@ -95,7 +95,7 @@ async def read_balance(
     openapi_extra=takes(BalanceRequest),
 )
 async def apply_balance(request: Request, key: Key) -> Response:
-    """Move all jobs of the plan, or those given; jobs that changed meanwhile are left alone."""
+    """Apply the planned moves to all jobs or the given ones, skipping jobs that have changed."""
     services = services_of(request)
     document = await read_object(request)
     _known_fields(document, ("jobs", "switched_off", "namespace"))
@@ -104,7 +104,7 @@ async def apply_balance(request: Request, key: Key) -> Response:
     if not isinstance(switched_off, bool):
         raise invalid("switched_off", f"{switched_off!r} is not a boolean", "true or false")
     if namespace is not None and not isinstance(namespace, str):
-        raise invalid("namespace", f"{namespace!r} is not text", "put it in quotes")
+        raise invalid("namespace", f"{namespace!r} is not a string", "put it in quotes")
     await _catch_up(services)
     repeated = f"{NOTE}{batch_name(key)}: "
     if before := await run_in_threadpool(noted_versions, services.history, repeated):
@@ -134,17 +134,21 @@ async def apply_balance(request: Request, key: Key) -> Response:
     openapi_extra=takes(BalanceUndo),
 )
 async def undo_balance(request: Request, key: Key) -> Response:
-    """Take a batch of moves back; jobs that were edited since are left alone."""
+    """Undo a batch of moves. Jobs that were edited since then are skipped."""
     services = services_of(request)
     document = await read_object(request)
     _known_fields(document, ("batch",))
     batch = document.get("batch")
     if not isinstance(batch, str) or not _BATCH.fullmatch(batch):
-        raise invalid("batch", f"{str(batch)[:60]!r} is not a batch", "bal_... as apply answered")
+        raise invalid(
+            "batch",
+            f"{str(batch)[:60]!r} is not a batch id",
+            "use the bal_... id that apply returned",
+        )
     await _catch_up(services)
     noted = await run_in_threadpool(noted_versions, services.history, f"{NOTE}{batch}: ")
     if not noted:
-        raise not_found("batch", batch, "one of `batches` of GET /api/v1/balance")
+        raise not_found("batch", batch, "use one of the `batches` listed by GET /api/v1/balance")
     done = await undo_moves(
         services.gate,
         services.view,
@@ -157,7 +161,7 @@ async def undo_balance(request: Request, key: Key) -> Response:
 
 
 def _room(job: Job) -> int:
-    """How far the balancer may move it: not where it draws its start, or a calendar moves it."""
+    """Return how far the balancer may delay a job: 0 with a random start or a calendar."""
     spec = job.spec
     is_fixed = spec.window_start is WindowStart.FIXED and not spec.calendar
     return spec.window_us if is_fixed else 0
@@ -182,22 +186,22 @@ def _plan(services: Services, switched_off: bool, namespace: str | None) -> Bala
 
 
 def _why(plan: Balance) -> str:
-    """Why there is nothing to move; empty where there is."""
+    """Explain why a balance plan has no moves, or return "" if it has some."""
     if plan.moves:
         return ""
     if plan.peak_before < HERD_LEAST:
         return f"no minute has {HERD_LEAST} starts, so none is crowded"
     if not plan.windows:
-        return "no job says a window in which it may start, so none may be moved"
-    return "no move within the windows makes a full minute less full"
+        return "no job has a start window, so none can be moved"
+    return "no move within the start windows would reduce a crowded minute"
 
 
 def _peak(starts: Counts, load: Counts, day: int, start_us: int) -> Document:
-    at = int(starts.argmax()) if starts.any() else None
+    peak_minute = int(starts.argmax()) if starts.any() else None
     return {
         "starts": int(starts.max(initial=0)),
         "load": int(load.max(initial=0)),
-        "at": rfc3339(start_us + at * MINUTE_US) if at is not None else None,
+        "at": rfc3339(start_us + peak_minute * MINUTE_US) if peak_minute is not None else None,
         "per_minute": np.asarray(starts[day : day + _DAY]).tolist(),
     }
 
@@ -228,26 +232,26 @@ def _known_fields(document: Document, names: tuple[str, ...]) -> None:
 
 
 def _named(value: object) -> dict[str, int | None] | None:
-    """The jobs that a caller named, with the versions that it saw."""
+    """Parse the jobs that a caller selected, each with the version that the caller saw."""
     if value is None:
         return None
     hint = '[{"id": "job_...", "version": 3}, ...]'
     if not isinstance(value, list):
         raise invalid("jobs", f"{str(value)[:60]!r} is not a list", hint)
     named: dict[str, int | None] = {}
-    for place, one in enumerate(value):
-        given = one if isinstance(one, dict) else {"id": one}
-        identity, version = given.get("id"), given.get("version")
+    for index, item in enumerate(value):
+        entry = item if isinstance(item, dict) else {"id": item}
+        identity, version = entry.get("id"), entry.get("version")
         if not isinstance(identity, str):
-            raise invalid(f"jobs[{place}].id", "is missing or not text", hint)
+            raise invalid(f"jobs[{index}].id", "is missing or not a string", hint)
         if version is not None and (isinstance(version, bool) or not isinstance(version, int)):
-            raise invalid(f"jobs[{place}].version", f"{version!r} is not a number", hint)
+            raise invalid(f"jobs[{index}].version", f"{version!r} is not a number", hint)
         named[identity] = version
     return named
 
 
 async def _catch_up(services: Services) -> None:
-    """Let the history have what this node has applied, so that people see what they just did."""
+    """Wait for the history to catch up with this node, so that users see their own changes."""
     index = services.view.applied_index
     if services.history.watermark < index:
         await run_in_threadpool(services.history.wait_for, index, HISTORY_WAIT_S)

@@ -1,4 +1,4 @@
-"""Baselines of the fleet: their plans, pushes and status."""
+"""Routes that plan and push fleet baselines and show their status."""
 
 from __future__ import annotations
 
@@ -37,33 +37,42 @@ AT_ONCE: Final = 50
 
 @router.get("/plan", responses=documents(200, Envelope[BaselinePlan], 404))
 async def plan_baseline(request: Request, ref: str) -> Response:
-    """Ask each selected cluster what a push of the baseline would change."""
+    """Show what pushing a baseline would change on each of the clusters that it selects."""
     services, view = services_of(request), node_services(request).view
     push = next_push(view, find_resource(services, KINDS[BASELINE], ref))
-    clusters = [one for one in services.view.resources(CLUSTER) if one.name in push.members]
+    clusters = [
+        cluster for cluster in services.view.resources(CLUSTER) if cluster.name in push.members
+    ]
     if len(clusters) < len(push.members):
-        raise Refusal("FORBIDDEN", "a plan lists clusters, which needs the permission cluster:read")
+        raise Refusal(
+            "FORBIDDEN", "a plan lists clusters, which requires the permission cluster:read"
+        )
     at_once = asyncio.Semaphore(AT_ONCE)
 
     async def ask(cluster: Resource) -> Document:
-        results, fault, is_refused = dict[str, str](), "", False
+        results, error_text, is_refused = dict[str, str](), "", False
         try:
             async with (
                 at_once,
                 asyncio.timeout(PLAN_S),
                 await services.dialer.calls(cluster) as calls,
             ):
-                found = await plan(calls, view, cluster, push)
-            results = found.differing | dict.fromkeys(found.obsolete, "deleted")
+                changes_found = await plan(calls, view, cluster, push)
+            results = changes_found.differing | dict.fromkeys(changes_found.obsolete, "deleted")
         except TimeoutError:
-            fault = f"no answer within {PLAN_S:g} s"
+            error_text = f"no answer within {PLAN_S:g} s"
         except (ChronosError, ValueError) as error:
-            fault, is_refused = str(error), isinstance(error, Unread) and error.is_refusal
-        changes = [{"thing": thing, "result": result} for thing, result in results.items()]
-        return {"cluster": cluster.name, "changes": changes, "fault": fault, "refused": is_refused}
+            error_text, is_refused = str(error), isinstance(error, Unread) and error.is_refusal
+        changes = [{"thing": resource, "result": result} for resource, result in results.items()]
+        return {
+            "cluster": cluster.name,
+            "changes": changes,
+            "fault": error_text,
+            "refused": is_refused,
+        }
 
-    known = {"baseline": push.baseline, "version": push.version, "plan_id": push.plan_id}
-    return fetched(request, known | {"clusters": await asyncio.gather(*map(ask, clusters))})
+    summary = {"baseline": push.baseline, "version": push.version, "plan_id": push.plan_id}
+    return fetched(request, summary | {"clusters": await asyncio.gather(*map(ask, clusters))})
 
 
 @router.post(
@@ -88,7 +97,7 @@ async def push_baseline(request: Request, ref: str, key: Key) -> Response:
     await services.gate.proposer.barrier()  # the plan may have come from another node
     baseline = find_resource(services, KINDS[BASELINE], ref)
     push, last = next_push(view, baseline), last_push(view, baseline)
-    # A push makes a new version, so a repeated request names the one before.
+    # A push creates a new version, so a repeated request names the previous one.
     is_repeated = last is not None and last.plan_id == push.plan_id and version == last.version
     if version not in (None, push.version) and not is_repeated:
         message = f"the baseline is at version {push.version}, not {version}; plan again"

@@ -1,4 +1,4 @@
-"""When a batch is over: the jobs of a night, of a tag, or those that are named."""
+"""Forecasts when a batch of jobs will finish, selected by time window, tag or name."""
 
 from __future__ import annotations
 
@@ -47,25 +47,49 @@ _HOURS: Final = re.compile(r"([01]?\d|2[0-3]):([0-5]\d)-([01]?\d|2[0-3]):([0-5]\
 @router.get("/forecasts/batch", responses=documents(200, Envelope[BatchForecast], 400, 404))
 async def forecast_batch(
     request: Request,
-    tag: Annotated[list[str] | None, Query(description="key:value; repeat for all of.")] = None,
-    namespace: Annotated[str | None, Query(description="Only jobs of it.")] = None,
-    job: Annotated[list[str] | None, Query(description="Only this job; repeat for more.")] = None,
-    hours: Annotated[
-        str | None, Query(description="The night under way or the next, such as 20:00-06:00.")
+    tag: Annotated[
+        list[str] | None,
+        Query(
+            description=("Only jobs with this tag, as key:value. Repeat to require several tags.")
+        ),
     ] = None,
-    timezone: Annotated[str, Query(description="Of `hours`, an IANA name.")] = "UTC",
-    since: Annotated[str | None, Query(description="RFC 3339; else now.")] = None,
-    until: Annotated[str | None, Query(description="RFC 3339; else 12 h after since.")] = None,
+    namespace: Annotated[str | None, Query(description="Only jobs in this namespace.")] = None,
+    job: Annotated[
+        list[str] | None, Query(description=("Only this job. Repeat to select several jobs."))
+    ] = None,
+    hours: Annotated[
+        str | None,
+        Query(
+            description=(
+                "Daily time window, such as 20:00-06:00. Its current or next occurrence is used."
+            )
+        ),
+    ] = None,
+    timezone: Annotated[str, Query(description="IANA time zone of `hours`.")] = "UTC",
+    since: Annotated[
+        str | None, Query(description=("Start of the window (RFC 3339). Defaults to now."))
+    ] = None,
+    until: Annotated[
+        str | None,
+        Query(description=("End of the window (RFC 3339). Defaults to 12 hours after `since`.")),
+    ] = None,
     by: Annotated[str | None, Query(description="A deadline, RFC 3339.")] = None,
-    disabled: Annotated[bool, Query(description="Take in jobs that are off, as if on.")] = False,
+    disabled: Annotated[
+        bool, Query(description="Include disabled jobs, as if they were enabled.")
+    ] = False,
     all_day: Annotated[
-        bool, Query(description="Take in jobs that run all day long; named ones always are.")
+        bool,
+        Query(
+            description=(
+                "Include jobs that run all day. Jobs selected by name are always included."
+            )
+        ),
     ] = False,
 ) -> Response:
-    """Tell when the jobs that fire in a span will be over, and which of them decides."""
+    """Forecast when the jobs that fire in a time window finish, and which finishes last."""
     services = services_of(request)
     if hours and (since or until):
-        raise invalid("hours", "it stands beside since or until", "give either")
+        raise invalid("hours", "cannot be combined with since or until", "give either")
     now_us = services.clock.now_us()
     if hours:
         since_us, until_us = night_of(hours, timezone, now_us)
@@ -74,40 +98,40 @@ async def forecast_batch(
         until_us = instant(until, "until") if until else since_us + SPAN_US
     by_us = instant(by, "by") if by else None
     if not since_us < until_us <= since_us + SPAN_US_MAX:
-        raise invalid("until", "is not within a week after since", "at most 7d later")
+        raise invalid("until", "must be within a week after since", "at most 7d later")
     chosen = _chosen(services, tag or (), namespace, job or ())
-    on = [one for one in chosen if one.enabled or disabled]
+    on = [candidate for candidate in chosen if candidate.enabled or disabled]
     steady = [] if all_day or job else await run_in_threadpool(_steady, services, on, since_us)
-    # Where all run all day long, they are what was asked for.
+    # If every job runs all day, the caller meant those jobs, so keep them.
     left_out = steady if len(steady) < len(on) else []
-    kept = [one for one in on if one not in left_out]
-    if len(kept) > JOBS_MAX:
-        reason = f"{len(kept)} jobs are too many to draw"
-        raise invalid("tag", reason, f"choose a tag or namespace of at most {JOBS_MAX} jobs")
-    found, fresh = await run_in_threadpool(_finish, services, kept, since_us, until_us, by_us)
+    included = [candidate for candidate in on if candidate not in left_out]
+    if len(included) > JOBS_MAX:
+        reason = f"{len(included)} jobs are too many to simulate"
+        raise invalid("tag", reason, f"choose a tag or namespace with at most {JOBS_MAX} jobs")
+    finish, fresh = await run_in_threadpool(_finish, services, included, since_us, until_us, by_us)
     data = {
         "since": rfc3339(since_us),
         "until": rfc3339(until_us),
         "by": rfc3339(by_us),
-        "switched_off": sum(not one.enabled for one in chosen),
-        "all_day": [named(one.id, one) for one in left_out],
-        **_document(services, found, fresh),
+        "switched_off": sum(not candidate.enabled for candidate in chosen),
+        "all_day": [named(excluded.id, excluded) for excluded in left_out],
+        **_document(services, finish, fresh),
     }
     return fetched(request, data)
 
 
 def night_of(hours: str, timezone: str, now_us: Instant) -> tuple[Instant, Instant]:
-    """The span of such hours that is under way, or the next; they may reach over midnight.
+    """Return the current or next occurrence of a daily window, which may span midnight.
 
     Raises:
-        InvalidDocument: these are no hours, or there is no such zone.
+        InvalidDocument: the window is not valid, or the time zone does not exist.
     """
     match = _HOURS.match(hours)
     if match is None or match.groups()[:2] == match.groups()[2:]:
-        raise invalid("hours", f"{hours[:60]!r} is no span of a day", "such as 20:00-06:00")
+        raise invalid("hours", f"{hours[:60]!r} is not a daily time window", "such as 20:00-06:00")
     find_zone(timezone)
     zone = ZoneInfo(timezone)
-    begin, end = (time(int(match[place]), int(match[place + 1])) for place in (1, 3))
+    begin, end = (time(int(match[group]), int(match[group + 1])) for group in (1, 3))
     today = to_datetime(now_us).astimezone(zone).date()
     for ahead in (-1, 0, 1):
         day = today + timedelta(days=ahead)
@@ -116,20 +140,20 @@ def night_of(hours: str, timezone: str, now_us: Instant) -> tuple[Instant, Insta
         until_us = from_datetime(datetime.combine(last, end, zone))
         if until_us > now_us and since_us < until_us:
             return since_us, until_us
-    raise invalid("hours", f"{hours} does not come tomorrow", "choose other hours")
+    raise invalid("hours", f"{hours} does not occur today or tomorrow", "choose other hours")
 
 
 def _chosen(
     services: Services, tags: Sequence[str], namespace: str | None, refs: Sequence[str]
 ) -> list[Job]:
-    wanted = dict(_tag(one) for one in tags)
+    required_tags = dict(_tag(text) for text in tags)
     named_jobs = {find_job(services, ref).id for ref in refs}
     return [
-        one
-        for one in services.view.jobs()
-        if namespace in (None, one.namespace)
-        and (not refs or one.id in named_jobs)
-        and all(one.spec.tags.get(key) == value for key, value in wanted.items())
+        job
+        for job in services.view.jobs()
+        if namespace in (None, job.namespace)
+        and (not refs or job.id in named_jobs)
+        and all(job.spec.tags.get(key) == value for key, value in required_tags.items())
     ]
 
 
@@ -151,7 +175,7 @@ def _finish(
     until_us: Instant,
     by_us: Instant | None,
 ) -> tuple[BatchFinish | None, list[Job]]:
-    """The end of the batch, and the jobs that are due in it and have never run."""
+    """Return a batch's forecast finish, and its due jobs that have never run."""
     schedules = {job.id: services.view.fires(job) for job in jobs}
     due = {
         job_id: fires
@@ -188,7 +212,10 @@ def _document(services: Services, found: BatchFinish | None, fresh: Sequence[Job
             "deciders": [],
             "unknown": never_ran,
             "ends": [],
-            "why": "not enough data: no job of it both fires in the span and has run ten times",
+            "why": (
+                "not enough data: none of the selected jobs both fires in the window and has "
+                "at least ten runs"
+            ),
         }
     view = services.view
     return {
@@ -198,21 +225,23 @@ def _document(services: Services, found: BatchFinish | None, fresh: Sequence[Job
         "jobs": found.jobs,
         "fires": found.fires,
         "deciders": [
-            {**named(one.job_id, view.job(one.job_id)), "share": one.share}
-            for one in found.deciders
+            {**named(decider.job_id, view.job(decider.job_id)), "share": decider.share}
+            for decider in found.deciders
         ],
-        "unknown": [named(one, view.job(one)) for one in found.unknown] + never_ran,
-        "ends": [_end(one, view.job(one.job_id)) for one in found.ends],
-        "why": "drawn from the jobs' own earlier runs at the same hour, each for itself or behind "
-        "those that it waits for",
+        "unknown": [named(job_id, view.job(job_id)) for job_id in found.unknown] + never_ran,
+        "ends": [_end(job_end, view.job(job_end.job_id)) for job_end in found.ends],
+        "why": (
+            "simulated from each job's earlier runs at the same hour, taking dependencies "
+            "between jobs into account"
+        ),
     }
 
 
-def _end(one: JobEnd, job: Job | None) -> Document:
+def _end(job_end: JobEnd, job: Job | None) -> Document:
     return {
-        **named(one.job_id, job),
-        "begins": rfc3339(one.begins),
-        "p50": rfc3339(one.p50),
-        "p90": rfc3339(one.p90),
-        "fires": one.fires,
+        **named(job_end.job_id, job),
+        "begins": rfc3339(job_end.begins),
+        "p50": rfc3339(job_end.p50),
+        "p90": rfc3339(job_end.p90),
+        "fires": job_end.fires,
     }

@@ -1,4 +1,7 @@
-"""One thing done to many jobs: a job that refuses holds up no other, and one request undoes it."""
+"""Bulk actions on jobs. A failure on one job does not block the rest.
+
+A bulk action can be undone with one request.
+"""
 
 from __future__ import annotations
 
@@ -48,12 +51,14 @@ Act = Callable[[Job, str], Awaitable[Document]]
 
 @router.get("", responses=documents(200, Envelope[BulkBatches]))
 async def list_batches(request: Request) -> Response:
-    """List the changes of many jobs that can be taken back, the newest first."""
+    """List the bulk changes that can be undone, newest first."""
     services = services_of(request)
     await _catch_up(services)
     noted = await run_in_threadpool(noted_versions, services.history, NOTE)
-    notes = {one.comment.split(": ")[0]: one.comment.partition(": ")[2] for one in noted}
-    found = [
+    notes = {
+        version.comment.split(": ")[0]: version.comment.partition(": ")[2] for version in noted
+    }
+    batches = [
         {
             "batch": batch.name,
             "at": rfc3339(batch.at_us),
@@ -64,7 +69,7 @@ async def list_batches(request: Request) -> Response:
         }
         for batch in batches_of(noted, services.view)[:BATCHES_MAX]
     ]
-    return fetched(request, {"batches": found})
+    return fetched(request, {"batches": batches})
 
 
 @router.post(
@@ -73,25 +78,25 @@ async def list_batches(request: Request) -> Response:
     openapi_extra=takes(BulkRequest),
 )
 async def act_on_many(request: Request, key: Key, dry_run: bool = False) -> Response:
-    """Change, run, enable, disable, pause or delete jobs; with `dry_run` only say what it means."""
+    """Change, run, enable, disable, pause or delete many jobs. `dry_run` only previews it."""
     services = services_of(request)
-    asked = await read_object(request)
-    for name in asked:
+    body = await read_object(request)
+    for name in body:
         if name not in BulkRequest.model_fields:
             raise invalid(name, "is not a known field", _EXAMPLE)
-    do = asked.get("do")
+    do = body.get("do")
     if do == "undo":
-        batch, actor = asked.get("batch"), actor_of(request)
+        batch, actor = body.get("batch"), actor_of(request)
         return answer(await _undo(services, batch, actor, key, dry_run=dry_run))
     actor, proposer = actor_of(request), services.gate.proposer
-    act = _act(services, asked, actor, key, dry_run=dry_run)
-    refs = _refs(asked.get("jobs"))
+    act = _act(services, body, actor, key, dry_run=dry_run)
+    refs = _refs(body.get("jobs"))
     if not dry_run:
         await proposer.claim(actor, key)
     is_repeat = not dry_run and proposer.is_closed(key)
-    look = _act(services, asked, actor, key, dry_run=True)
+    preview = _act(services, body, actor, key, dry_run=True)
     jobs, skipped = _chosen(services, refs)
-    if skipped and not dry_run:  # they may be news to this node
+    if skipped and not dry_run:  # catch up, in case another node just created them
         await proposer.barrier()
         jobs, skipped = _chosen(services, refs)
     changed = await _deleted_before(services, skipped, key) if do == "delete" else []
@@ -101,45 +106,45 @@ async def act_on_many(request: Request, key: Key, dry_run: bool = False) -> Resp
         name, part = f"{job.namespace}/{job.name}", part_of(key, ref)
         was_left = is_repeat and services.view.answer_to(part) is None
         try:
-            found = await (look if was_left else act)(job, part)
+            result = await (preview if was_left else act)(job, part)
         except (Refused, InvalidDocument) as error:
             skipped.append({"job_id": job.id, "job": name, "reason": str(error)})
             continue
-        if found.pop("is_same", False):
-            skipped.append({"job_id": job.id, "job": name, "reason": "is so already"})
+        if result.pop("is_same", False):
+            skipped.append({"job_id": job.id, "job": name, "reason": "is already in that state"})
         elif was_left:
-            reason = "was left alone when this request came first"
+            reason = "was skipped when this request was first sent"
             skipped.append({"job_id": job.id, "job": name, "reason": reason})
         else:
             row = {"job_id": job.id, "job": name, "version": job.version, "differences": []}
-            changed.append(row | found)
+            changed.append(row | result)
     if not dry_run:
         await proposer.close(actor, key)
     undo = None if dry_run or not changed else _way_back(str(do), changed, key)
-    shown = [{name: row[name] for name in row if name != "pause"} for row in changed]
-    return answer({"changed": shown, "skipped": skipped, "undo": undo})
+    rows = [{name: row[name] for name in row if name != "pause"} for row in changed]
+    return answer({"changed": rows, "skipped": skipped, "undo": undo})
 
 
-def _act(services: Services, asked: Document, actor: str, key: str, *, dry_run: bool) -> Act:
-    """What is done to each job.
+def _act(services: Services, body: Document, actor: str, key: str, *, dry_run: bool) -> Act:
+    """Return the function that applies a bulk request's action to one job.
 
     Raises:
-        InvalidDocument: nothing that is known, or not enough said of it.
+        InvalidDocument: the action is unknown, or its options are missing.
     """
-    gate, do = services.gate, asked.get("do")
+    write_service, do = services.gate, body.get("do")
 
     async def change(job: Job, request_id: str) -> Document:
-        if done := gate.proposer.accepted(request_id):
+        if done := write_service.proposer.accepted(request_id):
             await _catch_up(services)
             versions = done.value - 1, done.value
-            found = await run_in_threadpool(_between, services, job.id, *versions)
-            return {"version": done.value, "differences": found}
+            differences = await run_in_threadpool(_between, services, job.id, *versions)
+            return {"version": done.value, "differences": differences}
         before = job_document(job)
-        note = f"{NOTE}{batch_name(key, KIND)}: {asked.get('note') or ', '.join(asked['change'])}"
+        note = f"{NOTE}{batch_name(key, KIND)}: {body.get('note') or ', '.join(body['change'])}"
         edit = partial(
-            gate.jobs.update,
+            write_service.jobs.update,
             job.id,
-            merged(before, asked["change"]),
+            merged(before, body["change"]),
             actor=actor,
             request_id=request_id,
             if_version=job.version,
@@ -153,28 +158,30 @@ def _act(services: Services, asked: Document, actor: str, key: str, *, dry_run: 
         return {"version": edited.version, "differences": _apart(before, job_document(edited))}
 
     async def switch(job: Job, request_id: str) -> Document:
-        wanted = do == "enable"
-        if job.enabled is wanted and not gate.proposer.accepted(request_id):
+        enabled = do == "enable"
+        if job.enabled is enabled and not write_service.proposer.accepted(request_id):
             return {"is_same": True}
         if not dry_run:
-            await gate.jobs.set_enabled(job.id, wanted, actor=actor, request_id=request_id)
-        return {"differences": [{"field": "enabled", "before": not wanted, "after": wanted}]}
+            await write_service.jobs.set_enabled(
+                job.id, enabled, actor=actor, request_id=request_id
+            )
+        return {"differences": [{"field": "enabled", "before": not enabled, "after": enabled}]}
 
     async def run(job: Job, request_id: str) -> Document:
         if not dry_run:
-            await gate.executions.trigger(job.id, actor=actor, request_id=request_id)
+            await write_service.executions.trigger(job.id, actor=actor, request_id=request_id)
         return {}
 
     async def pause(job: Job, request_id: str) -> Document:
         if dry_run:
             return {}
-        document = {**_pause(asked), "scope": f"job:{job.id}"}
-        made = await gate.pauses.pause(document, actor=actor, request_id=request_id)
-        return {"pause": made.id}
+        document = {**_pause(body), "scope": f"job:{job.id}"}
+        created = await write_service.pauses.pause(document, actor=actor, request_id=request_id)
+        return {"pause": created.id}
 
     async def delete(job: Job, request_id: str) -> Document:
         if not dry_run:
-            await gate.jobs.delete(job.id, actor=actor, request_id=request_id)
+            await write_service.jobs.delete(job.id, actor=actor, request_id=request_id)
         return {}
 
     acts: dict[Any, Act] = {
@@ -186,24 +193,24 @@ def _act(services: Services, asked: Document, actor: str, key: str, *, dry_run: 
         "delete": delete,
     }
     if not isinstance(do, str) or do not in acts:
-        raise invalid("do", f"{str(do)[:60]!r} is not known", "one of " + ", ".join(acts))
-    if do == "change" and not (isinstance(asked.get("change"), dict) and asked["change"]):
-        raise invalid("change", "is missing or no object", _EXAMPLE)
+        raise invalid("do", f"{str(do)[:60]!r} is not a bulk action", "one of " + ", ".join(acts))
+    if do == "change" and not (isinstance(body.get("change"), dict) and body["change"]):
+        raise invalid("change", "is missing or not an object", _EXAMPLE)
     if do == "pause":
-        parse_pause({**_pause(asked), "scope": "all"}, "", actor, services.clock.now_us())
+        parse_pause({**_pause(body), "scope": "all"}, "", actor, services.clock.now_us())
     return acts[do]
 
 
-def _pause(asked: Document) -> Document:
-    """How long, and why; the jobs are the scope."""
-    given = asked.get("pause")
-    if given is None:
+def _pause(body: Document) -> Document:
+    """Return a bulk pause's duration and note. Its scope comes from the list of jobs."""
+    options = body.get("pause")
+    if options is None:
         return {}
-    if not isinstance(given, dict):
+    if not isinstance(options, dict):
         raise invalid("pause", "is not an object", '{"for": "2h", "note": "upgrade"}')
-    if "scope" in given:
-        raise invalid("pause.scope", "stands beside jobs", "leave it out")
-    return given
+    if "scope" in options:
+        raise invalid("pause.scope", "cannot be combined with jobs", "leave it out")
+    return options
 
 
 def _apart(before: Document, after: Document) -> list[Document]:
@@ -215,20 +222,20 @@ def _apart(before: Document, after: Document) -> list[Document]:
 
 
 def _between(services: Services, job_id: JobId, first: int, then: int) -> list[Document]:
-    """The fields in which two recorded versions of a job differ."""
+    """Return the fields that differ between two recorded versions of a job."""
     before, after = (services.queries.version(job_id, number) for number in (first, then))
     return _apart(before["config"], after["config"]) if before and after else []
 
 
-def _refs(given: object) -> list[Any]:
-    if not isinstance(given, list) or not 1 <= len(given) <= JOBS_MAX:
+def _refs(value: object) -> list[Any]:
+    if not isinstance(value, list) or not 1 <= len(value) <= JOBS_MAX:
         raise invalid("jobs", "is not a list of jobs", f"1 to {JOBS_MAX} ids or namespace/name")
-    return given
+    return value
 
 
 def _chosen(services: Services, refs: list[Any]) -> tuple[list[tuple[str, Job]], list[Document]]:
-    """Each job once, with how it was named; and what names none."""
-    found: dict[JobId, tuple[str, Job]] = {}
+    """Resolve job references to unique (reference, job) pairs, and list the unknown ones."""
+    by_id: dict[JobId, tuple[str, Job]] = {}
     skipped: list[Document] = []
     for ref in refs:
         job = services.view.job(ref) if isinstance(ref, str) else None
@@ -236,18 +243,18 @@ def _chosen(services: Services, refs: list[Any]) -> tuple[list[tuple[str, Job]],
             name = str(ref)[:200]
             skipped.append({"job_id": name, "job": name, "reason": "there is no such job"})
         else:
-            found.setdefault(job.id, (ref, job))
-    return list(found.values()), skipped
+            by_id.setdefault(job.id, (ref, job))
+    return list(by_id.values()), skipped
 
 
 def _users_first(jobs: list[tuple[str, Job]]) -> list[tuple[str, Job]]:
-    """Sort pairs of a reference and its job into the order in which they can be deleted."""
+    """Sort (reference, job) pairs into the order in which the jobs can be deleted."""
     refs = {job.id: ref for ref, job in jobs}
     return [(refs[job.id], job) for job in deletion_order(job for _, job in jobs)]
 
 
 async def _deleted_before(services: Services, skipped: list[Document], key: str) -> list[Document]:
-    """Take from the skipped what the same request deleted when it came first."""
+    """For a repeated request, move the jobs that it already deleted out of `skipped`."""
     deleted = []
     for row in list(skipped):
         if done := services.gate.proposer.accepted(part_of(key, row["job_id"])):
@@ -263,7 +270,7 @@ async def _deleted_before(services: Services, skipped: list[Document], key: str)
 
 
 def _way_back(do: str, changed: list[Document], key: str) -> Document | None:
-    """The request that takes it back; None where nothing does."""
+    """Return the request that undoes a bulk action, or None if it cannot be undone."""
     if do == "change":
         return {"do": "undo", "batch": batch_name(key, KIND)}
     if do in INVERSE:
@@ -276,7 +283,7 @@ def _way_back(do: str, changed: list[Document], key: str) -> Document | None:
 async def _undo(
     services: Services, batch: object, actor: str, key: str, *, dry_run: bool
 ) -> Document:
-    """Take back changes or pauses; what was edited since is left alone."""
+    """Undo a bulk change or pause. Jobs that were edited since then are skipped."""
     if not dry_run:
         await services.gate.proposer.claim(actor, key)
     if isinstance(batch, str) and batch.startswith("pau_"):
@@ -295,13 +302,15 @@ async def _undo(
         request_id=key,
         dry_run=dry_run,
     )
-    found: dict[object, list[Document]] = {}
-    for one in noted if dry_run else ():
-        versions = one.version, one.version - 1
-        found[one.job_id] = await run_in_threadpool(_between, services, one.job_id, *versions)
+    differences: dict[object, list[Document]] = {}
+    for entry in noted if dry_run else ():
+        versions = entry.version, entry.version - 1
+        differences[entry.job_id] = await run_in_threadpool(
+            _between, services, entry.job_id, *versions
+        )
     changed = [
         {name: row[name] for name in ("job_id", "job", "version")}
-        | {"differences": found.get(row["job_id"], [])}
+        | {"differences": differences.get(row["job_id"], [])}
         for row in done.changed
     ]
     return {"changed": changed, "skipped": done.skipped, "undo": None}
@@ -329,7 +338,7 @@ async def _resume(
 
 
 async def _catch_up(services: Services) -> None:
-    """Let the history have what this node has applied, so that people see what they just did."""
+    """Wait for the history to catch up with this node, so that users see their own changes."""
     index = services.view.applied_index
     if services.history.watermark < index:
         await run_in_threadpool(services.history.wait_for, index, HISTORY_WAIT_S)

@@ -1,4 +1,4 @@
-"""A year on the wall: which days and which hours of the week are busy, fail, or are slow."""
+"""The calendar heatmap: run counts, failures and durations by day and by hour of the week."""
 
 from __future__ import annotations
 
@@ -29,25 +29,30 @@ router = ApiRouter(
 @router.get("/calendar", responses=documents(200, Envelope[Calendar], 400))
 async def read_year(
     request: Request,
-    year: Annotated[int | None, Query(ge=1971, le=2399, description="Else this one.")] = None,
-    zone: Annotated[str, Query(description="The wall clock that days follow.")] = "UTC",
-    job_id: Annotated[str | None, Query(description="A job's id, or namespace/name.")] = None,
+    year: Annotated[
+        int | None,
+        Query(ge=1971, le=2399, description=("The year to show. Defaults to the current year.")),
+    ] = None,
+    zone: Annotated[str, Query(description="IANA time zone that defines days and hours.")] = "UTC",
+    job_id: Annotated[
+        str | None, Query(description=("Only runs of this job, given by ID or namespace/name."))
+    ] = None,
     namespace: str | None = None,
 ) -> Response:
-    """Count what ran by day of a year and by hour of the week, on the clock of a zone."""
+    """Count a year's runs by day and by hour of the week, in a given time zone."""
     services = services_of(request)
     try:
         find_zone(zone)
     except InvalidDocument as error:
-        problems = [Problem("zone", fault.reason, fault.hint) for fault in error.problems]
+        problems = [Problem("zone", problem.reason, problem.hint) for problem in error.problems]
         raise InvalidDocument(problems) from None
     now: datetime = to_datetime(services.clock.now_us()).astimezone(ZoneInfo(zone))
     job = services.view.job(job_id) if job_id else None
-    asked = Year(
+    selection = Year(
         year=year or now.year,
         zone=zone,
         job_id=job.id if job else job_id,
         namespace=namespace,
     )
-    found = await run_in_threadpool(services.queries.calendar, asked)
-    return fetched(request, {"year": asked.year, "zone": zone, **found})
+    counts = await run_in_threadpool(services.queries.calendar, selection)
+    return fetched(request, {"year": selection.year, "zone": zone, **counts})

@@ -1,6 +1,6 @@
-"""Business calendars: when the jobs that observe them must not run.
+"""Routes for business calendars, which define when the jobs that use them must not run.
 
-Not to be taken for `calendar`, which shows the year of what ran.
+Not to be confused with the `/calendar` route, which is a heatmap of past runs.
 """
 
 from __future__ import annotations
@@ -42,22 +42,22 @@ router = ApiRouter(
 
 @router.get("", responses=documents(200, Envelope[BusinessCalendars]))
 async def list_calendars(request: Request) -> Response:
-    """List calendars by name, without what they close."""
+    """List business calendars by name, without their closed periods."""
     services = services_of(request)
-    found = [_shown(services, one, whole=False) for one in services.view.calendars()]
-    return fetched(request, {"calendars": found, "total": len(found)})
+    calendars = [_shown(services, calendar, whole=False) for calendar in services.view.calendars()]
+    return fetched(request, {"calendars": calendars, "total": len(calendars)})
 
 
 @router.get("/countries", responses=documents(200, Envelope[Countries]))
 async def list_countries(request: Request) -> Response:
-    """List the countries whose public holidays are known, and the codes of their parts."""
-    # The package of holidays is read when it is asked for, not when a node starts.
+    """List the countries whose public holidays are available, with their subdivision codes."""
+    # Import the holidays package on first use, not at node startup.
     from app.workbench.calendars import countries
 
-    found = await run_in_threadpool(countries)
+    available = await run_in_threadpool(countries)
     rows = [
-        {"code": one.code, "name": one.name, "subdivisions": list(one.subdivisions)}
-        for one in found
+        {"code": country.code, "name": country.name, "subdivisions": list(country.subdivisions)}
+        for country in available
     ]
     return fetched(request, {"countries": rows})
 
@@ -72,17 +72,17 @@ async def list_countries(request: Request) -> Response:
 )
 @needs("calendar:update")
 async def create_calendar(request: Request, key: Key, dry_run: bool = False) -> Response:
-    """Keep a new calendar; with `dry_run` only show what it would close (200)."""
+    """Create a business calendar. With `dry_run`, only show its closed periods (200)."""
     calendar = await _resolved(request, await read_object(request))
     if dry_run:
         return answer(_shown(services_of(request), calendar))
-    shown = await _save(request, calendar, 0, key)
-    return answer(shown, 201, {"Location": f"/api/v1/calendars/{calendar.name}"})
+    saved = await _save(request, calendar, 0, key)
+    return answer(saved, 201, {"Location": f"/api/v1/calendars/{calendar.name}"})
 
 
 @router.get("/{name}", responses=documents(200, Envelope[BusinessCalendar], 404))
 async def read_calendar(request: Request, name: str) -> Response:
-    """Show a calendar, what it closes, and which jobs observe it."""
+    """Show a business calendar, its closed periods and the jobs that use it."""
     services = services_of(request)
     calendar = _find(services, name)
     return fetched(request, _shown(services, calendar), version=calendar.version)
@@ -95,7 +95,7 @@ async def read_calendar(request: Request, name: str) -> Response:
 )
 @needs("calendar:update")
 async def update_calendar(request: Request, name: str, key: Key, if_version: IfVersion) -> Response:
-    """Replace a calendar; the jobs that observe it fire by it from now on."""
+    """Replace a business calendar. The jobs that use it follow the new version from now on."""
     _find(services_of(request), name)
     return await _replace(request, name, await read_object(request), if_version, key)
 
@@ -107,13 +107,13 @@ async def update_calendar(request: Request, name: str, key: Key, if_version: IfV
 )
 @needs("calendar:update")
 async def patch_calendar(request: Request, name: str, key: Key, if_version: IfVersion) -> Response:
-    """Change some fields of a calendar and keep the rest: a merge patch (RFC 7396)."""
+    """Update some fields of a business calendar with a merge patch (RFC 7396)."""
     patch = await read_object(request)
 
     async def edit(attempt: str) -> Response:
         stored = _find(services_of(request), name)
-        whole = merged(calendar_document(stored), patch)
-        return await _replace(request, name, whole, if_version or stored.version, attempt)
+        patched = merged(calendar_document(stored), patch)
+        return await _replace(request, name, patched, if_version or stored.version, attempt)
 
     return await until_it_holds(edit, key, if_version)
 
@@ -123,8 +123,8 @@ async def _replace(
 ) -> Response:
     calendar = await _resolved(request, document)
     if calendar.name != name:
-        reason = f"is {calendar.name}, the path says {name}"
-        problem = Problem("name", reason, "the same; a calendar keeps its name")
+        reason = f"is {calendar.name}, but the path says {name}"
+        problem = Problem("name", reason, "use the same name; a calendar cannot be renamed")
         raise Refusal("VALIDATION_ERROR", f"name {reason}", [problem])
     return answer(await _save(request, calendar, version, key))
 
@@ -132,11 +132,11 @@ async def _replace(
 @router.delete("/{name}", responses=documents(200, Envelope[BusinessCalendar], 404, 409, 503))
 @needs("calendar:delete")
 async def delete_calendar(request: Request, name: str, key: Key) -> Response:
-    """Forget a calendar that no job observes."""
+    """Delete a business calendar that no job uses."""
     services = services_of(request)
-    shown = _shown(services, _find(services, name))
+    deleted = _shown(services, _find(services, name))
     await services.gate.calendars.delete(name, actor=actor_of(request), request_id=key)
-    return answer(shown)
+    return answer(deleted)
 
 
 async def _resolved(request: Request, document: Document) -> Calendar:
@@ -163,15 +163,15 @@ def _find(services: Services, name: str) -> Calendar:
 
 
 def _shown(services: Services, calendar: Calendar, *, whole: bool = True) -> Document:
-    shown = calendar_document(calendar)
+    document = calendar_document(calendar)
     if not whole:
-        shown = {name: value for name, value in shown.items() if name not in _LONG}
-    shown["jobs"] = [
+        document = {name: value for name, value in document.items() if name not in _LONG}
+    document["jobs"] = [
         f"{job.namespace}/{job.name}"
         for job in services.view.jobs()
         if job.spec.calendar == calendar.name
     ]
-    return shown
+    return document
 
 
 _LONG = ("ics", "closed", "spans")

@@ -1,6 +1,6 @@
-"""Where targets report that work on after they answered 202.
+"""Callback routes for asynchronous targets, which keep working after responding with 202.
 
-Each is given a token with the request, which is good for that attempt: no key is needed.
+Each request to a target includes a token that is valid for that attempt, so no API key is needed.
 """
 
 from __future__ import annotations
@@ -47,10 +47,10 @@ def _optional(model: Any) -> dict[str, Any]:
     openapi_extra=_optional(Completion),
 )
 async def complete_execution(request: Request, execution_id: str) -> Response:
-    """End an attempt whose target worked on; nothing in the body means success."""
+    """Report that an asynchronous attempt has finished. An empty body means success."""
     services, attempt = node_services(request), _attempt(request, execution_id)
-    told = await _told(request, "output", ("status", "error", "output"))
-    status = told.get("status") or ("failed" if told.get("error") else "success")
+    report = await _told(request, "output", ("status", "error", "output"))
+    status = report.get("status") or ("failed" if report.get("error") else "success")
     if status not in _OUTCOMES:
         raise invalid("status", f"{str(status)[:60]!r} is unknown", "success or failed")
     failed = status == "failed"
@@ -60,12 +60,12 @@ async def complete_execution(request: Request, execution_id: str) -> Response:
         outcome=_OUTCOMES[status],
         started_us=0,
         finished_us=0,
-        error=(told.get("error") or "its target reported a failure")[:SAID_MAX] if failed else "",
-        response=told.get("output", "")[-SAID_MAX:],
+        error=(report.get("error") or "the target reported a failure")[:SAID_MAX] if failed else "",
+        response=report.get("output", "")[-SAID_MAX:],
     )
     execution = services.view.execution(execution_id)
     if execution is None or execution.captures_output:  # a follower may not know the run yet
-        result = with_output(result, reply_output(told.get("output", "")))
+        result = with_output(result, reply_output(report.get("output", "")))
     if await services.target_reports.take(result, _token(request)):
         return _noted(attempt, status)
     return await _late(services, attempt, status)
@@ -75,7 +75,7 @@ async def complete_execution(request: Request, execution_id: str) -> Response:
     "/{execution_id}/heartbeat", responses=documents(200, Envelope[Noted], 400, 401, 409, 503)
 )
 async def note_heartbeat(request: Request, execution_id: str) -> Response:
-    """Say that an attempt is still under way."""
+    """Report that an asynchronous attempt is still running."""
     return await _say(request, execution_id, "")
 
 
@@ -85,10 +85,10 @@ async def note_heartbeat(request: Request, execution_id: str) -> Response:
     openapi_extra=takes(Words),
 )
 async def log_execution(request: Request, execution_id: str) -> Response:
-    """Add text to what an attempt shows while it is under way."""
-    _attempt(request, execution_id)  # before its text is read
-    told = await _told(request, "text", ("text",))
-    return await _say(request, execution_id, told.get("text", "")[-SAID_MAX:])
+    """Append text to the live log of a running attempt."""
+    _attempt(request, execution_id)  # authenticate before reading the body
+    report = await _told(request, "text", ("text",))
+    return await _say(request, execution_id, report.get("text", "")[-SAID_MAX:])
 
 
 async def _say(request: Request, execution_id: str, text: str) -> Response:
@@ -105,34 +105,38 @@ def _token(request: Request) -> str:
 
 
 def _attempt(request: Request, execution_id: str) -> Attempt:
-    """The attempt that the shown token is for.
+    """Return the attempt that a callback request's token was issued for.
 
     Raises:
-        Refusal: UNAUTHENTICATED: it is none, or for another execution.
+        Refusal: UNAUTHENTICATED if the token is missing, invalid or for another run.
     """
     token = _token(request)
     attempt = attempt_of(token, node_services(request).keyring) if token else None
     if attempt is None or attempt.execution_id != execution_id:
-        reason = "is for another execution" if attempt else "is missing, or none of this cluster"
-        hint = f"send back the header {TOKEN_HEADER} of the request that began the work"
+        reason = (
+            "is for another execution"
+            if attempt
+            else ("is missing or was not issued by this cluster")
+        )
+        hint = f"send back the {TOKEN_HEADER} header of the request that started the work"
         raise Refusal("UNAUTHENTICATED", f"the token {reason}", [Problem("token", reason, hint)])
     return attempt
 
 
-async def _told(request: Request, alone: str, known: tuple[str, ...]) -> dict[str, str]:
-    """What the body says: JSON with these fields, or plain text that stands for one of them."""
+async def _told(request: Request, alone: str, allowed: tuple[str, ...]) -> dict[str, str]:
+    """Read a callback body: JSON with the allowed fields, or plain text for the field `alone`."""
     body = await body_of(request, READ_MAX)
     if not body.strip():
         return {}
     if content_type(request) == "text/plain" or not body.lstrip().startswith(b"{"):
         return {alone: text_of(request, body)}
-    told = await read_object(request)
-    for name, value in told.items():
-        if name not in known:
-            raise invalid(name, "is not a known field", f"one of {', '.join(known)}")
+    report = await read_object(request)
+    for name, value in report.items():
+        if name not in allowed:
+            raise invalid(name, "is not a known field", f"one of {', '.join(allowed)}")
         if not isinstance(value, str):
-            raise invalid(name, "is not a text", "a text")
-    return told
+            raise invalid(name, "is not a string", "a text")
+    return report
 
 
 def _noted(attempt: Attempt, status: str, *, repeated: bool = False) -> Response:
@@ -147,21 +151,22 @@ def _noted(attempt: Attempt, status: str, *, repeated: bool = False) -> Response
 
 
 async def _late(services: Services, attempt: Attempt, status: str) -> Response:
-    """Why a report changes nothing; the same end once more is no fault.
+    """Handle a report for an attempt that has already ended. Repeating its result is allowed.
 
     Raises:
-        Refusal: CONFLICT.
+        Refusal: CONFLICT if the report does not repeat the recorded result.
     """
     await catch_up(services)
     execution = await find_execution(services, attempt.execution_id)
     ended: Document | None = next(
-        (one for one in execution["attempts_detail"] if one["attempt"] == attempt.number), None
+        (detail for detail in execution["attempts_detail"] if detail["attempt"] == attempt.number),
+        None,
     )
     if ended is not None and ended["outcome"] == status:
         return _noted(attempt, status, repeated=True)
     became = f"ended as {ended['outcome']}" if ended else "is over"
     if ended and ended["error"]:
         became += f": {ended['error']}"
-    more = f"; the execution is {execution['status']}, at attempt {execution['attempts']}"
-    message = f"attempt {attempt.number} {became}{more}"
+    suffix = f"; the execution is {execution['status']}, at attempt {execution['attempts']}"
+    message = f"attempt {attempt.number} {became}{suffix}"
     raise Refusal("CONFLICT", message, [Problem("attempt", became, "there is nothing to do")])

@@ -1,4 +1,4 @@
-"""A new version of a job on a share of its runs: tried, compared, promoted or taken back."""
+"""Canary routes: test a new job version on a share of runs, then promote or roll back."""
 
 from __future__ import annotations
 
@@ -42,18 +42,21 @@ router = ApiRouter(
 )
 @needs("job:update")
 async def start_canary(request: Request, ref: str, key: Key) -> Response:
-    """Try a new version of a job on a share of its fires; the present one goes on with the rest."""
+    """Start a canary: run a new version of a job for a share of its fire times.
+
+    The current version handles the rest.
+    """
     services = services_of(request)
-    asked, job = parse_canary(await read_object(request)), find_job(services, ref)
+    options, job = parse_canary(await read_object(request)), find_job(services, ref)
     changed = await services.gate.jobs.update(
         job.id,
-        merged(job_document(job), asked.changes),
+        merged(job_document(job), options.changes),
         actor=actor_of(request),
         request_id=key,
         if_version=job.version,
-        comment=asked.comment,
-        said=asked.changes,
-        canary=asked.rule,
+        comment=options.comment,
+        said=options.changes,
+        canary=options.rule,
     )
     return answer(shown_job(services, changed), 201)
 
@@ -61,17 +64,17 @@ async def start_canary(request: Request, ref: str, key: Key) -> Response:
 @router.get("", responses=documents(200, Envelope[Canary], 404, 409))
 @needs("execution:read")
 async def read_canary(request: Request, ref: str) -> Response:
-    """Compare both versions by their runs since the new one began."""
+    """Compare a job's canary with its previous version, using the runs since it started."""
     services = services_of(request)
     job = find_job(services, ref)
     canary = services.view.canary(job.id)
     if canary is None:
-        hint = f"POST /api/v1/jobs/{ref}/canary tries one"
-        reason = f"{job.name} tries no version"
+        hint = f"start one with POST /api/v1/jobs/{ref}/canary"
+        reason = f"{job.name} has no canary in progress"
         raise Refusal("CONFLICT", reason, [Problem("canary", reason, hint)])
     await catch_up(request)
     runs = await run_in_threadpool(tried_runs, services.history, job.id, canary)
-    found = await run_in_threadpool(compare, canary, runs)
+    comparison = await run_in_threadpool(compare, canary, runs)
     rule = canary.rule
     return fetched(
         request,
@@ -85,10 +88,10 @@ async def read_canary(request: Request, ref: str) -> Response:
             "after": format_duration(rule.after_us) if rule.after_us else "",
             "roll_back": rule.rolls_back,
             "may_take": rule.may_take,
-            "before": _side(canary.base, found.before),
-            "new": _side(canary.version, found.new),
-            "is_worse": bool(found.worse),
-            "words": found.words,
+            "before": _side(canary.base, comparison.before),
+            "new": _side(canary.version, comparison.new),
+            "is_worse": bool(comparison.worse),
+            "words": comparison.words,
         },
     )
 
@@ -100,7 +103,7 @@ async def read_canary(request: Request, ref: str) -> Response:
 )
 @needs("job:update")
 async def raise_canary(request: Request, ref: str, key: Key) -> Response:
-    """Give the new version its next share, without waiting until its rule does."""
+    """Advance a canary to its next share of runs now, without waiting for its rule."""
     services = services_of(request)
     reason, job = await _reason(request), find_job(services, ref)
     raised = await services.gate.canaries.go_on(
@@ -116,7 +119,7 @@ async def raise_canary(request: Request, ref: str, key: Key) -> Response:
 )
 @needs("job:update")
 async def promote_canary(request: Request, ref: str, key: Key) -> Response:
-    """Give all runs to the new version."""
+    """Promote a canary, so that the new version of the job handles all runs."""
     return await _end(request, ref, key, is_promoted=True)
 
 
@@ -127,7 +130,7 @@ async def promote_canary(request: Request, ref: str, key: Key) -> Response:
 )
 @needs("job:update")
 async def roll_back_canary(request: Request, ref: str, key: Key) -> Response:
-    """Give all runs to the version before again, which becomes the newest."""
+    """Roll back a canary. The previous version becomes the newest and handles all runs."""
     return await _end(request, ref, key, is_promoted=False)
 
 
@@ -141,7 +144,7 @@ async def _end(request: Request, ref: str, key: str, *, is_promoted: bool) -> Re
 
 
 async def _reason(request: Request) -> str:
-    """Why somebody does it, if they say."""
+    """Read the optional `reason` from a request body."""
     problems: list[Problem] = []
     body = await read_object(request) if await body_of(request) else {}
     reader = Reader(body, "", problems)
@@ -162,5 +165,5 @@ def _side(version: int, side: Side) -> Document:
     }
 
 
-def _interval(one: Interval | None) -> Document | None:
-    return one._asdict() if one else None
+def _interval(interval: Interval | None) -> Document | None:
+    return interval._asdict() if interval else None

@@ -1,4 +1,4 @@
-"""Capacity: how many workers are needed when, and whether the plan would have paid."""
+"""Capacity planning routes: the forecast worker count, and a backtest of the plan."""
 
 from __future__ import annotations
 
@@ -36,7 +36,9 @@ STEP_MIN: Final = 5
 HOURS: Final = 24
 RUNS_MAX: Final = 300_000
 LEARNED_DAYS: Final = 14
-TOO_YOUNG: Final = "not enough data: a whole day is needed that has another one before it"
+TOO_YOUNG: Final = (
+    "not enough data: a whole day is needed, with at least one day of history before it"
+)
 
 router = ApiRouter(
     prefix="/api/v1/capacity",
@@ -47,22 +49,39 @@ router = ApiRouter(
 
 
 class Asked:
-    """Whose workers, and what holds for them: a scaler, or as much of one as is said."""
+    """Query parameters that select an existing autoscaler or describe an ad hoc one."""
 
     def __init__(
         self,
         scaler: Annotated[
-            str | None, Query(description="By its name or namespace/name; else what follows.")
+            str | None,
+            Query(
+                description=(
+                    "Name or namespace/name of an autoscaler (a `scaler` resource). If omitted, "
+                    "the other parameters are used."
+                )
+            ),
         ] = None,
         namespace: Annotated[
-            list[str] | None, Query(description="Only jobs of it; repeat for more.")
+            list[str] | None,
+            Query(description=("Only jobs in this namespace. Repeat for several namespaces.")),
         ] = None,
         tag: Annotated[
-            list[str] | None, Query(description="key:value; jobs with one of these.")
+            list[str] | None,
+            Query(
+                description=(
+                    "Only jobs with this tag, as key:value. Repeat to match any of several tags."
+                )
+            ),
         ] = None,
-        target: Annotated[str | None, Query(description="Only jobs that call this.")] = None,
-        runs_per_worker: Annotated[int | None, Query(description="1, if left out.")] = None,
-        max_workers: Annotated[int | None, Query(description="100, if left out.")] = None,
+        target: Annotated[str | None, Query(description="Only jobs that call this target.")] = None,
+        runs_per_worker: Annotated[
+            int | None,
+            Query(description=("Number of runs that one worker handles at once. Defaults to 1.")),
+        ] = None,
+        max_workers: Annotated[
+            int | None, Query(description=("Maximum number of workers. Defaults to 100."))
+        ] = None,
     ):
         self.scaler = scaler
         self.said = {
@@ -74,7 +93,7 @@ class Asked:
         }
 
     def scope(self, services: Services) -> Scope:
-        """The scaler that is meant."""
+        """Return the settings of the named autoscaler, or of the one that the query describes."""
         if self.scaler is not None:
             return scope_of(find_resource(services, KINDS[SCALER], self.scaler))
         written = KINDS[SCALER].read({"name": "asked"} | self.said)
@@ -83,34 +102,34 @@ class Asked:
 
 @router.get("/plan", responses=documents(200, Envelope[CapacityPlan], 400, 404))
 async def capacity_plan(request: Request, asked: Annotated[Asked, Depends()]) -> Response:
-    """Say how many workers are needed in the next 24 hours, and for what."""
+    """Forecast how many workers are needed in the next 24 hours, and for which jobs."""
     services = services_of(request)
     scope, now_us = asked.scope(services), services.clock.now_us()
-    found = await run_in_threadpool(foresee, services.view, services.history, scope, now_us)
+    forecast = await run_in_threadpool(foresee, services.view, services.history, scope, now_us)
     data = {"scaler": asked.scaler, "strategy": scope.spec.strategy}
-    return fetched(request, data | _plan(services, scope, found, now_us))
+    return fetched(request, data | _plan(services, scope, forecast, now_us))
 
 
-def _plan(services: Services, scope: Scope, found: Foreseen, now_us: int) -> Document:
+def _plan(services: Services, scope: Scope, forecast: Foreseen, now_us: int) -> Document:
     since_us = now_us // HOUR_US * HOUR_US
-    first = found.minute(since_us)
-    plan = found.plan
+    first = forecast.minute(since_us)
+    plan = forecast.plan
     needs = {"mean": plan.mean, "low": plan.low, "high": plan.high}
-    shown = plan.workers[first : first + HOURS * 60]
-    hours = float(shown.sum()) / 60
-    begins = [_hour(services, found, since_us + hour * HOUR_US) for hour in range(HOURS)]
+    workers = plan.workers[first : first + HOURS * 60]
+    hours = float(workers.sum()) / 60
+    begins = [_hour(services, forecast, since_us + hour * HOUR_US) for hour in range(HOURS)]
     return {
         "since": rfc3339(since_us),
         "step_minutes": STEP_MIN,
-        "jobs": len(found.jobs),
-        "runs": sum(one["runs"] for one in begins),
-        "unlearned": len(found.unlearned),
-        "most": int(shown.max(initial=0)),
+        "jobs": len(forecast.jobs),
+        "runs": sum(hour_entry["runs"] for hour_entry in begins),
+        "unlearned": len(forecast.unlearned),
+        "most": int(workers.max(initial=0)),
         "worker_hours": round(hours, 2),
         "cost": round(hours * scope.spec.price, 2) if scope.spec.price else None,
         "points": [
             {
-                "at": rfc3339(found.begin_us + minute * MINUTE_US),
+                "at": rfc3339(forecast.begin_us + minute * MINUTE_US),
                 "workers": int(plan.workers[minute : minute + STEP_MIN].max()),
                 **{
                     name: round(float(values[minute : minute + STEP_MIN].max()), 3)
@@ -123,19 +142,19 @@ def _plan(services: Services, scope: Scope, found: Foreseen, now_us: int) -> Doc
     }
 
 
-def _hour(services: Services, found: Foreseen, at_us: int) -> Document:
-    begins, minute = found.hours.get(at_us // HOUR_US), found.minute(at_us)
+def _hour(services: Services, forecast: Foreseen, at_us: int) -> Document:
+    begins, minute = forecast.hours.get(at_us // HOUR_US), forecast.minute(at_us)
     return {
         "at": rfc3339(at_us),
-        "workers": int(found.plan.workers[minute : minute + 60].max()),
+        "workers": int(forecast.plan.workers[minute : minute + 60].max()),
         "runs": begins.runs if begins else 0,
         "jobs": [
             {
-                **named(one.job_id, services.view.job(one.job_id)),
-                "runs": one.runs,
-                "busy_minutes": round(one.busy_min, 2),
+                **named(job.job_id, services.view.job(job.job_id)),
+                "runs": job.runs,
+                "busy_minutes": round(job.busy_min, 2),
             }
-            for one in (begins.busiest if begins else ())
+            for job in (begins.busiest if begins else ())
         ],
     }
 
@@ -144,9 +163,11 @@ def _hour(services: Services, found: Foreseen, at_us: int) -> Document:
 async def capacity_backtest(
     request: Request,
     asked: Annotated[Asked, Depends()],
-    days: Annotated[int, Query(ge=1, le=14, description="So many whole days at most.")] = 7,
+    days: Annotated[
+        int, Query(ge=1, le=14, description=("Maximum number of full days to simulate."))
+    ] = 7,
 ) -> Response:
-    """Play the last days through: by the plan, and by the usual rule, which follows what runs."""
+    """Simulate recent days to compare planned autoscaling with reactive autoscaling."""
     services = services_of(request)
     scope = asked.scope(services)
     strategy = scope.strategy
@@ -156,32 +177,34 @@ async def capacity_backtest(
     since_us = services.clock.now_us() - (days + LEARNED_DAYS) * DAY_US
     table = await run_in_threadpool(latest_runs, services.history, jobs, since_us, RUNS_MAX)
     question = question_of(past_of(table, jobs), strategy, scope.bounds, scope.wait_s, days)
-    # One at a time: it takes a processor for seconds.
+    # Run one backtest at a time, because each occupies a CPU for seconds.
     async with request.app.state.judging, WorkerProcess(JUDGE, Answer, Path()) as worker:
-        answers = [one async for some in worker.ask(question) for one in some]
-    return fetched(request, {"scaler": asked.scaler, "strategy": strategy} | _judged(answers))
+        results = [result async for batch in worker.ask(question) for result in batch]
+    return fetched(request, {"scaler": asked.scaler, "strategy": strategy} | _judged(results))
 
 
-def _judged(answers: Sequence[Answer]) -> Document:
-    if not answers:
+def _judged(results: Sequence[Answer]) -> Document:
+    if not results:
         return {"days": [], "runs": 0, "reactive": None, "planned": None, "why": TOO_YOUNG}
-    *days, whole = answers
-    saved = 1 - whole.planned.worker_hours / max(1e-9, whole.reactive.worker_hours)
+    *days, total = results
+    saved = 1 - total.planned.worker_hours / max(1e-9, total.reactive.worker_hours)
     return {
         "days": [
             {"day": str(rfc3339(day.begin_s * SECOND_US))[:10], "runs": day.runs} | _both(day)
             for day in days
         ],
-        "runs": whole.runs,
-        **_both(whole),
-        "why": f"{abs(saved):.0%} {'fewer' if saved >= 0 else 'more'} worker-hours than by what "
-        f"runs and waits; {whole.planned.late:.1%} of the runs late instead of "
-        f"{whole.reactive.late:.1%}",
+        "runs": total.runs,
+        **_both(total),
+        "why": (
+            f"{abs(saved):.0%} {'fewer' if saved >= 0 else 'more'} worker-hours than with "
+            f"reactive scaling; {total.planned.late:.1%} of the runs late instead of "
+            f"{total.reactive.late:.1%}"
+        ),
     }
 
 
-def _both(answer: Answer) -> dict[str, Any]:
+def _both(result: Answer) -> dict[str, Any]:
     return {
-        "reactive": {name: round(one, 4) for name, one in asdict(answer.reactive).items()},
-        "planned": {name: round(one, 4) for name, one in asdict(answer.planned).items()},
+        "reactive": {name: round(value, 4) for name, value in asdict(result.reactive).items()},
+        "planned": {name: round(value, 4) for name, value in asdict(result.planned).items()},
     }

@@ -1,4 +1,4 @@
-"""What came to bins: shown, explained, compared, sent again, and made use of."""
+"""Request bin routes: list, inspect, compare, diagnose, resend and convert captures."""
 
 from __future__ import annotations
 
@@ -69,11 +69,14 @@ trying = ApiRouter(prefix="/api/v1/webhooks", needs="capture:send", tags=["bins"
 
 _URL: Final = re.compile(r"https?://\S+")
 LATEST: Final = "latest"
-"""Stands for the id of the newest capture."""
+"""Alias for the ID of a bin's newest captured request."""
 TIMEOUT_NS_MAX: Final = 300_000_000_000
 _METHOD: Final = re.compile(r"[A-Za-z]{1,40}")
 _ONE: Final = "/{ref:jobref}/-/captures/{capture}"
-Revealed = Annotated[bool, Query(description="Show credentials, which needs capture:reveal.")]
+Revealed = Annotated[
+    bool,
+    Query(description=("Show credentials instead of redacting them. Requires capture:reveal.")),
+]
 
 
 @router.get("/{ref:jobref}/-/captures", responses=documents(200, Envelope[Captures], 400, 404))
@@ -84,33 +87,38 @@ async def list_captures(
     after: Annotated[
         list[str] | None,
         Query(
-            description="Ids: only what came later, the oldest first; name the latest of each node."
+            description=(
+                "Only requests captured after these capture IDs, oldest first. Give the "
+                "latest ID from each node."
+            )
         ),
     ] = None,
-    wait: Annotated[str, Query(description="So long an answer waits for one, up to 10m.")] = "0s",
+    wait: Annotated[
+        str, Query(description=("How long to wait for a new request to arrive, up to 10m."))
+    ] = "0s",
 ) -> Response:
-    """List what came to a bin, on whatever node: the newest first, or what followed."""
-    one = _bin(request, ref)
+    """List the requests that a bin captured on any node, newest first or after given IDs."""
+    request_bin = _bin(request, ref)
     studio = services_of(request).studio
     if after is None:
-        found = await studio.latest(one, limit)
+        result = await studio.latest(request_bin, limit)
     else:
-        found = await studio.after(one, after, limit, timeout_us(wait) / 1e6)
-    return fetched(request, _listed(found))
+        result = await studio.after(request_bin, after, limit, timeout_us(wait) / 1e6)
+    return fetched(request, _listed(result))
 
 
-def _listed(found: Found) -> Document:
-    shown = [capture.summary() for capture in found.captures]
-    return {"captures": shown, "missing": found.missing}
+def _listed(result: Found) -> Document:
+    summaries = [capture.summary() for capture in result.captures]
+    return {"captures": summaries, "missing": result.missing}
 
 
 @router.get(_ONE, responses=documents(200, Envelope[CaptureDocument], 404, 503))
 async def read_capture(
     request: Request, ref: str, capture: str, revealed: Revealed = False
 ) -> Response:
-    """Show a request that came to a bin."""
-    found = await _capture(request, ref, capture, revealed=revealed)
-    return fetched(request, found.document(revealed=revealed))
+    """Show a request that a request bin captured."""
+    captured = await _capture(request, ref, capture, revealed=revealed)
+    return fetched(request, captured.document(revealed=revealed))
 
 
 @router.get(
@@ -119,7 +127,7 @@ async def read_capture(
     responses={
         **documents(200, None, 404, 503),
         200: {
-            "description": "The bytes.",
+            "description": "The raw bytes of the captured request.",
             "content": {
                 "application/octet-stream": {"schema": {"type": "string", "format": "binary"}}
             },
@@ -133,10 +141,10 @@ async def read_capture_bytes(
     capture: str,
     part: Annotated[Literal["all", "head", "body"], Query()] = "all",
 ) -> Response:
-    """Give the bytes of a request as they came; of one in chunks, without their marks."""
-    found = await _capture(request, ref, capture, revealed=True)
-    data = {"all": found.raw, "head": found.head, "body": found.body}[part]
-    headers = {"Content-Disposition": f'attachment; filename="{found.at_us}.{part}"'}
+    """Download a captured request exactly as it arrived, without any chunked encoding."""
+    captured = await _capture(request, ref, capture, revealed=True)
+    data = {"all": captured.raw, "head": captured.head, "body": captured.body}[part]
+    headers = {"Content-Disposition": f'attachment; filename="{captured.at_us}.{part}"'}
     return Response(data, 200, headers, media_type="application/octet-stream")
 
 
@@ -147,15 +155,15 @@ async def compare_captures(
     request: Request,
     ref: str,
     capture: str,
-    other: Annotated[str, Query(description="The id of another capture of this bin.")],
+    other: Annotated[str, Query(description="ID of another captured request in the same bin.")],
     revealed: Revealed = False,
 ) -> Response:
-    """Say where two requests differ: in line, headers and body."""
+    """Compare two captured requests by request line, headers and body."""
     left = await _capture(request, ref, capture, revealed=revealed)
     right = await _capture(request, ref, other, revealed=revealed)
-    found = await run_in_threadpool(compare, left, right, revealed=revealed)
+    differences = await run_in_threadpool(compare, left, right, revealed=revealed)
     both = {"left": left.summary(), "right": right.summary()}
-    return fetched(request, both | {"differences": found})
+    return fetched(request, both | {"differences": differences})
 
 
 @router.get(f"{_ONE}/as/{{form}}", responses=documents(200, Envelope[TurnedCapture], 400, 404, 503))
@@ -164,22 +172,33 @@ async def turn_capture(
     ref: str,
     capture: str,
     form: Literal["job", "trigger", "curl", "pytest"],
-    name: Annotated[str, Query(description="Of what is made; else that of the bin.")] = "",
-    url: Annotated[str, Query(description="What it calls; else the bin.")] = "",
-    job: Annotated[str, Query(description="What a trigger starts.")] = "",
+    name: Annotated[
+        str,
+        Query(
+            description=("Name of the generated job, trigger or test. Defaults to the bin's name.")
+        ),
+    ] = "",
+    url: Annotated[
+        str, Query(description=("URL that the generated request calls. Defaults to the bin's URL."))
+    ] = "",
+    job: Annotated[str, Query(description="Job that a generated trigger starts.")] = "",
 ) -> Response:
-    """Make a job, a trigger, a test or a command of a request; nothing is saved."""
-    one = _bin(request, ref)
-    found = await _capture(request, ref, capture)
-    address = BinSpec.address(one) if may_fill(services_of(request).access, one) else "/BIN"
-    aim = Aim(
-        name=name or one.name,
-        namespace=one.namespace,
-        url=url or _base(request) + address + found.path,
-        job=job,
-        sender=str(one.body.get("webhook", "")),
+    """Convert a captured request to a job, trigger, curl command or test. Nothing is saved."""
+    request_bin = _bin(request, ref)
+    captured = await _capture(request, ref, capture)
+    address = (
+        BinSpec.address(request_bin)
+        if may_fill(services_of(request).access, request_bin)
+        else "/BIN"
     )
-    return fetched(request, FORMS[form](found, aim)._asdict())
+    aim = Aim(
+        name=name or request_bin.name,
+        namespace=request_bin.namespace,
+        url=url or _base(request) + address + captured.path,
+        job=job,
+        sender=str(request_bin.body.get("webhook", "")),
+    )
+    return fetched(request, FORMS[form](captured, aim)._asdict())
 
 
 @router.post(
@@ -188,37 +207,46 @@ async def turn_capture(
     openapi_extra=may_take(DiagnosisRequest),
 )
 async def diagnose_capture(request: Request, ref: str, capture: str) -> Response:
-    """Say whether a request is signed as its sender does it, and else what is wrong."""
-    said = await read_fields(request, (*DiagnosisRequest.model_fields,))
-    one = _bin(request, ref)
-    found = await _capture(request, ref, capture)
+    """Verify a captured request's webhook signature, and explain what is wrong if it fails."""
+    fields = await read_fields(request, (*DiagnosisRequest.model_fields,))
+    request_bin = _bin(request, ref)
+    captured = await _capture(request, ref, capture)
     services = node_services(request)
-    sender, secret = said.get("sender") or one.body.get("webhook", ""), said.get("secret")
-    known = secret if isinstance(secret, str) else services.studio.secret(one)
-    if said.get("trigger"):
-        trigger = find_resource(services_of(request), KINDS["trigger"], str(said["trigger"]))
+    sender, secret = (
+        fields.get("sender") or request_bin.body.get("webhook", ""),
+        fields.get("secret"),
+    )
+    signing_secret = secret if isinstance(secret, str) else services.studio.secret(request_bin)
+    if fields.get("trigger"):
+        trigger = find_resource(services_of(request), KINDS["trigger"], str(fields["trigger"]))
         if not (sender := trigger.body.get("webhook", "")):
-            raise invalid("trigger", "has no webhook of its own", "one that has an address")
-        known = services.keyring.open(trigger.sealed["secret"], f"{trigger.key}.secret")
-    sender = sender or next(iter(senders_of(found.hook)), "")
-    sender = "standard" if sender == "gitlab" and found.hook.said("webhook-signature") else sender
+            raise invalid("trigger", "has no webhook", "choose a trigger that has a webhook URL")
+        signing_secret = services.keyring.open(trigger.sealed["secret"], f"{trigger.key}.secret")
+    sender = sender or next(iter(senders_of(captured.hook)), "")
+    sender = (
+        "standard" if sender == "gitlab" and captured.hook.said("webhook-signature") else sender
+    )
     if sender not in SCHEMES:
         hint = "one of " + ", ".join(SCHEMES)
-        raise invalid("sender", "is not said, and its headers name none that signs", hint)
-    if not known:
-        raise invalid("secret", "is missing", "the secret of this webhook, as its sender shows it")
-    computed = str(said.get("computed") or "")
-    told = await run_in_threadpool(
-        diagnose, sender, known, found.hook, found.at_us, computed=computed
+        raise invalid(
+            "sender", "is missing, and the request's headers match no known signature scheme", hint
+        )
+    if not signing_secret:
+        raise invalid(
+            "secret", "is missing", "send the webhook's signing secret, as shown by its sender"
+        )
+    computed = str(fields.get("computed") or "")
+    diagnosis = await run_in_threadpool(
+        diagnose, sender, signing_secret, captured.hook, captured.at_us, computed=computed
     )
     return answer(
         {
             "sender": sender,
             "title": SCHEMES[sender].title,
-            "signed": told.is_signed,
-            "reasons": [reason._asdict() for reason in told.reasons],
-            "expected": (told.expected or None) if secret else None,
-            "age_s": told.age_s,
+            "signed": diagnosis.is_signed,
+            "reasons": [reason._asdict() for reason in diagnosis.reasons],
+            "expected": (diagnosis.expected or None) if secret else None,
+            "age_s": diagnosis.age_s,
         }
     )
 
@@ -230,34 +258,38 @@ async def diagnose_capture(request: Request, ref: str, capture: str) -> Response
 )
 @needs("capture:send")
 async def send_capture(request: Request, ref: str, capture: str) -> Response:
-    """Send a request again, as it came or changed, and signed anew where that is asked for."""
-    said = await read_fields(request, (*SendRequest.model_fields,))
-    one = _bin(request, ref)
-    check(request, "capture:send", one.namespace)
-    found = await _capture(request, ref, capture)
-    headers = _map(said.get("headers"))
-    body = said.get("body")
-    wanted = Wanted(
-        url=_url(said),
-        method=_method(said.get("method") or found.method),
+    """Resend a captured request, optionally with changes and a new signature."""
+    fields = await read_fields(request, (*SendRequest.model_fields,))
+    request_bin = _bin(request, ref)
+    check(request, "capture:send", request_bin.namespace)
+    captured = await _capture(request, ref, capture)
+    headers = _map(fields.get("headers"))
+    body = fields.get("body")
+    overrides = Wanted(
+        url=_url(fields),
+        method=_method(fields.get("method") or captured.method),
         headers=headers,
         body=None if body is None else str(body).encode(),
     )
     services = node_services(request)
-    sender = said.get("sign") or ""
+    sender = fields.get("sign") or ""
     if sender and sender not in SCHEMES:
-        raise invalid("sign", f"{str(sender)[:40]!r} signs nothing", "one of " + ", ".join(SCHEMES))
-    secret = (said.get("secret") or services.studio.secret(one)) if sender else ""
+        raise invalid(
+            "sign",
+            f"{str(sender)[:40]!r} is not a known signature scheme",
+            "one of " + ", ".join(SCHEMES),
+        )
+    secret = (fields.get("secret") or services.studio.secret(request_bin)) if sender else ""
     if sender and not secret:
-        raise invalid("secret", "is missing", "the bin has none either")
+        raise invalid("secret", "is missing", "send a secret, because the bin has none")
     try:
         webhook, lines = again(
-            found, wanted, sender=sender, secret=secret, now=services.clock.now_us()
+            captured, overrides, sender=sender, secret=secret, now=services.clock.now_us()
         )
     except ValueError as error:
-        raise invalid("secret", str(error), "whsec_ and a key in base64") from None
-    await count_test_request(request, one.namespace)
-    return answer(await services.capture_sender.send(one.namespace, webhook, lines))
+        raise invalid("secret", str(error), "use whsec_ followed by a base64-encoded key") from None
+    await count_test_request(request, request_bin.namespace)
+    return answer(await services.capture_sender.send(request_bin.namespace, webhook, lines))
 
 
 @trying.post(
@@ -266,21 +298,23 @@ async def send_capture(request: Request, ref: str, capture: str) -> Response:
     openapi_extra=takes(TestRequest),
 )
 async def send_test_request(request: Request) -> Response:
-    """Send a request as a job of a namespace would, and show what comes back."""
-    said = await read_fields(request, (*TestRequest.model_fields,))
-    namespace = str(said.get("namespace") or "default")
+    """Send a test HTTP request as a job in the namespace would, and return the response."""
+    fields = await read_fields(request, (*TestRequest.model_fields,))
+    namespace = str(fields.get("namespace") or "default")
     check(request, "capture:send", namespace)
-    headers = _map(said.get("headers"))
+    headers = _map(fields.get("headers"))
     webhook = Webhook(
-        url=_url(said),
-        method=_method(said.get("method") or "GET"),
+        url=_url(fields),
+        method=_method(fields.get("method") or "GET"),
         headers={name: text for name, text in headers.items() if text is not None},
-        body=str(said.get("body") or ""),
-        follow_redirects=bool(said.get("follow_redirects")),
+        body=str(fields.get("body") or ""),
+        follow_redirects=bool(fields.get("follow_redirects")),
     )
-    timeout = said.get("timeout") or TIMEOUT_US * 1000
+    timeout = fields.get("timeout") or TIMEOUT_US * 1000
     if not isinstance(timeout, int) or not 0 < timeout <= TIMEOUT_NS_MAX:
-        raise invalid("timeout", "is out of range", "nanoseconds, up to 5 minutes")
+        raise invalid(
+            "timeout", "is out of range", "give the timeout in nanoseconds, up to 5 minutes"
+        )
     await count_test_request(request, namespace)
     sender = node_services(request).capture_sender
     return answer(await sender.send(namespace, webhook, timeout_us=max(1, timeout // 1000)))
@@ -294,87 +328,108 @@ async def send_test_request(request: Request) -> Response:
 )
 @needs("bin:update")
 async def capture_job_request(request: Request, ref: str) -> Response:
-    """Put into a bin what a job would send now; nothing leaves the node, and secrets stay names."""
-    said = await read_object(request)
-    one = _bin(request, ref)
-    check(request, "bin:update", one.namespace)
+    """Store in a request bin the request that a job would send now.
+
+    Nothing leaves the node, and secret references are not resolved.
+    """
+    fields = await read_object(request)
+    request_bin = _bin(request, ref)
+    check(request, "bin:update", request_bin.namespace)
     services = services_of(request)
-    job = find_job(services, str(said.get("job") or ""))
-    made = asked_of(
+    job = find_job(services, str(fields.get("job") or ""))
+    capture = asked_of(
         job,
         _base(request),
-        BinSpec.address(one),
+        BinSpec.address(request_bin),
         services.clock.now_us(),
         str(actor_of(request)),
     )
     studio = node_services(request).studio
-    made = structs.replace(made, node=studio.node, bin=f"{one.namespace}/{one.name}")
-    kept = await studio.keep(one, made)
-    return answer(kept.document(revealed=False), 201)
+    capture = structs.replace(
+        capture, node=studio.node, bin=f"{request_bin.namespace}/{request_bin.name}"
+    )
+    stored = await studio.keep(request_bin, capture)
+    return answer(stored.document(revealed=False), 201)
 
 
 @router.delete("/{ref:jobref}/-/captures", responses=documents(200, shapes_of(KINDS[BIN]).one, 404))
 @needs("bin:update")
 async def clear_bin(request: Request, ref: str, key: Key) -> Response:
-    """Throw away what came to a bin so far, on all nodes."""
+    """Delete all requests that a bin has captured so far, on all nodes."""
     return await _keep(request, ref, key, {SINCE: services_of(request).clock.now_us()}, "emptied")
 
 
 @router.post("/{ref:jobref}/-/renew", responses=documents(200, shapes_of(KINDS[BIN]).one, 404))
 @needs("bin:update")
 async def renew_bin_address(request: Request, ref: str, key: Key) -> Response:
-    """Give a bin another address; at the old one nothing is taken any more."""
+    """Give a request bin a new URL. The old URL stops accepting requests."""
     return await _keep(request, ref, key, {KEY: new_key()}, "another address")
 
 
-async def _keep(request: Request, ref: str, key: str, own: Document, comment: str) -> Response:
+async def _keep(
+    request: Request, ref: str, key: str, private_fields: Document, comment: str
+) -> Response:
     services = services_of(request)
-    one = find_resource(services, KINDS[BIN], ref)
-    kept = await services.gate.resources.keep(
-        one, one.own | own, actor=actor_of(request), request_id=key, comment=comment
+    request_bin = find_resource(services, KINDS[BIN], ref)
+    updated = await services.gate.resources.keep(
+        request_bin,
+        request_bin.own | private_fields,
+        actor=actor_of(request),
+        request_id=key,
+        comment=comment,
     )
-    return answer(shown_resource(services, KINDS[BIN], kept, {}))
+    return answer(shown_resource(services, KINDS[BIN], updated, {}))
 
 
-# ---- what they share ----------------------------------------------------------------------------
+# ---- helpers ------------------------------------------------------------------------------------
 
 
 def _bin(request: Request, ref: str) -> Resource:
-    """A bin whose captures somebody may read."""
-    one = find_resource(services_of(request), KINDS[BIN], ref)
-    check(request, "capture:read", one.namespace)
-    return one
+    """Return a request bin, checking that the caller may read its captured requests."""
+    request_bin = find_resource(services_of(request), KINDS[BIN], ref)
+    check(request, "capture:read", request_bin.namespace)
+    return request_bin
 
 
 async def _capture(request: Request, ref: str, identity: str, *, revealed: bool = False) -> Capture:
-    """A capture with its body; who sees its credentials is in the audit."""
-    one = _bin(request, ref)
+    """Return a captured request with its body. Revealing its credentials is audited."""
+    request_bin = _bin(request, ref)
     if revealed:
-        check(request, "capture:reveal", one.namespace)
+        check(request, "capture:reveal", request_bin.namespace)
         caller = actor_of(request)
         services = node_services(request)
         services.attempts.note(
-            Noted("reveal_capture", str(caller), address_of(caller), one.key, one.namespace)
+            Noted(
+                "reveal_capture",
+                str(caller),
+                address_of(caller),
+                request_bin.key,
+                request_bin.namespace,
+            )
         )
     studio = services_of(request).studio
     try:
         if identity == LATEST:
-            newest = (await studio.latest(one, 1)).captures
+            newest = (await studio.latest(request_bin, 1)).captures
             identity = newest[0].id if newest else "none"
-        found = await studio.one(one, identity)
+        captured = await studio.one(request_bin, identity)
     except httpx.HTTPError:
-        raise NotReady("the node that keeps it does not answer") from None
-    if found is None:
-        raise not_found("capture", identity, "an id of the bin's list; old ones make room")
-    return found
+        raise NotReady("the node that stores this captured request is not responding") from None
+    if captured is None:
+        raise not_found(
+            "capture",
+            identity,
+            "use an id from the bin's list; old captures are deleted to make room for new ones",
+        )
+    return captured
 
 
 def _base(request: Request) -> str:
     return str(request.base_url).rstrip("/")
 
 
-def _url(said: Document) -> str:
-    url = str(said.get("url") or "")
+def _url(fields: Document) -> str:
+    url = str(fields.get("url") or "")
     if not _URL.fullmatch(url):
         raise invalid("url", "is no URL", "such as http://127.0.0.1:3000/hook")
     return url
@@ -382,13 +437,13 @@ def _url(said: Document) -> str:
 
 def _method(text: Any) -> str:
     if not _METHOD.fullmatch(str(text)):
-        raise invalid("method", f"{str(text)[:40]!r} is no method", "such as POST")
+        raise invalid("method", f"{str(text)[:40]!r} is not an HTTP method", "such as POST")
     return str(text)
 
 
-def _map(given: Any) -> dict[str, str | None]:
-    if given is None:
+def _map(value: Any) -> dict[str, str | None]:
+    if value is None:
         return {}
-    if not isinstance(given, dict):
-        raise invalid("headers", "is no object", '{"X-Name": "value"}')
-    return {str(name): None if text is None else str(text) for name, text in given.items()}
+    if not isinstance(value, dict):
+        raise invalid("headers", "is not an object", '{"X-Name": "value"}')
+    return {str(name): None if text is None else str(text) for name, text in value.items()}

@@ -1,6 +1,7 @@
-"""Where chats send what people type: signed by the service, and done with the rights of who typed.
+"""Endpoints for Slack and Teams commands, which run with the sending user's permissions.
 
-A refusal is an answer like any other, as services show people no error's text.
+Requests are signed by the chat service. Errors are returned as ordinary replies, because chat
+services do not show the text of HTTP errors to users.
 """
 
 from __future__ import annotations
@@ -36,17 +37,17 @@ router = APIRouter(tags=["chats"])
 
 READ_MAX: Final = 1 << 20
 _HINTS_MAX: Final = 3
-_FOLLOWS: Final = say("This takes a while; the answer follows")
-_SLOW: Final = say("This takes a while; ask for the status")
+_FOLLOWS: Final = say("This takes a while; the result will follow")
+_SLOW: Final = say("This takes a while; use the status command to check on it")
 _LOG: Final = logging.getLogger(__name__)
 _under_way: set[asyncio.Task[Any]] = set()
-"""The loop itself forgets tasks that nobody holds."""
+"""Strong references to background tasks, because the event loop only keeps weak ones."""
 T = TypeVar("T")
 _ANSWERS: Final = documents(200, dict[str, Any], 400, 401, 503)
 
 
 def _takes(media_type: str) -> dict[str, Any]:
-    """The `openapi_extra` of a route that reads what the makers of a service describe."""
+    """Return `openapi_extra` for a route whose body format is defined by a chat service."""
     body = {"required": True, "content": {media_type: {"schema": {"type": "object"}}}}
     return {"requestBody": body}
 
@@ -55,48 +56,48 @@ def _takes(media_type: str) -> dict[str, Any]:
     "/chat/slack", responses=_ANSWERS, openapi_extra=_takes("application/x-www-form-urlencoded")
 )
 async def take_from_slack(request: Request) -> Response:
-    """Do what somebody typed behind a slash command of Slack, or meant by a button."""
+    """Handle a Slack slash command or button press."""
     body = await body_of(request, READ_MAX)
-    if b"ssl_check=1" in body:  # Slack looks at the certificate, and signs nothing
+    if b"ssl_check=1" in body:  # Slack's certificate check, which is not signed
         return Response()
     key = _accepted(request, lambda: slack.signed(request.headers, body))
-    heard = _heard(slack.heard, body)
-    answering = _begin(_answer(request, heard, key))
-    if heard.is_pressed:
-        _begin(_send(request, heard.answer_at, answering))
+    message = _heard(slack.heard, body)
+    answering = _begin(_answer(request, message, key))
+    if message.is_pressed:
+        _begin(_send(request, message.answer_at, answering))
         return Response()
     await asyncio.wait({answering}, timeout=slack.PATIENCE_S)
     if not answering.done():
-        _begin(_send(request, heard.answer_at, answering))
+        _begin(_send(request, message.answer_at, answering))
         return JSONResponse(slack.written(_FOLLOWS))
-    answer = answering.result()
-    if answer.later is not None:
-        _begin(_send(request, heard.answer_at, _said(answer.later())))
-    return JSONResponse(slack.written(answer))
+    reply = answering.result()
+    if reply.later is not None:
+        _begin(_send(request, message.answer_at, _said(reply.later())))
+    return JSONResponse(slack.written(reply))
 
 
 @router.post("/chat/teams", responses=_ANSWERS, openapi_extra=_takes("application/json"))
 async def take_from_teams(request: Request) -> Response:
-    """Do what somebody typed behind the name of an outgoing webhook of Microsoft Teams."""
+    """Handle a command sent to a Microsoft Teams outgoing webhook."""
     body = await body_of(request, READ_MAX)
     key = _accepted(request, lambda: teams.signed(request.headers, body))
-    heard = _heard(teams.heard, body)
-    answering = _begin(_answer(request, heard, key))
+    message = _heard(teams.heard, body)
+    answering = _begin(_answer(request, message, key))
     await asyncio.wait({answering}, timeout=teams.PATIENCE_S)
-    answer = answering.result() if answering.done() else _SLOW
-    return JSONResponse(teams.written(answer, heard.zone))
+    reply = answering.result() if answering.done() else _SLOW
+    return JSONResponse(teams.written(reply, message.zone))
 
 
 def _accepted(request: Request, signed: Callable[[], Signed]) -> RequestId:
-    """The id of what is asked for.
+    """Verify a chat request's signature and return its request ID.
 
     Raises:
-        Refusal: UNAUTHENTICATED.
+        Refusal: UNAUTHENTICATED if the signature is missing or invalid.
     """
     try:
         return node_services(request).callers.chats.accept(signed())
     except Untrusted as error:
-        hint = "its secret is that of a chat: chronosctl get chat"
+        hint = "the signing secret must match a chat resource; list them with chronosctl get chat"
         problem = Problem("signature", str(error), hint)
         raise Refusal("UNAUTHENTICATED", f"the message {error}", [problem]) from None
 
@@ -105,56 +106,58 @@ def _heard(read: Callable[[bytes], Heard], body: bytes) -> Heard:
     try:
         return read(body)
     except (AttributeError, LookupError, TypeError, ValueError):
-        raise invalid("body", "is no command", "a typed one, or a button of an answer") from None
+        raise invalid(
+            "body", "is not a chat command", "send a typed command or a button press"
+        ) from None
 
 
-async def _answer(request: Request, heard: Heard, key: RequestId) -> Answer:
-    """What came of it, or why nothing did."""
+async def _answer(request: Request, message: Heard, key: RequestId) -> Answer:
+    """Run a chat command as its sender, and return the reply or an error message."""
     services = node_services(request)
-    caller = services.callers.by_chat(heard.account, heard.place)
+    caller = services.callers.by_chat(message.account, message.place)
     if caller is None:
-        services.attempts.note(Noted("chat", address=heard.account, code="UNAUTHENTICATED"))
-        return _unknown(request, heard.account)
+        services.attempts.note(Noted("chat", address=message.account, code="UNAUTHENTICATED"))
+        return _unknown(request, message.account)
     request.scope["chronos.actor"] = caller
     limits = request.app.state.limits
     if limits.caller is not None:
         bucket, is_let_in = await limits.take(limits.caller, str(caller))
         if not is_let_in:
             return _refusal(refused(limits.caller, bucket))
-    return await _said(obey(Asked(services_of(request), caller, key), heard.typed))
+    return await _said(obey(Asked(services_of(request), caller, key), message.typed))
 
 
 def _unknown(request: Request, account: str) -> Answer:
     directory = node_services(request).callers.directory
     if account in directory.chatting:
-        return say(f"{account} is locked, or belongs to several people")
-    who = ", ".join(directory.granters()) or "Whoever has admin:users"
+        return say(f"{account} is locked, or is linked to several users")
+    granters = ", ".join(directory.granters()) or "A user with admin:users"
     return say(
-        "Chronos does not know you here yet.",
-        f"{who} can add {account} to your user, under chat.",
+        "Your chat account is not linked to a Chronos user yet.",
+        f"{granters} can add {account} to your user, under chat.",
     )
 
 
 async def _said(answering: Awaitable[Answer]) -> Answer:
-    """The answer, or the error as one."""
+    """Await a chat reply, turning any exception into an error reply."""
     try:
         return await answering
     except ChronosError as error:
         return _refusal(from_chronos_error(error))
     except Exception:
-        _LOG.exception("a command of a chat failed")
-        return say("The node met a fault of its own; its log says more")
+        _LOG.exception("chat command failed")
+        return say("Internal error; see the node's log for details")
 
 
 def _refusal(response: Response) -> Answer:
-    """What the REST API would answer, in its words."""
+    """Convert a REST API error response to a chat reply."""
     error = orjson.loads(response.body)["error"]
-    hints = dict.fromkeys(one["hint"] for one in error["details"] if one["hint"])
+    hints = dict.fromkeys(detail["hint"] for detail in error["details"] if detail["hint"])
     return say(error["message"], *list(hints)[:_HINTS_MAX])
 
 
 def _begin(work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
-    """Have it done, also after the request was answered."""
+    """Start a task that keeps running after the request's response is sent."""
     task = asyncio.create_task(work)
     _under_way.add(task)
     task.add_done_callback(_under_way.discard)
@@ -162,17 +165,17 @@ def _begin(work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
 
 
 async def _send(request: Request, url: str, answering: Awaitable[Answer]) -> None:
-    """Send Slack this answer, and those that follow it."""
+    """Send a reply and its follow-ups to a Slack response URL."""
     while True:
-        answer = await answering
+        reply = await answering
         if not slack.HOOKS.fullmatch(url):
             return
         try:
             with using_route(node_services(request).egress.route()):
-                await asyncio.to_thread(post, url, slack.written(answer))
+                await asyncio.to_thread(post, url, slack.written(reply))
         except Undelivered as error:
-            _LOG.warning("an answer did not reach the chat: %s", error)
+            _LOG.warning("chat reply could not be delivered: %s", error)
             return
-        if answer.later is None:
+        if reply.later is None:
             return
-        answering = _said(answer.later())
+        answering = _said(reply.later())

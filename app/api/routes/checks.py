@@ -1,8 +1,8 @@
-"""The management API of Healthchecks, version 3, over jobs that run elsewhere.
+"""The Healthchecks management API (version 3), implemented over heartbeat jobs.
 
-Its clients and scripts change the host only, so names, types and statuses are those of its own
-documentation, and none of ours. `app/api/middleware/familiar.py` does the rest. It is left out of
-the OpenAPI document, which describes our API.
+Existing clients and scripts only need a different host, so names, types and statuses follow the
+Healthchecks documentation and not Chronos's conventions. A middleware handles the remaining
+conventions. These routes are left out of the OpenAPI document, which describes Chronos's own API.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ router = GuardedRouter(prefix="/api/v3", needs="execution:read", include_in_sche
 
 PINGS_MAX: Final = 1_000
 FRESH_S: Final = 1.0
-"""So long an answer waits for what was reported just now."""
+"""How long a response waits for the history to include a ping that was just received."""
 FOREVER_S: Final = 1 << 40
 
 Time = Annotated[int | None, Query(ge=0, le=FOREVER_S)]
@@ -61,14 +61,14 @@ Time = Annotated[int | None, Query(ge=0, le=FOREVER_S)]
 async def list_checks(
     request: Request, tag: Annotated[list[str] | None, Query()] = None, slug: str | None = None
 ) -> Response:
-    """All checks, or those with all the tags and the slug that are asked for."""
-    services, wanted = services_of(request), set(tag or ())
+    """List checks, optionally only those with all the given tags and the given slug."""
+    services, required_tags = services_of(request), set(tag or ())
 
     def found() -> list[Document]:
         jobs = [
             job
             for job in _jobs(services.view)
-            if slug in (None, job.name) and wanted.issubset(words_of(job))
+            if slug in (None, job.name) and required_tags.issubset(words_of(job))
         ]
         return _shown(services, jobs, _base(request))
 
@@ -78,16 +78,16 @@ async def list_checks(
 @router.post("/checks")
 @needs("job:create")
 async def create_check(request: Request, key: Key) -> Response:
-    """Make a check, or change the one that has all that `unique` names."""
-    services, asked = services_of(request), await _asked(request)
-    if asked.unique and asked.model_fields_set.issuperset(asked.unique):
-        await services.gate.proposer.barrier()  # another node may know it already
+    """Create a check, or update the one that matches in all fields listed in `unique`."""
+    services, check = services_of(request), await _asked(request)
+    if check.unique and check.model_fields_set.issuperset(check.unique):
+        await services.gate.proposer.barrier()  # catch up, in case another node just created it
         jobs = await run_in_threadpool(_jobs, services.view)
-        same = [job for job in jobs if is_meant(asked, job)]
+        same = [job for job in jobs if is_meant(check, job)]
         if same:
             oldest = min(same, key=lambda job: job.created_at)
-            return await _told(request, await _update(request, oldest.id, asked, key))
-    job = await _create(request, asked, key)
+            return await _told(request, await _update(request, oldest.id, check, key))
+    job = await _create(request, check, key)
     document = check_document(
         job, services.view, services.access, services.clock.now_us(), Reported(), _base(request)
     )
@@ -97,14 +97,14 @@ async def create_check(request: Request, key: Key) -> Response:
 @router.get("/checks/{code}")
 @needs("job:read")
 async def show_check(request: Request, code: str) -> Response:
-    """One check, by its UUID or `unique_key`."""
+    """Return a check by its UUID or `unique_key`."""
     return await _told(request, await _find_for_reading(request, code))
 
 
 @router.post("/checks/{code:uuid}")
 @needs("job:update")
 async def update_check(request: Request, code: UUID, key: Key) -> Response:
-    """Change what is said of a check, and keep the rest."""
+    """Update the given fields of a check, leaving the others unchanged."""
     job = await _find(request, code)
     return await _told(request, await _update(request, job.id, await _asked(request), key))
 
@@ -112,7 +112,7 @@ async def update_check(request: Request, code: UUID, key: Key) -> Response:
 @router.delete("/checks/{code:uuid}")
 @needs("job:delete")
 async def delete_check(request: Request, code: UUID, key: Key) -> Response:
-    """Delete a check, and tell what it was."""
+    """Delete a check and return its last state."""
     services, job = services_of(request), await _find(request, code)
     (document,) = await run_in_threadpool(_shown, services, [job], _base(request))
     await services.gate.jobs.delete(job.id, actor=actor_of(request), request_id=key)
@@ -122,25 +122,29 @@ async def delete_check(request: Request, code: UUID, key: Key) -> Response:
 @router.post("/checks/{code:uuid}/pause")
 @needs("job:disable")
 async def pause_check(request: Request, code: UUID, key: Key) -> Response:
-    """Expect nothing of a check until it is resumed."""
+    """Pause a check, so that no pings are expected until it is resumed."""
     return await _switch(request, await _find(request, code), key, enabled=False)
 
 
 @router.post("/checks/{code:uuid}/resume")
 @needs("job:enable")
 async def resume_check(request: Request, code: UUID, key: Key) -> Response:
-    """Expect pings again."""
+    """Resume a paused check, so that pings are expected again."""
     services, job = services_of(request), await _find(request, code)
     if job.enabled:
         is_held = services.view.pause_at(job, services.clock.now_us())
-        reason = "held by a pause, which is ended elsewhere" if is_held else "not paused"
+        reason = (
+            "covered by a Chronos pause, which cannot be ended through this API"
+            if is_held
+            else "not paused"
+        )
         raise Refusal("CONFLICT", f"the check is {reason}")
     return await _switch(request, job, key, enabled=True)
 
 
 @router.get("/checks/{code:uuid}/pings")
 async def list_pings(request: Request, code: UUID) -> Response:
-    """The latest pings of a check, newest first."""
+    """List a check's latest pings, newest first."""
     job = await _find(request, code)
     url = f"{_base(request)}/api/v3/checks/{code}"
     pings = await run_in_threadpool(_pings, services_of(request), job)
@@ -149,12 +153,12 @@ async def list_pings(request: Request, code: UUID) -> Response:
 
 @router.get("/checks/{code:uuid}/pings/{number:int}/body")
 async def read_ping(request: Request, code: UUID, number: int) -> Response:
-    """What was sent along with a ping."""
+    """Return the body that was sent with a ping."""
     job = await _find(request, code)
     pings = await run_in_threadpool(_pings, services_of(request), job)
     text = next((ping.text for n, ping in pings if n == number), "")
     if not text:
-        raise not_found("body of ping", str(number), "one whose body_url is not null")
+        raise not_found("body of ping", str(number), "choose a ping whose body_url is not null")
     return PlainTextResponse(text)
 
 
@@ -162,7 +166,7 @@ async def read_ping(request: Request, code: UUID, number: int) -> Response:
 async def list_flips(
     request: Request, code: str, seconds: Time = None, start: Time = None, end: Time = None
 ) -> Response:
-    """When a check went down and came up again, newest first."""
+    """List the times at which a check went down or came up, newest first."""
     services, job = services_of(request), await _find_for_reading(request, code)
     since = (start or 0) * SECOND_US
     if seconds is not None:
@@ -172,7 +176,7 @@ async def list_flips(
     def found() -> list[Document]:
         _catch_up(services)
         flips = turns(services.history, job.id, since, until)
-        return [{"timestamp": second(at), "up": int(is_up)} for at, is_up in flips]
+        return [{"timestamp": second(instant), "up": int(is_up)} for instant, is_up in flips]
 
     return _answer({"flips": await run_in_threadpool(found)})
 
@@ -180,11 +184,15 @@ async def list_flips(
 @router.get("/channels")
 @needs("channel:read")
 async def list_channels(request: Request) -> Response:
-    """The channels there are; rules say which of them hears of what."""
+    """List notification channels. Alert rules decide which of them are notified."""
     channels = [
-        {"id": str(uuid5(NAMESPACE_URL, one.key)), "name": one.name, "kind": kind_of(one)}
-        for one in services_of(request).view.resources("channel")
-        if one.namespace == NAMESPACE
+        {
+            "id": str(uuid5(NAMESPACE_URL, channel.key)),
+            "name": channel.name,
+            "kind": kind_of(channel),
+        }
+        for channel in services_of(request).view.resources("channel")
+        if channel.namespace == NAMESPACE
     ]
     return _answer({"channels": channels})
 
@@ -192,14 +200,14 @@ async def list_channels(request: Request) -> Response:
 @router.get("/status")
 @needs("")
 async def status(request: Request) -> Response:
-    """Whether this node can serve; no key is needed."""
-    ailment = services_of(request).node.ailment()
-    if ailment is not None:
-        raise Refusal(ailment.code, ailment.reason)
+    """Report whether this node can serve requests. No API key is needed."""
+    problem = services_of(request).node.ailment()
+    if problem is not None:
+        raise Refusal(problem.code, problem.reason)
     return PlainTextResponse("OK")
 
 
-# ---- what they share ----------------------------------------------------------------------------
+# ---- helpers ------------------------------------------------------------------------------------
 
 
 def _answer(document: Document, status: int = 200) -> Response:
@@ -215,20 +223,20 @@ def _jobs(view: View) -> list[Job]:
 
 
 async def _asked(request: Request) -> Asked:
-    """What the body says; without one all is left to the defaults."""
+    """Parse a check from the request body. An empty body means all defaults."""
     return read_check(await read_object(request) if (await body_of(request)).strip() else {})
 
 
 async def _find(request: Request, code: UUID) -> Job:
     services = services_of(request)
-    gate = services.gate
-    job = gate.pings.find(str(code))
+    write_service = services.gate
+    job = write_service.pings.find(str(code))
     if job is None:
-        await gate.proposer.barrier()  # another node may know it already
-        job = gate.pings.find(str(code))
-    # Who knows the address may ping, and no more.
+        await write_service.proposer.barrier()  # catch up, in case another node just created it
+        job = write_service.pings.find(str(code))
+    # Knowing the UUID only permits pinging, so the job must also be visible to the caller.
     if job is None or job.namespace != NAMESPACE or services.view.job(job.id) is None:
-        raise not_found("check", str(code), f"the UUID of one in the namespace {NAMESPACE}")
+        raise not_found("check", str(code), f"use the UUID of a check in the namespace {NAMESPACE}")
     return job
 
 
@@ -239,42 +247,46 @@ async def _find_for_reading(request: Request, code: str) -> Job:
     for job in await run_in_threadpool(_jobs, services_of(request).view):
         if unique_key_of(job) == code:
             return job
-    raise not_found("check", code, f"the UUID or unique_key of one in the namespace {NAMESPACE}")
+    raise not_found(
+        "check", code, f"use the UUID or unique_key of a check in the namespace {NAMESPACE}"
+    )
 
 
-async def _create(request: Request, asked: Asked, key: str) -> Job:
-    """A new job, under a name that is free where the client chose none."""
+async def _create(request: Request, check: Asked, key: str) -> Job:
+    """Create the job for a check, generating an unused name if the client sent no slug."""
     services = services_of(request)
-    slug = asked.slug or slug_of(asked.name)
+    slug = check.slug or slug_of(check.name)
     name, number = slug, 1
     for attempt in range(TRIES):
-        while not asked.slug and services.view.job(f"{NAMESPACE}/{name}"):
+        while not check.slug and services.view.job(f"{NAMESPACE}/{name}"):
             number += 1
             name = f"{slug}-{number}"
         try:
             (job,) = await services.gate.jobs.create(
-                [job_of(asked, None, name)],
+                [job_of(check, None, name)],
                 actor=actor_of(request),
                 request_id=part_of(key, attempt) if attempt else key,
             )
-        except Refused as error:  # somebody else took the name just now
-            if asked.slug or error.code != "CONFLICT":
+        except Refused as error:  # another request just took the name
+            if check.slug or error.code != "CONFLICT":
                 raise
         else:
             return job
-    raise Refusal("CONFLICT", f"others take the name {slug}, too; send a slug")
+    raise Refusal(
+        "CONFLICT", f"concurrent requests are also using the name {slug}; send an explicit slug"
+    )
 
 
-async def _update(request: Request, job_id: str, asked: Asked, key: str) -> Job:
+async def _update(request: Request, job_id: str, check: Asked, key: str) -> Job:
     services = services_of(request)
 
     async def edit(name: str) -> Job:
         job = services.view.job(job_id)
         if job is None:
-            raise not_found("check", job_id, "it was deleted just now")
+            raise not_found("check", job_id, "the check was just deleted")
         return await services.gate.jobs.update(
             job.id,
-            job_of(asked, job, asked.slug or job.name),
+            job_of(check, job, check.slug or job.name),
             actor=actor_of(request),
             request_id=name,
             if_version=job.version,
@@ -296,26 +308,28 @@ async def _told(request: Request, job: Job) -> Response:
 
 
 def _catch_up(services: Services) -> None:
-    """Who pings and asks wants to see the ping."""
+    """Wait briefly for the history, so that a client sees the ping that it just sent."""
     services.history.wait_for(services.view.applied_index, FRESH_S)
 
 
 def _shown(services: Services, jobs: Sequence[Job], base: str) -> list[Any]:
-    """Jobs as checks, by one question to the history."""
+    """Represent jobs as checks, using a single history query."""
     _catch_up(services)
-    known = reported(services.history, [job.id for job in jobs]) if jobs else {}
+    summaries = reported(services.history, [job.id for job in jobs]) if jobs else {}
     now, nothing = services.clock.now_us(), Reported()
     return [
-        check_document(job, services.view, services.access, now, known.get(job.id, nothing), base)
+        check_document(
+            job, services.view, services.access, now, summaries.get(job.id, nothing), base
+        )
         for job in jobs
     ]
 
 
 def _pings(services: Services, job: Job) -> list[tuple[int, Ping]]:
-    """The latest pings with their numbers, newest first."""
+    """Return a job's latest pings with their numbers, newest first."""
     _catch_up(services)
     begun = services.view.open_executions(job.id)
     runs = reported_runs(services.history, job.id, PINGS_MAX)
-    known = reported(services.history, [job.id]).get(job.id, Reported())
-    total = known.pings + sum(bool(one.started_us) for one in begun)
-    return [(total - place, ping) for place, ping in enumerate(pings_of(runs, begun)[:PINGS_MAX])]
+    summary = reported(services.history, [job.id]).get(job.id, Reported())
+    total = summary.pings + sum(bool(execution.started_us) for execution in begun)
+    return [(total - index, ping) for index, ping in enumerate(pings_of(runs, begun)[:PINGS_MAX])]

@@ -1,4 +1,4 @@
-"""The nodes, their leader and their log."""
+"""Cluster routes: node status, leadership transfer, clock reset and standby release."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ NEXT_RUNS_MAX: Final = 10
 @router.get("/status", responses=documents(200, Envelope[ClusterStatus]))
 @needs("")
 async def cluster_status(request: Request) -> Response:
-    """Show this node, its peers, the log and what runs next."""
+    """Show the status of this node, its peers and the Raft log, and the next runs."""
     services = services_of(request)
     view = services.view
     running, pending = count_open(view)
@@ -47,19 +47,20 @@ async def cluster_status(request: Request) -> Response:
     }
     status |= services.node.status(access_of(actor_of(request)).where("job:read"))
     if view is not node_services(request).view:
-        faults = status["planning_faults"]
-        status["planning_faults"] = [one for one in faults if view.job(one["job_id"])]
-        kept = status["history"].get("retention", [])[-1:]  # the others name namespaces and jobs
-        status["history"] = status["history"] | {"retention": kept}
+        errors = status["planning_faults"]
+        status["planning_faults"] = [error for error in errors if view.job(error["job_id"])]
+        # the other entries name namespaces and jobs
+        retention = status["history"].get("retention", [])[-1:]
+        status["history"] = status["history"] | {"retention": retention}
     return fetched(request, status)
 
 
 @router.post("/set-time-back", responses=documents(200, Envelope[SetBack], 409, 503))
 async def set_time_back(request: Request, key: Key) -> Response:
-    """Have schedules go by the cluster's time at once, where a wrong clock had put them ahead."""
+    """Reset schedules to the cluster's current time after a wrong clock moved them ahead."""
     services = services_of(request)
-    if services.node.status().get("held"):  # nobody would aim its jobs anew
-        raise Refused("CONFLICT", "this node is held: release it first")
+    if services.node.status().get("held"):  # a standby would not reschedule its jobs
+        raise Refused("CONFLICT", "this node is held in standby: release it first")
     clock = services.gate.log_clock
     return answer({"seconds": await clock.set_back(actor=actor_of(request), request_id=key)})
 
@@ -70,10 +71,10 @@ async def set_time_back(request: Request, key: Key) -> Response:
     openapi_extra=takes(Transfer),
 )
 async def transfer_leadership(request: Request) -> Response:
-    """Ask the leader to hand over, to a named node or to whichever is most current.
+    """Transfer leadership to the named node, or to the most up-to-date one.
 
-    This is best effort: nothing happens while the successor lacks the newest entry. Check `leader`,
-    and repeat.
+    This is best effort: nothing happens while the successor lacks the newest log entry. Check
+    `leader` in the response, and repeat if necessary.
     """
     services = services_of(request)
     document = await read_object(request)
@@ -96,7 +97,10 @@ async def transfer_leadership(request: Request) -> Response:
     openapi_extra=takes(Release),
 )
 async def release_node(request: Request, key: Key) -> Response:
-    """Have a node that was started with `--held` run jobs: what was missed, too, or from now on."""
+    """Release a standby node, started with `--held`, so that it begins to run jobs.
+
+    By default it catches up on missed runs. With `from_now`, it skips them and cancels open runs.
+    """
     services, actor = services_of(request), actor_of(request)
     document = await read_object(request)
     for name in document:
@@ -104,9 +108,9 @@ async def release_node(request: Request, key: Key) -> Response:
             raise invalid(name, "is not a known field", 'send {} or {"from_now": true}')
     from_now = document.get("from_now", False)
     if not isinstance(from_now, bool):
-        raise invalid("from_now", "is not a yes or no", "true or false")
+        raise invalid("from_now", "is not a boolean", "true or false")
     if not services.node.status().get("held"):
-        raise Refused("CONFLICT", "this node is not held")
+        raise Refused("CONFLICT", "this node is not held in standby")
     cancelled = services.view.open_executions() if from_now else []
     if from_now:
         note = "held, and released from now on"

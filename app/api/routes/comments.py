@@ -1,4 +1,4 @@
-"""Comments on jobs, runs and findings."""
+"""Routes for comments on jobs, runs and anomalies."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ Asked = Annotated[str, Query(description="job/ID, run/ID or finding/ID.")]
 
 @router.get("", responses=documents(200, Envelope[Comments], 400, 404))
 async def list_comments(request: Request, about: Asked) -> Response:
-    """Show what people said of something, the oldest first."""
+    """List the comments on a job, run or anomaly, oldest first."""
     services = services_of(request)
     return fetched(request, _shown(services, await _about(services, about)))
 
@@ -47,10 +47,10 @@ async def list_comments(request: Request, about: Asked) -> Response:
 )
 @needs("discussion:create")
 async def add_comment(request: Request, key: Key) -> Response:
-    """Say something, and call those who are mentioned as @NAME."""
-    services, said = services_of(request), await read_object(request)
-    text = _text(said, "text")
-    about = await _about(services, _text(said, "about"))
+    """Add a comment, and notify the users who are mentioned as @NAME."""
+    services, body = services_of(request), await read_object(request)
+    text = _text(body, "text")
+    about = await _about(services, _text(body, "about"))
     identity = f"com_{hashlib.blake2b(key.encode(), digest_size=10).hexdigest()}"
     discussions = services.gate.discussions
 
@@ -65,50 +65,59 @@ async def add_comment(request: Request, key: Key) -> Response:
 @router.delete("/{comment_id}", responses=documents(200, Envelope[Comments], 403, 404, 409, 503))
 @needs("discussion:create")
 async def remove_comment(request: Request, comment_id: str, about: Asked, key: Key) -> Response:
-    """Remove a comment: one's own, or any with `discussion:delete`."""
+    """Delete one of your own comments, or any comment if you have `discussion:delete`."""
     services = services_of(request)
-    found = await _about(services, about)
+    subject = await _about(services, about)
 
     async def attempted(attempt: str) -> None:
         await services.gate.discussions.take_back(
-            found, comment_id, actor=actor_of(request), request_id=attempt
+            subject, comment_id, actor=actor_of(request), request_id=attempt
         )
 
     await until_it_holds(attempted, str(key), None)
-    return answer(_shown(node_services(request), found))
+    return answer(_shown(node_services(request), subject))
 
 
-def _text(said: Document, name: str) -> str:
-    text: Any = said.get(name)
+def _text(body: Document, name: str) -> str:
+    text: Any = body.get(name)
     if not isinstance(text, str):
-        raise invalid(name, "is no text" if name in said else "is missing", f"{name}: ...")
+        raise invalid(name, "is not a string" if name in body else "is missing", f"{name}: ...")
     return text
 
 
 async def _about(services: Services, name: str) -> About:
-    """What is talked about, if whoever asks may see it.
+    """Resolve the job, run or anomaly that comments are about, if the caller may see it.
 
     Raises:
-        Refusal: there is no such thing.
-        InvalidDocument: it is no name of one.
+        Refusal: the subject does not exist.
+        InvalidDocument: the name does not have a valid form.
     """
-    what, _, ref = name.partition("/")
-    if what not in ABOUT or not ref:
-        raise invalid("about", f"{name[:60]!r} is nothing", "job/ID, run/ID or finding/ID")
-    if what == "job" and (job := services.view.job(ref)) is not None:
+    subject_type, _, ref = name.partition("/")
+    if subject_type not in ABOUT or not ref:
+        raise invalid(
+            "about",
+            f"{name[:60]!r} does not refer to a job, run or anomaly",
+            "job/ID, run/ID or finding/ID",
+        )
+    if subject_type == "job" and (job := services.view.job(ref)) is not None:
         return About(f"job/{job.id}", job.namespace, job.id)
-    if what == "finding" and (finding := services.view.finding(ref)) is not None:
+    if subject_type == "finding" and (finding := services.view.finding(ref)) is not None:
         job = services.view.job(finding.job_id)
         return About(name, job.namespace if job else finding.namespace, finding.job_id)
-    if what == "run":
+    if subject_type == "run":
         run = await find_execution(services, ref)
         return About(name, run["namespace"], run["job_id"])
-    raise not_found(what, ref, "the id of one that you may see")
+    raise not_found(subject_type, ref, "use the id of a job, run or anomaly that you may see")
 
 
 def _shown(services: Services, about: About) -> Document:
     comments = [
-        {"id": one["id"], "by": one["by"], "at": rfc3339(one["at_us"]), "text": one["text"]}
-        for one in comments_of(services.view.resource(about.key))
+        {
+            "id": comment["id"],
+            "by": comment["by"],
+            "at": rfc3339(comment["at_us"]),
+            "text": comment["text"],
+        }
+        for comment in comments_of(services.view.resource(about.key))
     ]
     return {"about": about.name, "comments": comments, "total": len(comments)}

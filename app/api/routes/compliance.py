@@ -1,4 +1,4 @@
-"""Compliance: the controls of frameworks, evaluated against the current state of the cluster."""
+"""Compliance routes, which evaluate framework controls against the cluster's state."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ router = ApiRouter(
 @router.get("", responses=documents(200, Envelope[Frameworks]))
 @needs("admin:audit", everywhere=True)
 async def list_frameworks(request: Request) -> Response:
-    """List the frameworks, with the number of controls in each status."""
+    """List the compliance frameworks, with the number of controls in each status."""
     return fetched(request, {"frameworks": await run_in_threadpool(_summaries, request)})
 
 
@@ -37,9 +37,11 @@ async def list_frameworks(request: Request) -> Response:
 async def read_framework(
     request: Request,
     framework: str,
-    format: Annotated[str, Query(description="json, html, pdf, xlsx or csv.")] = "json",
+    format: Annotated[
+        str, Query(description="Output format: json, html, pdf, xlsx or csv.")
+    ] = "json",
 ) -> Response:
-    """Evaluate the controls of a framework, and return them with their evidence."""
+    """Evaluate the controls of a compliance framework, and return them with their evidence."""
     return await run_in_threadpool(_report, request, framework, format)
 
 

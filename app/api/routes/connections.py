@@ -1,4 +1,4 @@
-"""Whether a connection works, asked of the node that is called."""
+"""Route that tests a connection from the node that receives the request."""
 
 from __future__ import annotations
 
@@ -27,15 +27,16 @@ router = ApiRouter(prefix="/api/v1", needs="connection:use", tags=["connections"
     responses=documents(200, Envelope[WorkingConnection], 404, 409),
 )
 async def test_connection(request: Request, ref: str) -> Response:
-    """Connect to a server from this node and log in there; a conflict says what is wrong.
+    """Test a connection by connecting and logging in to its server from this node.
 
-    Only the server that the connection names is reached, and no job is sent to it.
+    A failure is returned as 409 with the reason. Only the connection's own server is contacted, and
+    no job is sent to it.
     """
     services = services_of(request)
-    found = find_resource(services, KINDS[CONNECTION], ref)
-    check(request, "connection:use", found.namespace)
-    name = f"{found.namespace}/{found.name}"
-    await count_test_request(request, found.namespace)
+    connection = find_resource(services, KINDS[CONNECTION], ref)
+    check(request, "connection:use", connection.namespace)
+    name = f"{connection.namespace}/{connection.name}"
+    await count_test_request(request, connection.namespace)
     try:
         server, route = await services.egress.open(name)
     except ChronosError as error:

@@ -1,4 +1,4 @@
-"""What runs cost: a period, its parts, and why it is dearer than the one before."""
+"""Cost routes: summaries, changes, chargeback, budgets, savings and exports."""
 
 from __future__ import annotations
 
@@ -57,10 +57,15 @@ PeriodText = Annotated[
     str,
     Query(
         alias="period",
-        description="day, week, month, quarter or year, so far; or such as 2026-11 or 2026.",
+        description=(
+            "The period: day, week, month, quarter or year for the current one so far, or a "
+            "date such as 2026-11 or 2026."
+        ),
     ),
 ]
-Zone = Annotated[str, Query(alias="timezone", description="Whose days count.")]
+Zone = Annotated[
+    str, Query(alias="timezone", description=("IANA time zone that defines days and periods."))
+]
 
 
 async def _compared(request: Request, period: str, zone: str) -> Asked:
@@ -72,7 +77,7 @@ async def _compared(request: Request, period: str, zone: str) -> Asked:
 async def cost_summary(
     request: Request, period: PeriodText = "month", zone: Zone = "UTC"
 ) -> Response:
-    """Say what a period cost, and of what."""
+    """Show the total cost of a period and its breakdown."""
     return fetched(request, summary(await _compared(request, period, zone)))
 
 
@@ -81,9 +86,11 @@ async def cost_reasons(
     request: Request,
     period: PeriodText = "month",
     zone: Zone = "UTC",
-    limit: Annotated[int, Query(ge=1, le=REASONS_MAX, description="At most so many.")] = 10,
+    limit: Annotated[
+        int, Query(ge=1, le=REASONS_MAX, description=("Maximum number of reasons to return."))
+    ] = 10,
 ) -> Response:
-    """Say why a period is dearer, or cheaper, than as long a part of the one before."""
+    """Explain why a period cost more or less than the same part of the previous period."""
     return fetched(request, why(await _compared(request, period, zone), limit))
 
 
@@ -91,81 +98,89 @@ async def cost_reasons(
 async def cost_chargeback(
     request: Request,
     group_by: Annotated[
-        str, Query(description="job, team, namespace, target, rate, or tag:KEY.")
+        str,
+        Query(description=("How to group costs: job, team, namespace, target, rate or tag:KEY.")),
     ] = "team",
     period: PeriodText = "month",
     zone: Zone = "UTC",
 ) -> Response:
-    """Say what each group cost; together they are the whole."""
+    """Show a period's cost by group. The groups add up to the total."""
     now = services_of(request).clock.now_us()
-    found = await run_in_threadpool(so_far, seen_by(request), period, zone, now)
-    return fetched(request, chargeback(services_of(request).view, *found, group_by))
+    period_costs = await run_in_threadpool(so_far, seen_by(request), period, zone, now)
+    return fetched(request, chargeback(services_of(request).view, *period_costs, group_by))
 
 
 @router.get("/prices", responses=documents(200, Envelope[PriceBooks]))
 async def list_prices(request: Request) -> Response:
-    """List the services of the price books, with source and day of each price."""
-    found = [
+    """List the cloud services in the price books, with the source and date of each price."""
+    services = [
         {
             "name": latest.name,
             "title": latest.title,
             "since": latest.since,
             "prices": {
-                name: {"usd": float(one.usd), "source": one.source, "read": one.read}
-                for name, one in latest.prices.items()
+                name: {"usd": float(price.usd), "source": price.source, "read": price.read}
+                for name, price in latest.prices.items()
             },
         }
         for latest, *_ in priced_services().values()
     ]
-    return fetched(request, {"services": found, "total": len(found)})
+    return fetched(request, {"services": services, "total": len(services)})
 
 
 @router.get("/budgets", responses=documents(200, Envelope[BudgetStates]))
 @needs("budget:read", everywhere=True)
 async def list_budget_states(request: Request) -> Response:
-    """Say where each budget stands, and on which day it will be exceeded."""
+    """Show each budget's spending, and the day on which it is forecast to be exceeded."""
     services = node_services(request)
-    seen, now = seen_by_node(services.view, services.history), services.clock.now_us()
-    found = await run_in_threadpool(lambda: [*map(budget_document, standings(seen, now))])
-    return fetched(request, {"budgets": found, "total": len(found)})
+    cost_data, now = seen_by_node(services.view, services.history), services.clock.now_us()
+    budgets = await run_in_threadpool(lambda: [*map(budget_document, standings(cost_data, now))])
+    return fetched(request, {"budgets": budgets, "total": len(budgets)})
 
 
 @router.get("/calibration", responses=documents(200, Envelope[Calibration], 400, 404))
 @needs("rate:read", everywhere=True)
 async def calibrate_rate(
     request: Request,
-    rate: Annotated[str, Query(description="Whose runs the bill is for.")],
+    rate: Annotated[
+        str, Query(description=("Name of the `rate` resource whose runs the bill covers."))
+    ],
     billed: Annotated[float, Query(gt=0, le=1e12, description="Dollars.")],
-    since: Annotated[str, Query(description="When the time begins that was billed.")],
-    until: Annotated[str, Query(description="When it ends.")],
+    since: Annotated[str, Query(description="Start of the billed period (RFC 3339).")],
+    until: Annotated[str, Query(description="End of the billed period (RFC 3339).")],
 ) -> Response:
-    """Compare a bill with what the runs of a rate cost by it; nothing is changed."""
+    """Compare a real bill with the computed cost of a rate's runs. Nothing is changed."""
     services, now = node_services(request), services_of(request).clock.now_us()
     find_resource(services, KINDS["rate"], rate)
     begins, ends = instant(since, "since"), min(instant(until, "until"), now)
-    seen = seen_by_node(services.view, services.history)
-    return fetched(request, await run_in_threadpool(calibrated, seen, rate, billed, begins, ends))
+    cost_data = seen_by_node(services.view, services.history)
+    return fetched(
+        request, await run_in_threadpool(calibrated, cost_data, rate, billed, begins, ends)
+    )
 
 
 @router.get("/savings", responses=documents(200, Envelope[Savings]))
 async def list_savings(request: Request) -> Response:
-    """Say what would save how much; each was tested on a later part of the past."""
+    """List suggested cost savings. Each was backtested on later runs."""
     now = services_of(request).clock.now_us()
-    found = await run_in_threadpool(savings, seen_by(request), now)
-    return fetched(request, found)
+    suggestions = await run_in_threadpool(savings, seen_by(request), now)
+    return fetched(request, suggestions)
 
 
 @router.get(
     "/export",
     responses={
         **documents(200, None, 400),
-        200: {"content": {"text/csv": {}}, "description": "FOCUS 1.2, a row for each charge."},
+        200: {
+            "content": {"text/csv": {}},
+            "description": ("The costs in FOCUS 1.2 format, with one row per charge."),
+        },
     },
 )
 async def export_costs(
     request: Request, period: PeriodText = "month", zone: Zone = "UTC"
 ) -> Response:
-    """Give the costs of a period as FOCUS 1.2, which FinOps tools read."""
+    """Export a period's costs as CSV in the FOCUS 1.2 format, which FinOps tools read."""
     now = services_of(request).clock.now_us()
     data, name = await run_in_threadpool(focus_csv, seen_by(request), period, zone, now)
     headers = {"Content-Disposition": f'attachment; filename="{name}"'}
@@ -174,35 +189,37 @@ async def export_costs(
 
 @router.get("/executions/{execution_id}", responses=documents(200, Envelope[ExecutionCost], 404))
 async def execution_cost(request: Request, execution_id: str) -> Response:
-    """Say what one execution cost that is over, and of what."""
+    """Show the cost of a finished run and its breakdown."""
     services = services_of(request)
-    found = await run_in_threadpool(services.queries.execution, execution_id)
-    if found is None:
-        raise not_found("execution", execution_id, "it may still be under way")
-    return fetched(request, await run_in_threadpool(cost_of, seen_by(request), found))
+    execution = await run_in_threadpool(services.queries.execution, execution_id)
+    if execution is None:
+        raise not_found("execution", execution_id, "the run may still be in progress")
+    return fetched(request, await run_in_threadpool(cost_of, seen_by(request), execution))
 
 
 @router.get("/jobs/{ref:jobref}/report", responses=documents(200, Envelope[JobCost], 400, 404))
 async def job_cost(
     request: Request, ref: str, period: PeriodText = "month", zone: Zone = "UTC"
 ) -> Response:
-    """Say what a job cost in a period, and of what."""
+    """Show a job's cost in a period and its breakdown."""
     services = services_of(request)
     job, now = find_job(services, ref), services.clock.now_us()
-    found = await run_in_threadpool(report_of, seen_by(request), job, period, zone, now)
-    return fetched(request, found)
+    report = await run_in_threadpool(report_of, seen_by(request), job, period, zone, now)
+    return fetched(request, report)
 
 
 @router.get("/alerts", responses=documents(200, Envelope[CostAlerts]))
 @needs("budget:read", everywhere=True)
 async def list_cost_alerts(
     request: Request,
-    unacknowledged: Annotated[bool, Query(description="Only those that nobody answered.")] = False,
+    unacknowledged: Annotated[
+        bool, Query(description=("Only alerts that have not been acknowledged."))
+    ] = False,
 ) -> Response:
-    """List what was reported of budgets; these are incidents, and answered as such."""
+    """List budget alerts. They are incidents, and are acknowledged like any other incident."""
     services = node_services(request)
-    seen, now = seen_by_node(services.view, services.history), services.clock.now_us()
-    found = await run_in_threadpool(alerts_of, seen, now)
+    cost_data, now = seen_by_node(services.view, services.history), services.clock.now_us()
+    alerts = await run_in_threadpool(alerts_of, cost_data, now)
     if unacknowledged:
-        found = [one for one in found if not one["acknowledged"]]
-    return fetched(request, {"alerts": found, "total": len(found)})
+        alerts = [alert for alert in alerts if not alert["acknowledged"]]
+    return fetched(request, {"alerts": alerts, "total": len(alerts)})

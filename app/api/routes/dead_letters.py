@@ -1,4 +1,4 @@
-"""Dead letters: runs that failed for good, and sending them again."""
+"""Routes that list dead letters (permanently failed runs) and redrive them."""
 
 from __future__ import annotations
 
@@ -40,19 +40,35 @@ router = ApiRouter(
 @router.get("/dead-letters", responses=documents(200, Envelope[DeadLetters], 400))
 async def list_dead_letters(
     request: Request,
-    target: Annotated[str, Query(description="Host and port, or a connection.")] = "",
+    target: Annotated[
+        str, Query(description=("Only runs with this target: a host and port, or a connection."))
+    ] = "",
     namespace: str = "",
-    job: Annotated[str, Query(description="An id, or namespace/name.")] = "",
-    since: Annotated[str, Query(description="RFC 3339; ended since then. A week ago.")] = "",
-    until: Annotated[str, Query(description="RFC 3339; ended before then.")] = "",
+    job: Annotated[
+        str, Query(description="Only runs of this job, given by ID or namespace/name.")
+    ] = "",
+    since: Annotated[
+        str,
+        Query(
+            description=("Only runs that ended since this time (RFC 3339). Default: a week ago.")
+        ),
+    ] = "",
+    until: Annotated[
+        str, Query(description="Only runs that ended before this time (RFC 3339).")
+    ] = "",
     recovered: Annotated[
-        bool | None, Query(description="Only those whose jobs have gone well since, or have not.")
+        bool | None,
+        Query(
+            description=(
+                "If true, only runs whose job has succeeded since. If false, only the others."
+            )
+        ),
     ] = None,
     limit: Limit = 100,
 ) -> Response:
-    """List runs that failed for good and were not run again, the newest first, and by target."""
+    """List permanently failed runs that were not rerun, newest first, with totals by target."""
     services = services_of(request)
-    wanted = Chosen(
+    selection = Chosen(
         since_us=instant(since, "since") if since else None,
         until_us=instant(until, "until") if until else None,
         target=target,
@@ -60,16 +76,16 @@ async def list_dead_letters(
         job=job,
         recovered=recovered,
     )
-    chosen = within_a_week(wanted, services.clock.now_us())
-    letters, more = await _find(services, chosen)
-    found = {
+    chosen = within_a_week(selection, services.clock.now_us())
+    letters, has_more = await _find(services, chosen)
+    result = {
         "targets": _by_target(letters),
         "dead_letters": [_shown(letter) for letter in letters[:limit]],
         "total": len(letters),
-        "more": more,
+        "more": has_more,
         "since": rfc3339(chosen.since_us),
     }
-    return fetched(request, found)
+    return fetched(request, result)
 
 
 @router.post(
@@ -81,33 +97,38 @@ async def list_dead_letters(
 )
 @needs("execution:replay")
 async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Response:
-    """Send dead letters again, so many a minute; with `dry_run` only say how many and how long."""
+    """Start a redrive, which reruns dead letters at a limited rate per minute.
+
+    With `dry_run`, only report how many runs there are and how long they would take.
+    """
     services, actor = services_of(request), actor_of(request)
-    wanted = parse_redrive(await read_object(request))
+    options = parse_redrive(await read_object(request))
     identity = redrive_id(key)
-    known = [one for one in services.view.redrives() if one.id == identity]
-    if known and not dry_run:  # the same request once more
-        return answer(redrive_document(known[0]), 202)
-    letters, _ = await _find(services, within_a_week(wanted.chosen, services.clock.now_us()))
+    existing = [candidate for candidate in services.view.redrives() if candidate.id == identity]
+    if existing and not dry_run:  # a repeated request
+        return answer(redrive_document(existing[0]), 202)
+    letters, _ = await _find(services, within_a_week(options.chosen, services.clock.now_us()))
     if not letters:
-        reason = "no run that failed is left of these"
+        reason = "no dead letters match the selection"
         raise Refusal(
             "NOT_FOUND", reason, [Problem("executions", reason, "GET /api/v1/dead-letters")]
         )
-    found = letters
-    letters = [letter for letter in found if not lacks_values(letter.job.spec, letter.run.trigger)]
+    matching = letters
+    letters = [
+        letter for letter in matching if not lacks_values(letter.job.spec, letter.run.trigger)
+    ]
     if not letters:
-        raise values_not_stored(found[0].job)
-    left_out = len(found) - len(letters)
-    warning = f"{left_out:,} left out, as they need inputs or an event" if left_out else ""
+        raise values_not_stored(matching[0].job)
+    left_out = len(matching) - len(letters)
+    warning = f"{left_out:,} left out, because they need inputs or an event" if left_out else ""
     redrive = Redrive(
         id="" if dry_run else identity,
-        # The oldest first, as they were meant.
+        # Oldest first, in their original order.
         runs=tuple((letter.run.id, letter.job.id) for letter in reversed(letters)),
         namespaces=tuple(sorted({letter.job.namespace for letter in letters})),
         total=len(letters),
-        every_us=MINUTE_US // wanted.per_minute,
-        note="; ".join(filter(None, (wanted.note, warning))),
+        every_us=MINUTE_US // options.per_minute,
+        note="; ".join(filter(None, (options.note, warning))),
         by=actor,
     )
     if dry_run:
@@ -118,15 +139,17 @@ async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Re
 
 @router.get("/redrives", responses=documents(200, Envelope[Redrives]))
 async def list_redrives(request: Request) -> Response:
-    """List redrives, the newest first."""
-    found = [redrive_document(one) for one in reversed(services_of(request).view.redrives())]
-    return fetched(request, {"redrives": found, "total": len(found)})
+    """List redrives, newest first."""
+    redrives = [
+        redrive_document(redrive) for redrive in reversed(services_of(request).view.redrives())
+    ]
+    return fetched(request, {"redrives": redrives, "total": len(redrives)})
 
 
 @router.delete("/redrives/{identity}", responses=documents(200, Envelope[RedriveShape], 404, 503))
 @needs("execution:replay")
 async def cancel_redrive(request: Request, identity: str, key: Key) -> Response:
-    """Begin no more of a redrive; what was begun goes on."""
+    """Cancel a redrive. No more runs are started, and runs in progress continue."""
     services = services_of(request)
     _known(services, identity)
     await services.gate.redrives.cancel(identity, actor=actor_of(request), request_id=key)
@@ -134,7 +157,7 @@ async def cancel_redrive(request: Request, identity: str, key: Key) -> Response:
 
 
 async def _find(services: Services, chosen: Chosen) -> tuple[list[Letter], bool]:
-    """What is meant, with what ended a moment ago."""
+    """Find the matching dead letters, including runs that ended a moment ago."""
     await catch_up(services)
     return await run_in_threadpool(find_letters, services.history, services.view, chosen)
 
@@ -143,24 +166,24 @@ def _known(services: Services, identity: str) -> Redrive:
     for redrive in services.view.redrives():
         if redrive.id == identity:
             return redrive
-    raise not_found("redrive", identity, "an id of GET /api/v1/redrives")
+    raise not_found("redrive", identity, "use an id listed by GET /api/v1/redrives")
 
 
 def _by_target(letters: list[Letter]) -> list[Document]:
-    """The targets, that with the most letters first."""
-    found: defaultdict[str, list[Letter]] = defaultdict(list)
+    """Summarize dead letters by target, starting with the target that has the most."""
+    groups: defaultdict[str, list[Letter]] = defaultdict(list)
     for letter in letters:
-        found[letter.target].append(letter)
+        groups[letter.target].append(letter)
     return [
         {
             "target": target,
-            "runs": len(theirs),
-            "jobs": len({letter.job.id for letter in theirs}),
-            "first": rfc3339(theirs[-1].run.completed_us),
-            "last": rfc3339(theirs[0].run.completed_us),
-            "error": theirs[0].run.error,
+            "runs": len(group),
+            "jobs": len({letter.job.id for letter in group}),
+            "first": rfc3339(group[-1].run.completed_us),
+            "last": rfc3339(group[0].run.completed_us),
+            "error": group[0].run.error,
         }
-        for target, theirs in sorted(found.items(), key=lambda one: -len(one[1]))
+        for target, group in sorted(groups.items(), key=lambda item: -len(item[1]))
     ]
 
 

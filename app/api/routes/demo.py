@@ -1,4 +1,4 @@
-"""A workspace to look around in: labelled jobs that call this node's own echo, and a past."""
+"""Demo routes: sample jobs that call this node's echo endpoint, and synthetic history."""
 
 from __future__ import annotations
 
@@ -42,18 +42,20 @@ async def load_demo(
     key: Key,
     history: Annotated[
         str | None,
-        Query(description="Synthetic history too, so long: 1d to 90d, e.g. 90d."),
+        Query(description="Also load this much synthetic history, from 1d to 90d."),
     ] = None,
 ) -> Response:
-    """Create the demo jobs that are not there yet, all in the namespace `demo`."""
+    """Create the demo jobs that do not exist yet, in the namespace `demo`."""
     services = services_of(request)
     days = _days(history) if history is not None else 0
     base_url = _own_url(services.config.server.http)
-    wanted = demo_jobs(base_url)
+    job_documents = demo_jobs(base_url)
     if days:
-        wanted += history_jobs(base_url)
+        job_documents += history_jobs(base_url)
         _refuse_foreign(services)
-    missing = [job for job in wanted if services.view.job(f"{NAMESPACE}/{job['name']}") is None]
+    missing = [
+        job for job in job_documents if services.view.job(f"{NAMESPACE}/{job['name']}") is None
+    ]
     if missing:
         await services.gate.jobs.create(missing, actor=actor_of(request), request_id=key)
     loaded = {"created": len(missing), "namespace": NAMESPACE, "history": None}
@@ -65,7 +67,7 @@ async def load_demo(
 @router.delete("", responses=documents(200, Envelope[DemoCleared], 503))
 @needs("job:delete")
 async def clear_demo(request: Request, key: Key) -> Response:
-    """Delete the jobs that carry the demo's label and no others; all history stays."""
+    """Delete the jobs that have the demo tag. Other jobs and all history are kept."""
     services = services_of(request)
     label, value = LABEL
     jobs = [job for job in services.view.jobs() if job.spec.tags.get(label) == value]
@@ -77,14 +79,15 @@ async def clear_demo(request: Request, key: Key) -> Response:
 
 
 async def _load_history(services: Services, days: int, actor: str, key: str) -> Document:
-    """Import the story that ends before the demo's jobs were made; what is there stays as it is.
+    """Import synthetic history that ends before the demo jobs were created.
 
-    Label and end come from a job, so that a second load, or one that was broken off, meets the
-    same executions again, and a demo that was cleared and loaded anew gets its own.
+    Existing runs are left unchanged. The import's label and end time are derived from a demo job,
+    so a repeated or resumed load produces the same runs, while a demo that was cleared and reloaded
+    gets new ones.
     """
     job = services.view.job(f"{NAMESPACE}/{facts.BEST_HOUR.name}")
     if job is None:
-        raise Refusal("CONFLICT", "the demo was cleared meanwhile; load it again")
+        raise Refusal("CONFLICT", "the demo was cleared while it was loading; load it again")
     label = f"demo-{job.id[-8:]}"
     runs = await run_in_threadpool(synthetic_history, job.created_at // DAY_US * DAY_US, days)
     imported = 0
@@ -104,18 +107,18 @@ def _days(text: str) -> int:
 
 
 def _refuse_foreign(services: Services) -> None:
-    """The story is not told about somebody's own job that happens to have its name."""
+    """Refuse to load synthetic history if a user's own job has the name of a demo job."""
     label, value = LABEL
-    for known in facts.JOBS:
-        job = services.view.job(f"{NAMESPACE}/{known.name}")
+    for demo_job in facts.JOBS:
+        job = services.view.job(f"{NAMESPACE}/{demo_job.name}")
         if job is not None and job.spec.tags.get(label) != value:
-            name = f"{NAMESPACE}/{known.name}"
-            problem = Problem("history", f"{name} is a job of your own", "rename that job")
-            raise Refusal("CONFLICT", f"{name} is not the demo's", [problem])
+            name = f"{NAMESPACE}/{demo_job.name}"
+            problem = Problem("history", f"{name} is one of your own jobs", "rename that job")
+            raise Refusal("CONFLICT", f"{name} already exists and is not a demo job", [problem])
 
 
 def history_jobs(base_url: str) -> list[Document]:
-    """The documents of the jobs that the synthetic history is about; none of them fires."""
+    """Return the documents of the jobs that have synthetic history. All are disabled."""
     return [
         {
             "name": job.name,
@@ -133,7 +136,7 @@ def history_jobs(base_url: str) -> list[Document]:
 
 
 def demo_jobs(base_url: str) -> list[Document]:
-    """The demo's documents, their targets under `base_url`."""
+    """Return the documents of the demo jobs, with their targets under `base_url`."""
     text = JOBS.read_text(encoding="utf-8").replace("{base_url}", base_url)
     return parse(text, JOBS.name)
 

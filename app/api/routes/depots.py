@@ -1,4 +1,4 @@
-"""Depots: what each has."""
+"""Routes that show the status and contents of cold storage (`depot` resources)."""
 
 from __future__ import annotations
 
@@ -28,36 +28,36 @@ router = ApiRouter(
 
 @router.get("/-/status", responses=documents(200, Envelope[DepotStates]))
 async def list_depot_states(request: Request) -> Response:
-    """Say what each depot has."""
+    """Show the status of every cold storage location and how much history it holds."""
     services = services_of(request)
-    found = [_shown(services, one) for one in services.view.resources(DEPOT)]
-    return fetched(request, {"depots": found, "total": len(found)})
+    statuses = [_shown(services, depot) for depot in services.view.resources(DEPOT)]
+    return fetched(request, {"depots": statuses, "total": len(statuses)})
 
 
 @router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[DepotStatus], 404))
 async def depot_status(request: Request, ref: str) -> Response:
-    """Say what a depot has."""
+    """Show the status of a cold storage location and how much history it holds."""
     services = services_of(request)
     return fetched(request, _shown(services, find_resource(services, KINDS[DEPOT], ref)))
 
 
-def _shown(services: Services, one: Resource) -> Document:
+def _shown(services: Services, depot: Resource) -> Document:
     elsewhere = services.history.elsewhere
-    days = [day for day in elsewhere.days().values() if day.depot == one.name and day.pieces]
-    fault = elsewhere.faults.get(one.name, "")
-    if fault:
+    days = [day for day in elsewhere.days().values() if day.depot == depot.name and day.pieces]
+    error = elsewhere.faults.get(depot.name, "")
+    if error:
         state = "failing"
-    elif one.body.get("enabled", True):
+    elif depot.body.get("enabled", True):
         state = "kept" if days else "empty"
     else:
         state = "off"
     return {
-        "depot": one.name,
+        "depot": depot.name,
         "state": state,
         "first_day": days[0].day if days else None,
         "last_day": days[-1].day if days else None,
         "days": len(days),
         "attempts": sum(piece.rows for day in days for piece in day.of(ATTEMPTS.name)),
         "size_bytes": sum(piece.size for day in days for piece in day.pieces),
-        "fault": fault,
+        "fault": error,
     }

@@ -1,4 +1,4 @@
-"""A target to try jobs on: answers what it was asked, as late and as badly as it is told."""
+"""A test target for jobs that echoes requests, with configurable delays and failures."""
 
 from __future__ import annotations
 
@@ -26,13 +26,18 @@ _calls = count(1)
 @router.post("/echo", operation_id="echo_posted")
 async def echo(
     request: Request,
-    delay: Annotated[str, Query(description="How long to wait, at most 5m.")] = "0s",
+    delay: Annotated[
+        str, Query(description="How long to wait before responding, at most 5m.")
+    ] = "0s",
     status: Annotated[int, Query(ge=200, le=599)] = 200,
     fail_every: Annotated[
-        int, Query(ge=0, le=1_000_000, description="Every so many calls answer 500.")
+        int,
+        Query(
+            ge=0, le=1_000_000, description=("Respond with 500 to every Nth call. 0 means never.")
+        ),
     ] = 0,
 ) -> Response:
-    """Answer with what arrived, after `delay`, with `status`."""
+    """Echo the request back after `delay`, with the HTTP status `status`."""
     delay_us = parse_duration(delay, "delay")
     if delay_us > DELAY_US_MAX:
         raise invalid("delay", f"{delay!r} is out of range", "at most 5m")
@@ -44,9 +49,13 @@ async def echo(
     if delay_us:
         await asyncio.sleep(delay_us / 1e6)
     if fail_every and number % fail_every == 0:
-        problem = Problem("fail_every", f"call {number} fails as asked", "fail_every=0 for never")
-        return failure("EXECUTION_ERROR", "this call fails as asked", [problem])
-    seen = {
+        problem = Problem(
+            "fail_every", f"call {number} failed on purpose", "fail_every=0 for never"
+        )
+        return failure(
+            "EXECUTION_ERROR", "this call failed on purpose, because of fail_every", [problem]
+        )
+    echoed = {
         "method": request.method,
         "url": str(request.url),
         "headers": redacted_headers(request.headers),
@@ -56,6 +65,8 @@ async def echo(
     if status in (204, 205, 304):
         return Response(status_code=status)
     if status >= 400:
-        problem = Problem("status", f"{status} was asked for", "status=200 for a success")
-        return failure("EXECUTION_ERROR", f"answers {status} as asked", [problem], status=status)
-    return answer(seen, status)
+        problem = Problem("status", f"status {status} was requested", "status=200 for a success")
+        return failure(
+            "EXECUTION_ERROR", f"responding with {status} as requested", [problem], status=status
+        )
+    return answer(echoed, status)

@@ -1,4 +1,4 @@
-"""Events as they happen: a stream of server-sent events, and the newest ones at once."""
+"""Live event routes: a stream of server-sent events, and a list of recent events."""
 
 from __future__ import annotations
 
@@ -27,14 +27,15 @@ router = ApiRouter(prefix="/api/v1/events", needs="", tags=["events"])
 
 FOLLOWERS_MAX: Final = 200
 FOLLOWERS_EACH: Final = 100
-"""Of one caller, where callers are known: nobody takes all."""
+"""Maximum streams per authenticated caller, so that one caller cannot use them all."""
 HEARTBEAT_S: Final = 10.0
 RETRY_MS: Final = 2_000
 _STREAM: Final = "text/event-stream"
-_GAP: Final = "events were dropped before this one: they left the ring before they were read"
+_GAP: Final = "some events before this one were dropped from the buffer before they could be read"
 
 After = Annotated[
-    str | None, Query(description="An event's id: what follows it, as `Last-Event-ID` does.")
+    str | None,
+    Query(description=("Only events after the event with this ID, like `Last-Event-ID`.")),
 ]
 
 
@@ -44,12 +45,19 @@ Wanted = Callable[[Document], bool]
 def wanted_events(
     request: Request,
     kind: Annotated[
-        list[str] | None, Query(description="One or several, repeated or with commas.")
+        list[str] | None,
+        Query(
+            description=(
+                "Only events of these kinds. Repeat the parameter or separate kinds with commas."
+            )
+        ),
     ] = None,
     namespace: str | None = None,
-    q: Annotated[str | None, Query(description="Found in the job's name or in the text.")] = None,
+    q: Annotated[
+        str | None, Query(description=("Only events with these words in the job name or the text."))
+    ] = None,
 ) -> Wanted:
-    """The filters of an event's reader, who gets what it may see; all must hold."""
+    """Build a filter for the events that the caller may see and that match all parameters."""
     names = [name.strip() for text in kind or [] for name in text.split(",") if name.strip()]
     problems = [
         Problem("kind", f"{name[:60]!r} is not a kind of event", "one of " + ", ".join(KINDS))
@@ -59,7 +67,7 @@ def wanted_events(
     if problems:
         raise InvalidDocument(problems)
     kinds = frozenset(names)
-    words = (q or "").casefold().split()
+    terms = (q or "").casefold().split()
 
     sight = sight_of(access_of(actor_of(request)))
 
@@ -71,7 +79,7 @@ def wanted_events(
         if namespace and document["namespace"] != namespace:
             return False
         text = f"{document['job_name']} {document['text']} {document['node_id']}".casefold()
-        return all(word in text for word in words)
+        return all(term in text for term in terms)
 
     return matches
 
@@ -84,7 +92,10 @@ Wants = Annotated[Wanted, Depends(wanted_events)]
     response_class=StreamingResponse,
     responses={
         **documents(200, None, 400, 429),
-        200: {"description": "Events until one side goes.", "content": {_STREAM: {}}},
+        200: {
+            "description": "A stream of events that continues until either side disconnects.",
+            "content": {_STREAM: {}},
+        },
     },
 )
 async def follow_events(
@@ -92,23 +103,36 @@ async def follow_events(
     wants: Wants,
     after: After = None,
     last_event_id: Annotated[
-        str | None, Header(description="The last event read: the stream goes on behind it.")
+        str | None,
+        Header(description=("ID of the last event received. The stream resumes after it.")),
     ] = None,
 ) -> Response:
-    """Send events as they happen, from now on or from a place in the log on."""
+    """Stream events as they happen, starting now or after a given event ID."""
     hub = services_of(request).live
     if hub.followers >= FOLLOWERS_MAX:
-        problem = Problem("events", f"{FOLLOWERS_MAX} readers follow already", "ask another node")
-        raise Refusal("RATE_LIMITED", "this node has no stream to spare", [problem])
+        problem = Problem(
+            "events", f"{FOLLOWERS_MAX} event streams are already open", "use another node"
+        )
+        raise Refusal(
+            "RATE_LIMITED", "this node has reached its limit of open event streams", [problem]
+        )
     caller = actor_of(request)
     has_logins = services_of(request).config.auth.type != "none"
     if has_logins and hub.followers_of(caller) >= FOLLOWERS_EACH:
-        problem = Problem("events", f"{caller} follows {FOLLOWERS_EACH} times", "end some of them")
-        raise Refusal("RATE_LIMITED", "you have all streams that one caller gets", [problem])
-    place = _place(last_event_id or after) or hub.newest
+        problem = Problem(
+            "events",
+            f"{caller} already has {FOLLOWERS_EACH} event streams open",
+            "close some of them",
+        )
+        raise Refusal(
+            "RATE_LIMITED",
+            "you have reached the limit of open event streams for one caller",
+            [problem],
+        )
+    position = _place(last_event_id or after) or hub.newest
     headers = {"Cache-Control": "no-store", "X-Accel-Buffering": "no"}
     return StreamingResponse(
-        _stream(request, hub, place, wants), media_type=_STREAM, headers=headers
+        _stream(request, hub, position, wants), media_type=_STREAM, headers=headers
     )
 
 
@@ -117,19 +141,24 @@ async def recent_events(
     request: Request,
     wants: Wants,
     after: After = None,
-    limit: Annotated[int, Query(ge=1, le=1000, description="The newest so many.")] = 100,
+    limit: Annotated[
+        int,
+        Query(
+            ge=1, le=1000, description=("Maximum number of events to return. The newest are kept.")
+        ),
+    ] = 100,
 ) -> Response:
-    """Show the newest events that this node remembers, newest first."""
+    """List the most recent events in this node's buffer, newest first."""
     hub = services_of(request).live
-    place = _place(after)
-    happenings, missed = hub.after(place or Place(0, 0))
-    found = [one.document for one in happenings if wants(one.document)]
-    newest = happenings[-1].place if happenings else max(place or Place(0, 0), hub.horizon)
+    position = _place(after)
+    happenings, missed = hub.after(position or Place(0, 0))
+    matching = [event.document for event in happenings if wants(event.document)]
+    newest = happenings[-1].place if happenings else max(position or Place(0, 0), hub.horizon)
     return answer(
         {
-            "events": found[: -limit - 1 : -1],
+            "events": matching[: -limit - 1 : -1],
             "newest": str(newest),
-            "missed": place is not None and (missed or len(found) > limit),
+            "missed": position is not None and (missed or len(matching) > limit),
         }
     )
 
@@ -140,28 +169,28 @@ def _place(text: str | None) -> Place | None:
     try:
         return Place.parse(text)
     except ValueError:
-        raise invalid("after", f"{text[:60]!r} is not an event's id", 'such as "120-0"') from None
+        raise invalid("after", f"{text[:60]!r} is not an event id", 'such as "120-0"') from None
 
 
 async def _stream(
-    request: Request, hub: LiveHub, place: Place, wants: Wanted
+    request: Request, hub: LiveHub, position: Place, wants: Wanted
 ) -> AsyncIterator[bytes]:
-    """What follows `place`, for ever; a reader that fell behind the ring is told so."""
+    """Stream the events after a position. A reader that falls behind gets a gap event."""
     yield b"retry: %d\n\n" % RETRY_MS
     with hub.follower(actor_of(request)) as follower:
         while not hub.stopped and STALLED not in request.scope:
-            happenings, missed = hub.after(place)
+            happenings, missed = hub.after(position)
             if missed:
                 yield b"event: gap\ndata: " + orjson.dumps({"text": _GAP}) + b"\n\n"
-                place = max(place, hub.horizon)
+                position = max(position, hub.horizon)
             if happenings:
-                place = happenings[-1].place
-                if frames := [_frame(one) for one in happenings if wants(one.document)]:
+                position = happenings[-1].place
+                if frames := [_frame(event) for event in happenings if wants(event.document)]:
                     yield b"".join(frames)
             if not await follower.wait(HEARTBEAT_S):
-                # The id moves on although nothing was wanted, so that a resumed stream has no gap.
-                yield b": nothing new\nid: %b\n\n" % str(place).encode()
+                # Advance the ID even if no event matched, so that a resumed stream has no gap.
+                yield b": nothing new\nid: %b\n\n" % str(position).encode()
 
 
-def _frame(one: Happening) -> bytes:
-    return b"id: %b\ndata: %b\n\n" % (str(one.place).encode(), one.json)
+def _frame(event: Happening) -> bytes:
+    return b"id: %b\ndata: %b\n\n" % (str(event.place).encode(), event.json)

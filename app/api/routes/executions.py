@@ -1,4 +1,4 @@
-"""Executions: open ones from the replicated state, finished ones from this node's history."""
+"""Routes for runs. Open runs come from the replicated state, finished ones from history."""
 
 from __future__ import annotations
 
@@ -73,20 +73,35 @@ REPLAYS_MAX: Final = 50
 async def list_executions(
     request: Request,
     status: Annotated[
-        list[str] | None, Query(description="One or several, repeated or with commas.")
+        list[str] | None,
+        Query(
+            description=(
+                "Only runs with these statuses. Repeat the parameter or separate statuses with "
+                "commas."
+            )
+        ),
     ] = None,
-    job_id: Annotated[str | None, Query(description="A job's id, or namespace/name.")] = None,
+    job_id: Annotated[
+        str | None, Query(description=("Only runs of this job, given by ID or namespace/name."))
+    ] = None,
     namespace: str | None = None,
-    since: Annotated[str | None, Query(description="RFC 3339; ended or due since then.")] = None,
-    until: Annotated[str | None, Query(description="RFC 3339; ended or due before then.")] = None,
+    since: Annotated[
+        str | None,
+        Query(description=("Only runs that ended or were due since this time (RFC 3339).")),
+    ] = None,
+    until: Annotated[
+        str | None,
+        Query(description=("Only runs that ended or were due before this time (RFC 3339).")),
+    ] = None,
     q: Annotated[
-        str | None, Query(description="Words in the job's name, the reason, the error or the id.")
+        str | None,
+        Query(description=("Only runs with these words in the job name, reason, error or ID.")),
     ] = None,
     limit: Limit = 20,
     cursor: Cursor = None,
     offset: Offset = 0,
 ) -> Response:
-    """List executions, newest first; those under way come before those that ended."""
+    """List runs, newest first. Open runs come before finished ones."""
     services = services_of(request)
     job = services.view.job(job_id) if job_id else None
     page = await _page(
@@ -115,7 +130,7 @@ async def list_job_executions(
     cursor: Cursor = None,
     offset: Offset = 0,
 ) -> Response:
-    """List the executions of a job, newest first."""
+    """List a job's runs, newest first."""
     services = services_of(request)
     job = find_job(services, ref)
     return fetched(request, await page_of_job(services, job.id, status, limit, cursor, offset))
@@ -129,7 +144,7 @@ async def page_of_job(
     cursor: str | None,
     offset: int,
 ) -> Document:
-    """A page of a job's executions."""
+    """Return one page of a job's runs."""
     return await _page(
         services,
         job_id=job_id,
@@ -143,15 +158,15 @@ async def page_of_job(
     )
 
 
-def _statuses(given: list[str] | None) -> list[str] | None:
-    if not given:
+def _statuses(values: list[str] | None) -> list[str] | None:
+    if not values:
         return None
-    names = [name.strip() for text in given for name in text.split(",") if name.strip()]
-    known = [status.value for status in Status]
+    names = [name.strip() for text in values for name in text.split(",") if name.strip()]
+    valid = [status.value for status in Status]
     problems = [
-        Problem("status", f"{name[:60]!r} is not a status", "one of " + ", ".join(known))
+        Problem("status", f"{name[:60]!r} is not a status", "one of " + ", ".join(valid))
         for name in names
-        if name not in known
+        if name not in valid
     ]
     if problems:
         raise InvalidDocument(problems)
@@ -171,13 +186,13 @@ async def _page(
     offset: int = 0,
     words: Sequence[str] = (),
 ) -> Document:
-    """One page over both sources: the open ones stand before all that the history has."""
+    """Return one page of runs: open runs first, then finished runs from the history."""
     view = services.view
-    place: tuple[int, str] | None = None
+    position: tuple[int, str] | None = None
     in_history = cursor is not None and not cursor.startswith(_OPEN)
     if cursor is not None and not in_history:
         since, identity = decode_cursor(cursor[len(_OPEN) :], (int, str))
-        place = (since, identity)
+        position = (since, identity)
     rows = []
     for execution in view.open_executions(job_id):
         if statuses is not None and execution.status.value not in statuses:
@@ -190,14 +205,14 @@ async def _page(
         if namespace is not None and (job is None or job.namespace != namespace):
             continue
         name = f"{job.name if job else ''} {execution.id}".casefold()
-        if not all(word in name for word in words):
+        if not all(term in name for term in words):
             continue
         rows.append((execution.scheduled_us, execution.id, execution, view.sent_by(execution)))
     rows.sort(key=lambda row: row[:2], reverse=True)
     total_open = len(rows)
     documents_shown: list[Document] = []
     if not in_history:
-        ahead = [row for row in rows if place is None or row[:2] < place][offset:]
+        ahead = [row for row in rows if position is None or row[:2] < position][offset:]
         documents_shown = [execution_document(row[2], row[3]) for row in ahead[:limit]]
         if len(ahead) >= limit:
             last = ahead[limit - 1]
@@ -211,8 +226,8 @@ async def _page(
                 words=words,
                 limit=1,
             )
-            more = len(ahead) > limit or total > 0
-            following = _OPEN + encode_cursor(last[0], last[1]) if more else None
+            has_more = len(ahead) > limit or total > 0
+            following = _OPEN + encode_cursor(last[0], last[1]) if has_more else None
             return {
                 "executions": documents_shown,
                 "total": total_open + total,
@@ -230,15 +245,17 @@ async def _page(
         cursor=cursor if in_history else None,
         offset=max(0, offset - total_open),
     )
-    # One may end between the two looks; it is shown once, as it is now.
+    # A run may finish between the two queries. Show it once, in its finished state.
     ended = {document["id"] for document in finished}
-    shown = [document for document in documents_shown if document["id"] not in ended] + finished
-    return {"executions": shown, "total": total_open + total, "next_cursor": following}
+    executions = [
+        document for document in documents_shown if document["id"] not in ended
+    ] + finished
+    return {"executions": executions, "total": total_open + total, "next_cursor": following}
 
 
 @router.get("/executions/{execution_id}", responses=documents(200, Envelope[ExecutionDetail], 404))
 async def read_execution(request: Request, execution_id: str) -> Response:
-    """Show an execution with its attempts and their recorded steps."""
+    """Show a run with its attempts and their recorded steps."""
     services = services_of(request)
     execution = await find_execution(services, execution_id)
     return fetched(request, await _linked(services, execution))
@@ -250,12 +267,15 @@ async def read_execution(request: Request, execution_id: str) -> Response:
 async def read_output(
     request: Request,
     execution_id: str,
-    after: Annotated[str, Query(description="`next` of the answer before.")] = "",
-    wait: Annotated[str, Query(description="Wait so long for more, at most 10m.")] = "0s",
+    after: Annotated[str, Query(description="The `next` value from the previous response.")] = "",
+    wait: Annotated[
+        str, Query(description="How long to wait for more output, at most 10m.")
+    ] = "0s",
 ) -> Response:
-    """Show what a command has written so far, while it runs and a while longer.
+    """Show a command's live output, while it runs and for a short time afterwards.
 
-    Only the node that runs it knows; `response` of the execution holds what is kept of it.
+    Only the node that runs the command has this output. The part that is stored permanently is in
+    the run's `response`.
     """
     services = services_of(request)
     until_us = services.clock.monotonic_us() + timeout_us(wait)
@@ -264,7 +284,11 @@ async def read_output(
         try:
             piece = services.outputs.after(execution_id, after)
         except ValueError:
-            raise invalid("after", f"{after[:60]!r} is no place", "`next` of an answer") from None
+            raise invalid(
+                "after",
+                f"{after[:60]!r} is not an output position",
+                "use `next` from the previous response",
+            ) from None
         if execution is None or piece.text or services.clock.monotonic_us() >= until_us:
             break
         await asyncio.sleep(OUTPUT_POLL_S)
@@ -290,66 +314,66 @@ async def read_output(
     responses=documents(200, Envelope[ExecutionDetail], 404),
 )
 async def read_job_execution(request: Request, ref: str, execution_id: str) -> Response:
-    """Show an execution of a job with its attempts and their recorded steps."""
+    """Show one of a job's runs with its attempts and their recorded steps."""
     services = services_of(request)
     execution = await find_of_job(services, ref, execution_id)
     return fetched(request, await _linked(services, execution))
 
 
 async def find_of_job(services: Services, ref: str, execution_id: str) -> Document:
-    """An execution of a job, open or over.
+    """Return an open or finished run of a given job.
 
     Raises:
-        Refusal: NOT_FOUND; also where the execution is another job's.
+        Refusal: NOT_FOUND if the run does not exist or belongs to another job.
     """
     job = services.view.job(ref)
     execution = await find_execution(services, execution_id)
-    # The history of a deleted job is found by the id that it had.
+    # The runs of a deleted job can still be found by its former ID.
     if execution["job_id"] != (job.id if job else ref):
         raise _no_execution(execution_id)
     return execution
 
 
 async def find_execution(services: Services, execution_id: str) -> Document:
-    """An execution with its attempts, open or over.
+    """Return an open or finished run with its attempts.
 
     Raises:
-        Refusal: NOT_FOUND.
+        Refusal: NOT_FOUND if the run does not exist.
     """
-    found = await _look(services, execution_id)
-    if found is None:
-        # It may have ended a moment ago, and its row not be written yet.
+    execution = await _look(services, execution_id)
+    if execution is None:
+        # The run may have just finished and not be in the history yet.
         await catch_up(services)
-        found = await _look(services, execution_id)
-    if found is None:
+        execution = await _look(services, execution_id)
+    if execution is None:
         raise _no_execution(execution_id)
-    return found
+    return execution
 
 
 async def _linked(services: Services, execution: Document) -> Document:
-    """The execution with its replays, and with what it does otherwise than its original."""
+    """Add a run's replays, differences from its original, trace link, workflow and progress."""
     identity, change = execution["id"], execution["change"]
     replays = await run_in_threadpool(services.queries.replays_of, identity, REPLAYS_MAX)
     ended = {replay["id"] for replay in replays}
     replays += [
         {
-            "id": one.id,
-            "status": one.status.value,
-            "scheduled_time": rfc3339(one.scheduled_us),
+            "id": replay.id,
+            "status": replay.status.value,
+            "scheduled_time": rfc3339(replay.scheduled_us),
         }
-        for one in services.view.open_executions(execution["job_id"])
-        if one.replay_of == identity and one.id not in ended
+        for replay in services.view.open_executions(execution["job_id"])
+        if replay.replay_of == identity and replay.id not in ended
     ]
-    found: list[Document] = []
+    request_changes: list[Document] = []
     if change is not None:
         original = await _look(services, execution["replay_of"])
-        found = requests_apart(services, execution, original)
+        request_changes = requests_apart(services, execution, original)
     step_of = await _step_of(services, execution)
     root = await _root_run(services, step_of["run_id"]) if step_of else ""
     trace = TraceLinks(services.config.traces).shown(execution, root)
     return execution | {
         "replays": replays[:REPLAYS_MAX],
-        "differences": found,
+        "differences": request_changes,
         "trace_url": trace,
         "step_of": step_of,
         "progress": await _progress(services, identity),
@@ -357,7 +381,7 @@ async def _linked(services: Services, execution: Document) -> Document:
 
 
 async def _progress(services: Services, identity: str) -> Document | None:
-    """How far an open execution is, if it reports that."""
+    """Return the progress of an open run, or None if it reports none."""
     execution = services.view.execution(identity)
     if execution is None or not execution.said:
         return None
@@ -366,7 +390,7 @@ async def _progress(services: Services, identity: str) -> Document | None:
 
 
 async def _root_run(services: Services, run: str) -> str:
-    """The outermost workflow run around a run, or the run itself."""
+    """Return the ID of the outermost workflow run that contains a run, or its own ID."""
     while (open_run := services.view.execution(run)) is None:
         parent = await run_in_threadpool(run_of, services.history, run)
         if parent is None:
@@ -376,32 +400,35 @@ async def _root_run(services: Services, run: str) -> str:
 
 
 async def _step_of(services: Services, execution: Document) -> Document | None:
-    """The run of a workflow of which an execution is a step."""
+    """Return the workflow run and step that a run belongs to, if any."""
     if execution["trigger"] != Trigger.WORKFLOW:
         return None
     open_one = services.view.execution(execution["id"])
     if open_one is not None and open_one.part is not None:
         run, step = open_one.part.run, open_one.part.node
     else:
-        found = await run_in_threadpool(run_of, services.history, execution["id"])
-        if found is None:
+        parent = await run_in_threadpool(run_of, services.history, execution["id"])
+        if parent is None:
             return None
-        run, step = found
+        run, step = parent
     return {"run_id": run, "step": step}
 
 
 def requests_apart(
     services: Services, execution: Document, original: Document | None
 ) -> list[Document]:
-    """What a replay with a change sends otherwise than its original did, secrets hidden."""
-    before, after = ((one or {}).get("request") or {} for one in (original, execution))
+    """Return how a modified replay's request differs from the original, without secrets."""
+    before, after = ((run or {}).get("request") or {} for run in (original, execution))
     timeout = (execution["change"] or {}).get("timeout")
     if timeout is not None:
         job = services.view.job(execution["job_id"])
-        was = ((original or {}).get("change") or {}).get("timeout")
+        original_timeout = ((original or {}).get("change") or {}).get("timeout")
         usual = format_duration(job.spec.timeout_us) if job else ""
-        before, after = before | {"timeout": was or usual}, after | {"timeout": timeout}
-    return [one.document() for one in differences(before, after)]
+        before, after = (
+            before | {"timeout": original_timeout or usual},
+            after | {"timeout": timeout},
+        )
+    return [difference.document() for difference in differences(before, after)]
 
 
 async def _look(services: Services, execution_id: str) -> Document | None:
@@ -414,14 +441,14 @@ async def _look(services: Services, execution_id: str) -> Document | None:
 
 
 async def catch_up(services: Services) -> None:
-    """Wait a moment until the history has what this node has applied."""
+    """Wait briefly until the history has all entries that this node has applied."""
     index = services.view.applied_index
     if services.history.watermark < index:
         await run_in_threadpool(services.history.wait_for, index, HISTORY_WAIT_S)
 
 
 def _no_execution(execution_id: str) -> Exception:
-    return not_found("execution", execution_id, "an id from GET /api/v1/executions")
+    return not_found("execution", execution_id, "use an id listed by GET /api/v1/executions")
 
 
 @router.post(
@@ -437,13 +464,26 @@ async def trigger_job(
     ref: str,
     key: Key,
     wait: Annotated[
-        str | None, Query(description="Wait so long for its end, at most 10m; then 200.")
+        str | None,
+        Query(
+            description=(
+                "How long to wait for the run to finish, at most 10m. If it does, the status is "
+                "200."
+            )
+        ),
     ] = None,
-    version: Annotated[int, Query(ge=0, description="Of two in use: 0 is the one before.")] = 0,
+    version: Annotated[
+        int,
+        Query(
+            ge=0,
+            description=("The job version to run during a canary. 0 means the previous version."),
+        ),
+    ] = 0,
 ) -> Response:
-    """Run a job now; with `wait` answer 200 once it ended, 202 if it has not by then.
+    """Run a job now.
 
-    `inputs` are what its request, or the steps of a workflow, take as `${{ inputs.NAME }}`.
+    With `wait`, respond with 200 once the run has finished, or with 202 if it has not finished in
+    time. The job's request or workflow steps can use `inputs` as `${{ inputs.NAME }}`.
     """
     services = services_of(request)
     patience_us = timeout_us(wait) if wait is not None else 0
@@ -466,16 +506,16 @@ async def trigger_job(
 
 
 async def inputs_in(request: Request) -> Document:
-    """What a run is given by the body, if there is one.
+    """Read a run's inputs from the optional request body.
 
     Raises:
-        InvalidDocument: it says something else.
+        InvalidDocument: the body has fields other than `inputs`.
     """
     return inputs_of(await read_fields(request, ("inputs",)))
 
 
 def inputs_of(body: Document) -> Document:
-    """The same of a body that was read."""
+    """Return a run's inputs from a parsed request body."""
     inputs = body.get("inputs") or {}
     if not isinstance(inputs, dict):
         raise invalid("inputs", "is not an object", 'send {"inputs": {"day": "2027-01-31"}}')
@@ -485,14 +525,14 @@ def inputs_of(body: Document) -> Document:
 async def wait_for_end(
     services: Services, execution: Execution, patience_us: int
 ) -> Document | None:
-    """The execution once it ended, or None when patience did first."""
+    """Wait for a run to finish and return it, or return None after `patience_us`."""
     clock = services.clock
     begun = clock.monotonic_us()
     while services.view.execution(execution.id) is not None:
         waited_us = clock.monotonic_us() - begun
         if waited_us >= patience_us:
             return None
-        # Whoever waits for long hears of it a fiftieth later, and asks less often.
+        # Poll less often as the wait grows, which delays the result by at most 2%.
         await asyncio.sleep(max(POLL_S, min(waited_us / 50 / SECOND_US, 1.0)))
     await catch_up(services)
     return await run_in_threadpool(services.queries.execution, execution.id)
@@ -504,10 +544,10 @@ async def wait_for_end(
 )
 @needs("execution:cancel")
 async def cancel_execution(request: Request, execution_id: str, key: Key) -> Response:
-    """End an open execution as cancelled.
+    """Cancel an open run.
 
     A running command is terminated first. If its node or worker does not confirm that within a few
-    seconds, the execution is returned as still running, and is cancelled shortly afterwards.
+    seconds, the run is returned as still running, and is cancelled shortly afterwards.
     """
     services = services_of(request)
     open_one = services.view.execution(execution_id)
@@ -518,9 +558,9 @@ async def cancel_execution(request: Request, execution_id: str, key: Key) -> Res
         if refused.code != "CONFLICT":
             raise
         ended_as = (await find_execution(services, execution_id))["status"]
-        problem = Problem("execution", f"ended as {ended_as}", "replay runs it again")
+        problem = Problem("execution", f"ended as {ended_as}", "use replay to run it again")
         raise Refusal(
-            "CONFLICT", f"execution {execution_id} is over already", [problem]
+            "CONFLICT", f"execution {execution_id} has already finished", [problem]
         ) from refused
     if (stopping := services.view.execution(execution_id)) and stopping.stop_reason:
         await wait_for_end(services, stopping, STOP_WAIT_US)
@@ -529,8 +569,10 @@ async def cancel_execution(request: Request, execution_id: str, key: Key) -> Res
     await catch_up(services)
     ended = await run_in_threadpool(services.queries.execution, execution_id)
     if ended is None and before is not None:
-        # The history is behind, or its disk is at fault; the execution is cancelled all the same.
+        # The history is behind or its disk has failed, but the run is cancelled regardless.
         ended = before | {"status": Status.CANCELLED.value}
     if ended is None:
-        raise NotReady(f"execution {execution_id} is cancelled, and its record is not written yet")
+        raise NotReady(
+            f"execution {execution_id} is cancelled, but its record has not been written yet"
+        )
     return answer(ended)

@@ -1,4 +1,4 @@
-"""Experiments: how each went, and what begins and ends them."""
+"""Routes that start and stop chaos experiments and show their results."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from engine.model.trial import RUNS, Measured, Trial
 STEP_US: Final = SECOND_US
 BEGINS: Final = "begins"
 POINTS: Final = 120
-"""So many at most, where the time is long."""
+"""Maximum number of points in a chaos experiment's timeline."""
 
 router = ApiRouter(
     prefix="/api/v1/experiments",
@@ -42,7 +42,7 @@ router = ApiRouter(
 
 @router.get("/-/status", responses=documents(200, Envelope[ExperimentStates]))
 async def list_experiment_states(request: Request) -> Response:
-    """Say how each experiment went last."""
+    """Show the result of the latest run of every chaos experiment."""
     return fetched(request, await run_in_threadpool(_all, services_of(request)))
 
 
@@ -51,26 +51,26 @@ async def list_experiment_states(request: Request) -> Response:
 )
 @needs("experiment:run", everywhere=True)
 async def stop_all_experiments(request: Request, key: Key) -> Response:
-    """End all experiments at once."""
-    gate = node_services(request).gate
-    await gate.experiments.end("", actor=actor_of(request), request_id=key)
+    """Stop all chaos experiments immediately."""
+    write_service = node_services(request).gate
+    await write_service.experiments.end("", actor=actor_of(request), request_id=key)
     return answer(await run_in_threadpool(_all, services_of(request)), 202)
 
 
 @router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[ExperimentStatus], 404))
 async def experiment_status(request: Request, ref: str) -> Response:
-    """Say how an experiment went last."""
+    """Show the result of a chaos experiment's latest run."""
     services = services_of(request)
-    one = find_resource(services, KINDS[EXPERIMENT], ref)
-    return fetched(request, await run_in_threadpool(_shown, services, one))
+    experiment = find_resource(services, KINDS[EXPERIMENT], ref)
+    return fetched(request, await run_in_threadpool(_shown, services, experiment))
 
 
 @router.get("/{ref:jobref}/-/timeline", responses=documents(200, Envelope[ExperimentTimeline], 404))
 async def experiment_timeline(request: Request, ref: str) -> Response:
-    """Show how late and how well runs went over time, and when something was broken."""
+    """Show run delays and failures over a chaos experiment, and when its fault was active."""
     services = services_of(request)
-    one = find_resource(services, KINDS[EXPERIMENT], ref)
-    return fetched(request, await run_in_threadpool(_timeline, services, one))
+    experiment = find_resource(services, KINDS[EXPERIMENT], ref)
+    return fetched(request, await run_in_threadpool(_timeline, services, experiment))
 
 
 @router.post(
@@ -80,12 +80,14 @@ async def experiment_timeline(request: Request, ref: str) -> Response:
 )
 @needs("experiment:run")
 async def run_experiment(request: Request, ref: str, key: Key) -> Response:
-    """Begin an experiment."""
+    """Start a chaos experiment."""
     services = services_of(request)
-    one = find_resource(services, KINDS[EXPERIMENT], ref)
-    gate = node_services(request).gate
-    await gate.experiments.begin(_name(one), actor=actor_of(request), request_id=key)
-    return answer(await run_in_threadpool(_shown, services, one), 202)
+    experiment = find_resource(services, KINDS[EXPERIMENT], ref)
+    write_service = node_services(request).gate
+    await write_service.experiments.begin(
+        _name(experiment), actor=actor_of(request), request_id=key
+    )
+    return answer(await run_in_threadpool(_shown, services, experiment), 202)
 
 
 @router.post(
@@ -95,57 +97,66 @@ async def run_experiment(request: Request, ref: str, key: Key) -> Response:
 )
 @needs("experiment:run")
 async def stop_experiment(request: Request, ref: str, key: Key) -> Response:
-    """End an experiment at once."""
+    """Stop a chaos experiment immediately."""
     services = services_of(request)
-    one = find_resource(services, KINDS[EXPERIMENT], ref)
-    gate = node_services(request).gate
-    await gate.experiments.end(_name(one), actor=actor_of(request), request_id=key)
-    return answer(await run_in_threadpool(_shown, services, one), 202)
+    experiment = find_resource(services, KINDS[EXPERIMENT], ref)
+    write_service = node_services(request).gate
+    await write_service.experiments.end(_name(experiment), actor=actor_of(request), request_id=key)
+    return answer(await run_in_threadpool(_shown, services, experiment), 202)
 
 
-def _name(one: Resource) -> str:
-    return one.key.partition("/")[2]
+def _name(experiment: Resource) -> str:
+    return experiment.key.partition("/")[2]
 
 
 def _all(services: Services) -> Document:
-    found = [_shown(services, one) for one in services.view.resources(EXPERIMENT)]
-    return {"experiments": found, "total": len(found)}
+    statuses = [_shown(services, experiment) for experiment in services.view.resources(EXPERIMENT)]
+    return {"experiments": statuses, "total": len(statuses)}
 
 
-def _shown(services: Services, one: Resource) -> Document:
-    trial = services.view.trial(_name(one))
-    state = trial.verdict or ("new" if one.body.get("enabled", True) else "off")
+def _shown(services: Services, experiment: Resource) -> Document:
+    trial = services.view.trial(_name(experiment))
+    state = trial.verdict or ("new" if experiment.body.get("enabled", True) else "off")
     return {
-        "experiment": _name(one),
+        "experiment": _name(experiment),
         "state": BEGINS if state != RUNS and is_asked(trial) else state,
         "begun_at": rfc3339(trial.begun_us or None),
         "ends_at": rfc3339(trial.until_us or None),
         "ended_at": rfc3339(trial.ended_us or None),
         "before": _measured(trial.before),
-        "during": _measured(_during(services, one, trial)),
+        "during": _measured(_during(services, experiment, trial)),
         "notes": [{"at": rfc3339(note.at_us), "text": note.text} for note in trial.notes],
     }
 
 
-def _during(services: Services, one: Resource, trial: Trial) -> Measured:
-    """The final counts of a trial, or the current ones while it runs."""
+def _during(services: Services, experiment: Resource, trial: Trial) -> Measured:
+    """Return the run counts during an experiment: final, or current while it is running."""
     if trial.verdict != RUNS:
         return trial.during
-    runs = _due_runs(services, one, trial.begun_us, min(services.clock.now_us(), trial.until_us))
+    runs = _due_runs(
+        services, experiment, trial.begun_us, min(services.clock.now_us(), trial.until_us)
+    )
     return runs.count(runs.open())
 
 
-def _due_runs(services: Services, one: Resource, since: Instant, until: Instant) -> DueRuns:
-    return DueRuns(services.view, services.history, one.namespace, spec_of(one).jobs, since, until)
+def _due_runs(services: Services, experiment: Resource, since: Instant, until: Instant) -> DueRuns:
+    return DueRuns(
+        services.view,
+        services.history,
+        experiment.namespace,
+        spec_of(experiment).jobs,
+        since,
+        until,
+    )
 
 
-def _timeline(services: Services, one: Resource) -> Document:
-    trial, spec = services.view.trial(_name(one)), spec_of(one)
+def _timeline(services: Services, experiment: Resource) -> Document:
+    trial, spec = services.view.trial(_name(experiment)), spec_of(experiment)
     length_us, now = parse_duration(spec.duration), services.clock.now_us()
     since = trial.begun_us - length_us
     until = min(now, (trial.ended_us or now) + STEP_US) if trial.begun_us else since
     step_us = max(STEP_US, (until - since) // POINTS // STEP_US * STEP_US)
-    found = _due_runs(services, one, since, until).points(step_us)
+    points = _due_runs(services, experiment, since, until).points(step_us)
     ended_us = trial.begun_us if FAULTS[spec.fault].once else trial.until_us
     return {
         "since": rfc3339(since if trial.begun_us else None),
@@ -160,7 +171,7 @@ def _timeline(services: Services, one: Resource) -> Document:
                 "skipped": point.skipped,
                 "late_ms": point.late_us / 1000,
             }
-            for point in found
+            for point in points
         ],
         "faults": [
             {
@@ -174,15 +185,15 @@ def _timeline(services: Services, one: Resource) -> Document:
     }
 
 
-def _measured(found: Measured) -> Document:
+def _measured(counts: Measured) -> Document:
     return {
-        "runs": found.runs,
-        "failed": found.failed,
-        "missed": found.missed,
-        "skipped": found.skipped,
-        "unrecorded": found.unrecorded,
-        "open": found.open,
-        "excluded": found.excluded,
-        "retried": found.again,
-        "late_ms": found.late_us / 1000,
+        "runs": counts.runs,
+        "failed": counts.failed,
+        "missed": counts.missed,
+        "skipped": counts.skipped,
+        "unrecorded": counts.unrecorded,
+        "open": counts.open,
+        "excluded": counts.excluded,
+        "retried": counts.again,
+        "late_ms": counts.late_us / 1000,
     }

@@ -1,4 +1,4 @@
-"""Jobs in the forms of other schedulers, so that nobody has to stay."""
+"""Exports jobs to the formats of other schedulers, to avoid lock-in."""
 
 from __future__ import annotations
 
@@ -34,7 +34,9 @@ router = ApiRouter(
         **documents(200, None, 404),
         200: {
             "content": {"text/plain": {}, "application/yaml": {}},
-            "description": "The jobs; what the form cannot say stands there as a comment.",
+            "description": (
+                "The exported jobs. Settings that the format cannot express appear as comments."
+            ),
         },
     },
 )
@@ -42,24 +44,27 @@ async def export_jobs(
     request: Request,
     form: str,
     namespace: str | None = None,
-    tag: Annotated[list[str] | None, Query(description="`key:value`, or `key`.")] = None,
+    tag: Annotated[
+        list[str] | None, Query(description=("Only jobs with this tag, as `key:value` or `key`."))
+    ] = None,
 ) -> Response:
-    """Give jobs as a `crontab` or as `kubernetes` CronJobs."""
+    """Export jobs as a `crontab` or as `kubernetes` CronJobs."""
     view = services_of(request).view
     try:
         exporter = exporters.get(form)
     except UnknownName as error:
         raise not_found("form", form, str(error)) from None
-    wanted = tags_wanted(tag or [])
+    tag_filters = tags_wanted(tag or [])
     jobs = [
         job
         for job in view.jobs_by_name()
-        if namespace in (None, job.namespace) and all(has_tag(job.spec.tags, one) for one in wanted)
+        if namespace in (None, job.namespace)
+        and all(has_tag(job.spec.tags, tag_filter) for tag_filter in tag_filters)
     ]
 
     def server(name: str) -> Connection:
-        found = view.resource(f"{CONNECTION}/{name}")
-        return sealed_connection(found) if found else Connection(f"CONNECTION-{name}")
+        connection = view.resource(f"{CONNECTION}/{name}")
+        return sealed_connection(connection) if connection else Connection(f"CONNECTION-{name}")
 
     text = await run_in_threadpool(exporter.write, jobs, server)
     named = {"Content-Disposition": f'attachment; filename="{exporter.file_name}"'}

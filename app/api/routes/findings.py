@@ -1,4 +1,4 @@
-"""Findings: what is unusual about the runs of jobs, and what people make of it."""
+"""Routes for anomalies (`findings`) in job runs: list, inspect, acknowledge and resolve."""
 
 from __future__ import annotations
 
@@ -51,29 +51,45 @@ ACTIONS: Final = {
 async def list_findings(
     request: Request,
     state: Annotated[
-        str | None, Query(description="open, acknowledged, muted or resolved; several by commas.")
+        str | None,
+        Query(
+            description=(
+                "Only anomalies in these states, separated by commas: open, acknowledged, muted "
+                "or resolved."
+            )
+        ),
     ] = None,
-    job_id: Annotated[str | None, Query(description="A job's id, or namespace/name.")] = None,
+    job_id: Annotated[
+        str | None,
+        Query(description=("Only anomalies of this job, given by ID or namespace/name.")),
+    ] = None,
     limit: Limit = 100,
     cursor: Cursor = None,
     offset: Offset = 0,
 ) -> Response:
-    """List the findings that are not forgotten, the latest first."""
+    """List the retained anomalies, newest first."""
     services = services_of(request)
     states = _states(state)
     only = await run_in_threadpool(_identity, services, job_id) if job_id else None
-    found = [
-        one
-        for one in services.view.findings()
-        if (states is None or one.state.value in states) and (only is None or one.job_id == only)
+    matching = [
+        finding
+        for finding in services.view.findings()
+        if (states is None or finding.state.value in states)
+        and (only is None or finding.job_id == only)
     ]
-    page, following = page_of(found, lambda one: (-one.last_us, one.id), limit, cursor, offset)
-    shown = [finding_document(one, services.view.job(one.job_id)) for one in page]
-    return fetched(request, {"findings": shown, "total": len(found), "next_cursor": following})
+    page, following = page_of(
+        matching, lambda finding: (-finding.last_us, finding.id), limit, cursor, offset
+    )
+    page_documents = [
+        finding_document(finding, services.view.job(finding.job_id)) for finding in page
+    ]
+    return fetched(
+        request, {"findings": page_documents, "total": len(matching), "next_cursor": following}
+    )
 
 
 def _identity(services: Services, ref: str) -> str:
-    """The id of a job of the cluster, or of one that only imported executions know."""
+    """Return the ID of a job that exists in the cluster or only in imported history."""
     if services.view.job(ref) is None and (name := services.queries.imported_job(ref)):
         return name.id
     return find_job(services, ref).id
@@ -82,16 +98,16 @@ def _identity(services: Services, ref: str) -> str:
 def _states(text: str | None) -> set[str] | None:
     if not text:
         return None
-    known = [state.value for state in FindingState]
+    valid = [state.value for state in FindingState]
     names = {name.strip() for name in text.split(",") if name.strip()}
     for name in names:
-        if name not in known:
-            raise invalid("state", f"{name[:60]!r} is not a state", "one of " + ", ".join(known))
+        if name not in valid:
+            raise invalid("state", f"{name[:60]!r} is not a state", "one of " + ", ".join(valid))
     return names
 
 
 def finding_document(finding: Finding, job: Job | None) -> Document:
-    """A finding as the public sees it."""
+    """Return an anomaly's API representation."""
     title, explanation = words_of(finding.detector)
     return {
         "id": finding.id,
@@ -122,7 +138,7 @@ def finding_document(finding: Finding, job: Job | None) -> Document:
 
 @router.get("/findings/{finding_id}", responses=documents(200, Envelope[FindingShape], 404))
 async def read_finding(request: Request, finding_id: str) -> Response:
-    """Show a finding."""
+    """Show an anomaly."""
     return fetched(request, _shown(request, finding_id))
 
 
@@ -130,7 +146,7 @@ def _shown(request: Request, finding_id: str) -> Document:
     view = services_of(request).view
     if (finding := view.finding(finding_id)) is not None:
         return finding_document(finding, view.job(finding.job_id))
-    raise not_found("finding", finding_id, "an id from GET /api/v1/findings")
+    raise not_found("finding", finding_id, "use an id listed by GET /api/v1/findings")
 
 
 @router.post(
@@ -143,9 +159,11 @@ async def judge_finding(
     finding_id: str,
     action: Literal["acknowledge", "mute", "resolve", "reopen"],
     key: Key,
-    note: Annotated[str, Query(max_length=1000, description="Why; kept with the finding.")] = "",
+    note: Annotated[
+        str, Query(max_length=1000, description=("A note on the reason, stored with the anomaly."))
+    ] = "",
 ) -> Response:
-    """Say what becomes of a finding; a muted one stays out of the way until it ends."""
+    """Acknowledge, mute, resolve or reopen an anomaly. A muted one stays hidden until it ends."""
     await services_of(request).gate.findings.judge(
         finding_id, ACTIONS[action], note, actor=actor_of(request), request_id=key
     )
@@ -156,24 +174,31 @@ async def judge_finding(
 async def job_anomalies(
     request: Request,
     ref: str,
-    detector: Annotated[str | None, Query(description="A detector's name; else the best.")] = None,
+    detector: Annotated[
+        str | None,
+        Query(description=("Name of the detector. Defaults to the one that suits the job best.")),
+    ] = None,
     runs: Annotated[int, Query(ge=1, le=2000)] = RUNS_MAX,
 ) -> Response:
-    """Judge a job's latest runs by one detector: the band, the runs, what left it, and deploys."""
+    """Score a job's latest runs with one anomaly detector.
+
+    The response has each run's value and expected range, which runs were outside it, and the job's
+    version changes.
+    """
     services = services_of(request)
     job = services.view.job(ref)
     name = None if job else await run_in_threadpool(services.queries.imported_job, ref)
     if name is None:
         job = find_job(services, ref)
-    known = job or name
-    assert known is not None  # find_job refuses what neither knows
+    subject = job or name
+    assert subject is not None  # find_job raises if the job is unknown
     zone = job.spec.timezone if job else "UTC"
-    data = await run_in_threadpool(_anomalies, services.queries, known.id, zone, detector, runs)
-    found = [one for one in services.view.findings() if one.job_id == known.id]
-    data["job_name"], data["namespace"] = known.name, known.namespace
+    data = await run_in_threadpool(_anomalies, services.queries, subject.id, zone, detector, runs)
+    job_findings = [finding for finding in services.view.findings() if finding.job_id == subject.id]
+    data["job_name"], data["namespace"] = subject.name, subject.namespace
     data["imported"] = job is None
     data["timezone"] = job.spec.timezone if job else ""
-    data["findings"] = [finding_document(one, job) for one in reversed(found)]
+    data["findings"] = [finding_document(finding, job) for finding in reversed(job_findings)]
     return fetched(request, data)
 
 
@@ -185,11 +210,13 @@ def _anomalies(queries: Any, job_id: str, zone: str, name: str | None, most: int
     try:
         chosen = detectors.get(name or watching[0])
     except UnknownName as error:
-        raise invalid("detector", str(error), "leave it out for the best") from None
+        raise invalid(
+            "detector", str(error), "omit it to use the detector that suits the job best"
+        ) from None
     name = name or watching[0]
     if name in LASTING:
         past = Runs.of_table(queries.job_hours(job_id, max(most, runs_of(name))), zone)
-    known, judged = len(past), judge_runs(name, past).only(slice(-most, None))
+    run_count, judged = len(past), judge_runs(name, past).only(slice(-most, None))
     past = past.only(slice(-most, None))
     flagged = judged.flagged
     return {
@@ -197,17 +224,17 @@ def _anomalies(queries: Any, job_id: str, zone: str, name: str | None, most: int
         "detector": name,
         "unit": judged.unit,
         "least": chosen.least,
-        "enough": known >= chosen.least,
+        "enough": run_count >= chosen.least,
         "verdict": _verdict(flagged),
         "detectors": [
             {
-                "name": one,
-                "title": detectors.get(one).title,
-                "explanation": detectors.get(one).explanation,
-                "signal": detectors.get(one).signal.value,
-                "watching": one in watching,
+                "name": detector_name,
+                "title": detectors.get(detector_name).title,
+                "explanation": detectors.get(detector_name).explanation,
+                "signal": detectors.get(detector_name).signal.value,
+                "watching": detector_name in watching,
             }
-            for one in detectors.names()
+            for detector_name in detectors.names()
         ],
         "back_tests": [
             {"detector": test.detector, "found": test.found, "false_alarms": test.false_alarms}
@@ -215,35 +242,35 @@ def _anomalies(queries: Any, job_id: str, zone: str, name: str | None, most: int
         ],
         "runs": [
             {
-                "execution_id": str(past.ids[place]),
-                "scheduled_time": rfc3339(int(past.at_us[place])),
-                "value": _number(judged.value[place]),
-                "expected": _number(judged.expected[place]),
-                "low": _number(judged.low[place]),
-                "high": _number(judged.high[place]),
-                "score": _number(judged.score[place]),
-                "flagged": bool(flagged[place]),
-                "failed": bool(past.failed[place]),
+                "execution_id": str(past.ids[index]),
+                "scheduled_time": rfc3339(int(past.at_us[index])),
+                "value": _number(judged.value[index]),
+                "expected": _number(judged.expected[index]),
+                "low": _number(judged.low[index]),
+                "high": _number(judged.high[index]),
+                "score": _number(judged.score[index]),
+                "flagged": bool(flagged[index]),
+                "failed": bool(past.failed[index]),
             }
-            for place in range(len(past))
+            for index in range(len(past))
         ],
         "deploys": [
             {
-                "version": int(past.version[place]),
-                "scheduled_time": rfc3339(int(past.at_us[place])),
+                "version": int(past.version[index]),
+                "scheduled_time": rfc3339(int(past.at_us[index])),
             }
-            for place in np.flatnonzero(np.diff(past.version)) + 1
+            for index in np.flatnonzero(np.diff(past.version)) + 1
         ],
     }
 
 
 def _verdict(flagged: NDArray[np.bool_]) -> Document:
-    """How the latest run was, however long ago, and how many left the band; oldest run first."""
+    """Summarize how many runs were unusual, in total and at the end. Input is oldest first."""
     unusual, latest = int(flagged.sum()), sum(1 for _ in takewhile(bool, flagged[::-1]))
-    words = f"{unusual} of {len(flagged)} runs left the band"
+    summary = f"{unusual} of {len(flagged)} runs were outside the expected range"
     if latest:
-        words += f", the latest {latest} among them" if latest > 1 else ", the latest among them"
-    return {"unusual": unusual, "latest": latest, "words": words}
+        summary += f", including the latest {latest}" if latest > 1 else ", including the latest"
+    return {"unusual": unusual, "latest": latest, "words": summary}
 
 
 def _number(value: float) -> float | None:

@@ -1,4 +1,4 @@
-"""The fleet: how other clusters do."""
+"""Fleet routes: the status of other clusters and the order in which to upgrade them."""
 
 from __future__ import annotations
 
@@ -28,9 +28,9 @@ router = ApiRouter(
 
 @router.get("", responses=documents(200, Envelope[Fleet], 503))
 async def show_fleet(request: Request) -> Response:
-    """Show each cluster of the fleet, first what is wrong."""
-    found = await _clusters(request)
-    return fetched(request, {"clusters": found, "total": len(found)})
+    """Show the status of each cluster in the fleet, starting with those that have problems."""
+    clusters = await _clusters(request)
+    return fetched(request, {"clusters": clusters, "total": len(clusters)})
 
 
 @router.get("/order", responses=documents(200, Envelope[UpgradeOrder], 400, 503))
@@ -40,20 +40,20 @@ async def upgrade_order(
         str | None, Query(description="The target version. Defaults to this node's version.")
     ] = None,
 ) -> Response:
-    """Say which clusters may be upgraded now, and what the others wait for."""
-    from app.fleet.order import DONE, NEXT, order_of  # not needed at start-up
+    """Show which clusters can be upgraded now, and what the others are waiting for."""
+    from app.fleet.order import DONE, NEXT, order_of  # not needed at startup
 
     version = version or VERSION
     if (target := parse_version(version)) is None:
         raise invalid("version", "is not a version number", f"such as {VERSION}")
-    found = order_of(await _clusters(request), target, services_of(request).clock.now_us())
+    clusters = order_of(await _clusters(request), target, services_of(request).clock.now_us())
     return fetched(
         request,
         {
             "version": version,
-            "next": [one["cluster"] for one in found if one["state"] == NEXT],
-            "done": all(one["state"] == DONE for one in found),
-            "clusters": found,
+            "next": [entry["cluster"] for entry in clusters if entry["state"] == NEXT],
+            "done": all(entry["state"] == DONE for entry in clusters),
+            "clusters": clusters,
         },
     )
 

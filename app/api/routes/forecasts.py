@@ -1,4 +1,4 @@
-"""What is to come: the load, the durations and the risks of coming runs, the end of a batch."""
+"""Forecast routes: cluster and job load, run durations, and the risk of upcoming runs."""
 
 from __future__ import annotations
 
@@ -38,20 +38,25 @@ of_jobs = ApiRouter(
 SHOWN_US: Final = 7 * 24 * HOUR_US
 RUNS_SHOWN_MAX: Final = 200
 RUNS_LOOKED_AT: Final = 300
-"""The columns of a risk look no further back."""
+"""Number of recent runs needed to compute a risk model's features."""
 RUNS_DRAWN_FROM: Final = 500
 LAST_FIRES_US: Final = 600_000_000
 SPAN_US_MAX: Final = 7 * 24 * HOUR_US
 UNITS: Final = {ModelKind.LOAD_RUNS: "runs an hour", ModelKind.LOAD_BUSY: "busy seconds an hour"}
 RISKS: Final = (ModelKind.FAILS, ModelKind.SLOW)
-UNTRAINED: Final = "no model was trained yet: the first training begins a minute after the start"
+UNTRAINED: Final = "no model was trained yet: the first training starts a minute after startup"
 
-Horizon = Annotated[str, Query(description="How far to look ahead: 1h to 14d; of a job, 7d.")]
+Horizon = Annotated[
+    str,
+    Query(
+        description=("How far ahead to forecast: 1h to 14d for the cluster, or up to 7d for a job.")
+    ),
+]
 
 
 @router.get("/forecasts/load", responses=documents(200, Envelope[LoadForecast], 400))
 async def forecast_load(request: Request, horizon: Horizon = "48h") -> Response:
-    """Tell the load of the coming hours of all jobs together, beside the last seven days."""
+    """Forecast the cluster's hourly load, and show the last seven days for comparison."""
     services = services_of(request)
     ahead_us = _horizon_us(horizon, "14d")
     data = await run_in_threadpool(_cluster_load, services, ahead_us)
@@ -79,12 +84,12 @@ def _load(
     now_us: Instant,
     ahead_us: int,
 ) -> Document:
-    """History from the rows, and the points of the card from where that ends."""
+    """Combine the hourly load history with the forecast from the stored model."""
     card = services.view.model(kind.value, job_id)
-    place = 1 if kind is ModelKind.LOAD_RUNS else 2
-    values = {row[0]: row[place] for row in rows if row[0] < now_us // HOUR_US}
+    column = 1 if kind is ModelKind.LOAD_RUNS else 2
+    values = {row[0]: row[column] for row in rows if row[0] < now_us // HOUR_US}
     since, until = (now_us - SHOWN_US) // HOUR_US, now_us // HOUR_US
-    first = max(since, min(values, default=until))  # a young job's past begins with it
+    first = max(since, min(values, default=until))  # a new job's history starts at its first run
     points = load_ahead(card, now_us - SHOWN_US, now_us + ahead_us) if card else []
     return {
         "kind": kind.value,
@@ -94,19 +99,19 @@ def _load(
             {"at": rfc3339(hour * HOUR_US), "value": round(values.get(hour, 0), 3)}
             for hour in range(first, until)
         ],
-        "points": [_point(one) for one in points],
+        "points": [_point(point) for point in points],
     }
 
 
-def _point(one: Expected) -> Document:
-    return {"at": rfc3339(one.at_us), "mean": one.mean, "low": one.low, "high": one.high}
+def _point(point: Expected) -> Document:
+    return {"at": rfc3339(point.at_us), "mean": point.mean, "low": point.low, "high": point.high}
 
 
 @of_jobs.get(
     "/jobs/{ref:jobref}/forecast", responses=documents(200, Envelope[JobForecast], 400, 404)
 )
 async def job_forecast(request: Request, ref: str, horizon: Horizon = "48h") -> Response:
-    """Tell a job's load of the coming hours, and how long its coming runs take (milliseconds)."""
+    """Forecast a job's hourly load and the duration of its upcoming runs, in milliseconds."""
     services = services_of(request)
     job = find_job(services, ref)
     ahead_us = _horizon_us(horizon, "7d")
@@ -129,13 +134,13 @@ def _job_forecast(services: Services, job: Job, ahead_us: int) -> Document:
         "timezone": job.spec.timezone,
         "load": _load(services, ModelKind.LOAD_BUSY, job.id, rows, now_us, ahead_us),
         "duration_card": card_document(card, services.view) if card else None,
-        "runs": [_point(one) for one in expected if one],
+        "runs": [_point(point) for point in expected if point],
     }
 
 
 @of_jobs.get("/jobs/{ref:jobref}/risk", responses=documents(200, Envelope[JobRisks], 404))
 async def job_risk(request: Request, ref: str) -> Response:
-    """Tell how likely a job's next run fails, or is slow or late, and why."""
+    """Show the probability that a job's next run fails or is slow or late, with the reasons."""
     services = services_of(request)
     job = find_job(services, ref)
     risks = await run_in_threadpool(_risks_of, services, [job], RISKS)
@@ -145,46 +150,51 @@ async def job_risk(request: Request, ref: str) -> Response:
 @router.get("/risks", responses=documents(200, Envelope[Risks], 400))
 async def list_risks(
     request: Request,
-    outcome: Annotated[str | None, Query(description="fails or slow; else both.")] = None,
-    enabled: Annotated[bool | None, Query(description="Only jobs that are, or are not.")] = None,
-    namespace: Annotated[str | None, Query(description="Only jobs of it.")] = None,
+    outcome: Annotated[
+        str | None, Query(description=("The risk to rank by: fails or slow. Defaults to both."))
+    ] = None,
+    enabled: Annotated[
+        bool | None,
+        Query(description=("If true, only enabled jobs. If false, only disabled jobs.")),
+    ] = None,
+    namespace: Annotated[str | None, Query(description="Only jobs in this namespace.")] = None,
     limit: Limit = 100,
     cursor: Cursor = None,
     offset: Offset = 0,
 ) -> Response:
-    """Rank the next runs of all jobs by their risk; of a job that is off, as if it were on."""
+    """Rank the next runs of all jobs by risk. Disabled jobs are treated as if enabled."""
     services = services_of(request)
     kinds = [kind for kind in RISKS if outcome in (None, kind.value)]
     if not kinds:
-        raise invalid("outcome", f"{outcome!r} is not one", "fails or slow")
+        raise invalid("outcome", f"{outcome!r} is not a known outcome", "fails or slow")
     jobs = [
         job
         for job in services.view.jobs()
         if enabled in (None, job.enabled) and namespace in (None, job.namespace)
     ]
-    found = await run_in_threadpool(_risks_of, services, jobs, kinds)
-    told = [one for one in found if one["probability"] is not None]
-    silent = sum(one["card"] is not None for one in found) - len(told)
-    page, following = page_of(told, _by_risk, limit, cursor, offset)
-    data = {"risks": page, "total": len(told), "next_cursor": following, "silent": silent}
+    risks = await run_in_threadpool(_risks_of, services, jobs, kinds)
+    predicted = [risk for risk in risks if risk["probability"] is not None]
+    silent = sum(risk["card"] is not None for risk in risks) - len(predicted)
+    page, following = page_of(predicted, _by_risk, limit, cursor, offset)
+    data = {"risks": page, "total": len(predicted), "next_cursor": following, "silent": silent}
     return fetched(request, data)
 
 
-def _by_risk(one: Document) -> tuple[float, str, str, str]:
-    return -one["probability"], one["job_name"], one["outcome"], one["job_id"]
+def _by_risk(risk: Document) -> tuple[float, str, str, str]:
+    return -risk["probability"], risk["job_name"], risk["outcome"], risk["job_id"]
 
 
 def _risks_of(
     services: Services, jobs: Sequence[Job], kinds: Sequence[ModelKind]
 ) -> list[Document]:
-    """The risks of each job; only of those with a model that claims something runs are read."""
+    """Predict the risks of each job's next run, loading runs only for usable models."""
     view, now_us = services.view, services.clock.now_us()
     cards = {(job.id, kind): view.model(kind.value, job.id) for job in jobs for kind in kinds}
     speaking = sorted(
         {job_id for (job_id, _), card in cards.items() if card and card.verdict is Verdict.SHOWN}
     )
     runs = runs_of(services, [job for job in jobs if job.id in speaking], RUNS_LOOKED_AT)
-    found = []
+    results = []
     for job in jobs:
         next_us = view.next_run(job) if job.enabled else view.fires(job).next_after(now_us)
         for kind in kinds:
@@ -192,8 +202,8 @@ def _risks_of(
             risk = None
             if card is not None and next_us is not None and job.id in runs:
                 risk = risk_of_next(card, runs[job.id], next_us)
-            found.append(_risk_document(services, job, kind, next_us, card, risk))
-    return found
+            results.append(_risk_document(services, job, kind, next_us, card, risk))
+    return results
 
 
 def _risk_document(
@@ -212,7 +222,7 @@ def _risk_document(
         "next_run": rfc3339(next_us),
         "probability": round(risk.probability, 4) if risk else None,
         "base_rate": risk.base_rate if risk else None,
-        "reasons": [{"text": one.text, "weight": one.weight} for one in risk.reasons]
+        "reasons": [{"text": factor.text, "weight": factor.weight} for factor in risk.reasons]
         if risk
         else [],
         "why": card.why if card else UNTRAINED,
@@ -221,16 +231,16 @@ def _risk_document(
 
 
 def runs_of(services: Services, jobs: Sequence[Job], most: int) -> dict[str, Runs]:
-    """The latest runs of each job that has any."""
+    """Return the latest runs of each job that has any, by job ID."""
     if not jobs:
         return {}
     table = services.queries.runs_of_jobs([job.id for job in jobs], most)
-    found = {}
+    by_job = {}
     for job in jobs:
         rows = table.filter(pc.equal(table.column("job_id"), job.id))
         if rows.num_rows:
-            found[job.id] = Runs.of_table(rows, job.spec.timezone)
-    return found
+            by_job[job.id] = Runs.of_table(rows, job.spec.timezone)
+    return by_job
 
 
 def _horizon_us(text: str, high: str) -> int:

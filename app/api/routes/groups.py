@@ -1,4 +1,4 @@
-"""The namespaces and tags there are: what people choose from instead of remembering it."""
+"""Lists the namespaces and tags in use, so that users can pick from them."""
 
 from __future__ import annotations
 
@@ -26,11 +26,14 @@ router = ApiRouter(
 @router.get("/groups", responses=documents(200, Envelope[Groups], 400))
 async def list_groups(
     request: Request,
-    limit: Annotated[int, Query(ge=1, le=1000, description="Of each kind.")] = 200,
+    limit: Annotated[
+        int,
+        Query(ge=1, le=1000, description=("Maximum number of namespaces, and of tags, to return.")),
+    ] = 200,
 ) -> Response:
-    """List the namespaces and the tags that jobs have, the largest groups first."""
-    found = await run_in_threadpool(_groups, services_of(request).view, limit)
-    return fetched(request, found)
+    """List the namespaces and tags in use, starting with those that have the most jobs."""
+    groups = await run_in_threadpool(_groups, services_of(request).view, limit)
+    return fetched(request, groups)
 
 
 def _groups(view: View, limit: int) -> Document:
@@ -41,7 +44,7 @@ def _groups(view: View, limit: int) -> Document:
     return {
         kind: [
             {"name": name, "jobs": count}
-            for name, count in sorted(counted.items(), key=lambda one: (-one[1], one[0]))[:limit]
+            for name, count in sorted(counted.items(), key=lambda item: (-item[1], item[0]))[:limit]
         ]
         for kind, counted in (("namespaces", namespaces), ("tags", tags))
     }

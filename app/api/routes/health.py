@@ -1,4 +1,4 @@
-"""Whether this node lives, and whether it can serve: for supervisors and load balancers."""
+"""Liveness and readiness endpoints for process supervisors and load balancers."""
 
 from __future__ import annotations
 
@@ -21,17 +21,19 @@ router = APIRouter(tags=["health"], generate_unique_id_function=operation_name)
 
 @router.get("/health", responses=documents(200, Envelope[Health], 503))
 async def health(request: Request) -> Response:
-    """Say whether this node can serve: it knows a leader and follows the log.
+    """Report whether this node can serve requests: it knows the leader and follows the log.
 
     A failing background task sets `degraded`. It changes neither the HTTP status nor `status`,
     because the node restarts the task itself and can still serve.
     """
     services = node_services(request)
     node_id = services.config.cluster.node_id
-    ailment = services.node.ailment()
-    if ailment is not None:
-        problem = Problem("node", ailment.reason, ailment.hint)
-        return failure(ailment.code, "this node cannot serve now", [problem], status=503)
+    issue = services.node.ailment()
+    if issue is not None:
+        problem = Problem("node", issue.reason, issue.hint)
+        return failure(
+            issue.code, "this node cannot serve requests right now", [problem], status=503
+        )
     failing = services.tasks.failing()
     return answer(
         {
@@ -44,7 +46,7 @@ async def health(request: Request) -> Response:
             "alarms": [
                 *time_alarm(services.clock.now_us(), services.view.now_us),
                 *task_alarms({node_id: failing}),
-                # Without the key no password works, so this alarm must not need a login.
+                # Without the encryption key no password works, so this alarm must not need a login.
                 *services.keyring.alarms(node_id),
             ],
         }
@@ -53,15 +55,15 @@ async def health(request: Request) -> Response:
 
 @router.get("/ready", responses=documents(200, Envelope[Health], 503))
 async def ready(request: Request) -> Response:
-    """Say whether callers should be sent to this node; the same as `/health`."""
+    """Report whether traffic should be sent to this node. Equivalent to `/health`."""
     return await health(request)
 
 
 @router.get("/live", responses=documents(200, Envelope[Alive]))
 async def live(request: Request) -> Response:
-    """Say that this process answers, also where no majority of the nodes is up.
+    """Report that this process is alive, even if the cluster has no quorum.
 
-    A node one of whose threads hangs ends by itself, so a restart helps nothing that answers here.
+    A node with a hung thread exits by itself, so a node that responds here never needs a restart.
     """
     services = node_services(request)
     now = rfc3339(services.clock.now_us())

@@ -1,7 +1,7 @@
-"""Pings that name their heartbeat job, and can create it.
+"""Pings that identify a heartbeat job by name, and can create it.
 
-A job's UUID is a secret, but its name is not. So unlike the addresses in `pings.py`, this one needs
-an API key. Sending a ping needs `job:trigger`, which also reveals the UUID.
+A job's UUID is a secret, but its name is not. Unlike the UUID ping URLs, this route therefore needs
+an API key. Sending a ping requires `job:trigger`, which also reveals the UUID.
 """
 
 from __future__ import annotations
@@ -42,20 +42,34 @@ async def ping_heartbeat(
     name: str,
     *,
     signal: Annotated[
-        str, Query(description="`success`, `start`, `fail`, `log` or an exit status.")
+        str,
+        Query(
+            description=(
+                "What the ping reports: `success`, `start`, `fail`, `log` or an exit status."
+            )
+        ),
     ] = "success",
     rid: Annotated[
-        str, Query(max_length=RUN_MAX, description="Distinguishes runs that overlap.")
+        str,
+        Query(
+            max_length=RUN_MAX,
+            description=("Run ID that distinguishes the pings of overlapping runs."),
+        ),
     ] = "",
     create: Annotated[
-        bool, Query(description="Create a missing job; needs `job:create` and `job:enable`.")
+        bool,
+        Query(
+            description=(
+                "Create the job if it does not exist. Requires `job:create` and `job:enable`."
+            )
+        ),
     ] = False,
     schedule: Annotated[str, Query(description=_NEW_ONLY)] = "@every 24h",
     timezone: Annotated[str, Query(description=_NEW_ONLY)] = "UTC",
     grace: Annotated[str, Query(description=_NEW_ONLY)] = "1h",
     longest: Annotated[str, Query(description=_NEW_ONLY)] = "1h",
 ) -> Response:
-    """Ping a heartbeat job by its name, and with `create`, create it if it does not exist."""
+    """Ping a heartbeat job by name. With `create`, create the job if it does not exist."""
     meaning = meaning_of(signal.lower())
     if meaning is None:
         raise invalid("signal", "is unknown", "success, start, fail, log, or 0 to 255")
@@ -85,7 +99,7 @@ async def ping_heartbeat(
 async def _find(request: Request, ref: str) -> Job | None:
     services = services_of(request)
     if services.view.job(ref) is None:
-        await services.gate.proposer.barrier()  # another node may know it already
+        await services.gate.proposer.barrier()  # catch up, in case another node just created it
     return services.view.job(ref)
 
 

@@ -1,4 +1,4 @@
-"""Executions of the past, brought over from elsewhere."""
+"""Imports past runs from another system into the run history."""
 
 from __future__ import annotations
 
@@ -35,15 +35,16 @@ _FIELDS = ("label", "executions", "dry_run")
     openapi_extra=takes(HistoryImport),
 )
 async def import_history(request: Request, key: Key) -> Response:
-    """Take a batch of executions into the history; the good ones, each once for the label.
+    """Import a batch of past runs into the history, skipping invalid rows and duplicates.
 
-    There may be 5,000 at a time, of 4 MB. `completed_at` is required; `refusals` lists faulty rows.
-    409 means that somebody else is importing under the same label: repeat.
+    A batch may have up to 5,000 runs and 4 MB. Each run is imported once per label. `completed_at`
+    is required, and `refusals` lists the invalid rows. A 409 means that another import with the
+    same label is in progress: retry.
     """
     services = services_of(request)
     body = await read_object(request)
     label, rows, dry_run = _batch(body)
-    runs, places, refusals = await run_in_threadpool(_parsed, services, rows)
+    runs, row_indexes, refusals = await run_in_threadpool(_parsed, services, rows)
     done = Imported(0, ())
     if runs:
         done = await services.gate.imports.take(
@@ -55,7 +56,7 @@ async def import_history(request: Request, key: Key) -> Response:
             "imported": done.imported,
             "duplicates": len(done.repeated),
             "refused": len(rows) - len(runs),
-            "duplicate_rows": [places[place] for place in done.repeated],
+            "duplicate_rows": [row_indexes[index] for index in done.repeated],
             "refusals": refusals,
             "dry_run": dry_run,
         }
@@ -70,10 +71,12 @@ def _batch(body: Document) -> tuple[str, list[Any], bool]:
     ]
     label, rows, dry_run = body.get("label"), body.get("executions"), body.get("dry_run", False)
     if not isinstance(label, str):
-        problems.append(Problem("label", "is missing or no text", "such as airflow-2026"))
+        problems.append(Problem("label", "is missing or not a string", "such as airflow-2026"))
     if not isinstance(rows, list) or not 1 <= len(rows) <= IMPORT_ROWS_MAX:
         reason = f"{len(rows)} executions" if isinstance(rows, list) else "is not a list"
-        problems.append(Problem("executions", reason, f"a list of 1 to {IMPORT_ROWS_MAX}"))
+        problems.append(
+            Problem("executions", reason, f"send a list of 1 to {IMPORT_ROWS_MAX} executions")
+        )
     if not isinstance(dry_run, bool):
         problems.append(Problem("dry_run", "is not a boolean", "true or false"))
     if problems or not isinstance(label, str) or not isinstance(rows, list):
@@ -84,26 +87,26 @@ def _batch(body: Document) -> tuple[str, list[Any], bool]:
 def _parsed(
     services: Services, rows: list[Any]
 ) -> tuple[list[FinishedRun], list[int], list[Document]]:
-    """The good executions, their places in the batch, and the faults of the others."""
+    """Parse imported rows into valid runs, their row indexes, and the other rows' problems."""
     now = services.clock.now_us()
     runs: list[FinishedRun] = []
-    places: list[int] = []
+    row_indexes: list[int] = []
     refusals: list[Document] = []
-    for place, document in enumerate(rows):
+    for index, document in enumerate(rows):
         try:
             runs.append(_with_job(services, parse_finished(document, now)))
         except InvalidDocument as error:
             refusals += [
-                {"row": place, "field": p.field, "reason": p.reason, "hint": p.hint}
+                {"row": index, "field": p.field, "reason": p.reason, "hint": p.hint}
                 for p in error.problems
             ]
         else:
-            places.append(place)
-    return runs, places, refusals
+            row_indexes.append(index)
+    return runs, row_indexes, refusals
 
 
 def _with_job(services: Services, run: FinishedRun) -> FinishedRun:
-    """The execution under its job's name, where it came with the job's id."""
+    """Fill in the namespace and name of an imported run that refers to its job by ID."""
     if not run.job_id:
         return run
     job = services.view.job(run.job_id)

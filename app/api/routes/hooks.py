@@ -1,4 +1,4 @@
-"""The addresses of triggers, where others report what happened; no key, but a signature."""
+"""Incoming webhook URLs of triggers, authenticated by signature instead of API key."""
 
 from __future__ import annotations
 
@@ -34,37 +34,44 @@ _TAKES: Final[dict[str, Any]] = {
     openapi_extra=_TAKES,
 )
 async def take_hook(request: Request, namespace: str, name: str) -> Response:
-    """Take a webhook of GitHub, GitLab, Stripe and others for the trigger that has this address.
+    """Receive a webhook from GitHub, GitLab, Stripe or another sender for a trigger.
 
-    The trigger says under `webhook` who calls, and has the secret by which that one signs.
+    The trigger's `webhook` field names the sender, and its secret verifies the signature.
     """
     services = node_services(request)
     key = key_of("trigger", namespace, name)
     if services.view.resource(key) is None:
-        await services.gate.proposer.barrier()  # another node may know it already
+        await services.gate.proposer.barrier()  # catch up, in case another node just created it
     trigger = services.view.resource(key)
     sender = trigger.body.get("webhook") if trigger else None
     if trigger is None or not sender:
-        raise not_found("trigger", f"{namespace}/{name}", "one that has a webhook")
+        raise not_found(
+            "trigger", f"{namespace}/{name}", "use the name of a trigger that has a webhook"
+        )
     length = request.headers.get("content-length", "")
     if length.isdecimal() and int(length) > EVENT_BYTES_MAX:
-        message = f"it has {int(length):,} bytes: at most {EVENT_BYTES_MAX:,}"
+        message = (
+            f"the request body has {int(length):,} bytes, but at most {EVENT_BYTES_MAX:,} are "
+            "allowed"
+        )
         raise Refusal("TOO_LARGE", message)
     hook = Hook(request.headers, await body_of(request, EVENT_BYTES_MAX))
     secret = services.keyring.open(trigger.sealed["secret"], f"{key}.secret")
     now = services.clock.now_us()
     if not SENDERS[sender].is_signed(secret, hook, now):
-        reason = f"it is not signed as {sender} does it with this trigger's secret, or too old"
+        reason = (
+            f"the request has no valid {sender} signature for this trigger's secret, or is too old"
+        )
         raise Refusal("UNAUTHENTICATED", reason)
     if suspension := services.view.suspension(key):
-        raise suspended(name, suspension)  # so that the sender can deliver it again
+        raise suspended(name, suspension)  # so that the sender can redeliver it
     if sender == "slack" and (challenge := challenge_of(hook)):
         return PlainTextResponse(challenge)
-    said = hook_event(sender, hook)
-    if said is None:
+    event_fields = hook_event(sender, hook)
+    if event_fields is None:
         return answer({"events": []}, 202)
-    event = event_of(said, identity=new_request_id(), now=rfc3339(now))
+    event = event_of(event_fields, identity=new_request_id(), now=rfc3339(now))
     (fates,) = await services.gate.events.take([event], actor="", only=key)
-    results = [one._asdict() for one in fates]
-    shown = {"id": event["id"], "source": event["source"], "results": results}
-    return answer({"events": [shown]}, 202)
+    results = [fate._asdict() for fate in fates]
+    received = {"id": event["id"], "source": event["source"], "results": results}
+    return answer({"events": [received]}, 202)

@@ -1,4 +1,4 @@
-"""Jobs of other systems: their exports are looked at, and taken in at once."""
+"""Routes that preview and import jobs from the export files of other schedulers."""
 
 from __future__ import annotations
 
@@ -44,53 +44,63 @@ router = ApiRouter(
 _FILE: Final[dict[str, Any]] = {
     "requestBody": {
         "required": True,
-        "description": "The file as it was exported, or a tar or ZIP of a folder.",
+        "description": "The exported file, or a tar or ZIP archive of a folder.",
         "content": {"application/octet-stream": {"schema": {"type": "string", "format": "binary"}}},
     }
 }
 _PLACES: Final = {
-    "connection": "name the connection to it: chronosctl connection set NAME --url ...",
+    "connection": "name the connection to that system: chronosctl connection set NAME --url ...",
     "command": "say where its commands run: here, host or connection",
 }
 
 
 def place_of(
-    here: Annotated[bool, Query(description="Commands run on the node that leads.")] = False,
+    here: Annotated[bool, Query(description="Run imported commands on the leader node.")] = False,
     host: Annotated[
-        str, Query(description="Commands run by the worker with the label `host=...`.")
+        str, Query(description="Run imported commands on the worker with the label `host=...`.")
     ] = "",
     connection: Annotated[
-        str, Query(description="To the cluster or cloud; or to a host with SSH, for commands.")
+        str,
+        Query(
+            description=(
+                "The connection that imported jobs use: to a cluster or cloud, or to an SSH host "
+                "for commands."
+            )
+        ),
     ] = "",
-    user: Annotated[str, Query(description="As whom commands run that name nobody.")] = "",
+    user: Annotated[
+        str, Query(description=("The user to run commands as, if the source does not specify one."))
+    ] = "",
 ) -> Place:
-    """Where what is imported is to run."""
-    said = [
-        name for name, one in (("here", here), ("host", host), ("connection", connection)) if one
+    """Read from the query parameters where imported jobs should run."""
+    chosen = [
+        name
+        for name, value in (("here", here), ("host", host), ("connection", connection))
+        if value
     ]
-    if len(said) > 1:
-        raise invalid(said[0], f"stands beside {said[1]}", "keep one of them")
+    if len(chosen) > 1:
+        raise invalid(chosen[0], f"cannot be combined with {chosen[1]}", "keep one of them")
     labels = {"host": host} if host else {}
     return Place(connection=connection, labels=labels, user=user, is_here=here)
 
 
 @router.get("", responses=documents(200, Envelope[ImportSystems]))
 async def list_import_systems(request: Request) -> Response:
-    """List the systems that jobs come from, and how each exports them."""
+    """List the systems that jobs can be imported from, and how to export from each."""
     return fetched(request, {"systems": import_systems()})
 
 
 def import_systems() -> list[Document]:
-    """What people are told of each importer."""
+    """Return the public description of each importer."""
     return [
         {
             "system": name,
-            "title": one.title,
-            "things": one.things,
-            "export": list(one.export),
-            "runs_by": one.runs_by,
+            "title": importer.title,
+            "things": importer.things,
+            "export": list(importer.export),
+            "runs_by": importer.runs_by,
         }
-        for name, one in ((name, importers.get(name)) for name in importers.names())
+        for name, importer in ((name, importers.get(name)) for name in importers.names())
     ]
 
 
@@ -106,19 +116,30 @@ async def import_jobs(
     key: Key,
     place: Annotated[Place, Depends(place_of)],
     namespace: str = "default",
-    timezone: Annotated[str, Query(description="Of schedules that name none.")] = "UTC",
-    encoding: Annotated[str, Query(description="Of text that is not Unicode.")] = "",
-    name: Annotated[str, Query(description="Of the file, for what is said of it.")] = "file",
-    enabled: Annotated[bool, Query(description="Let the jobs fire at once.")] = False,
+    timezone: Annotated[
+        str, Query(description="Time zone for schedules that do not specify one.")
+    ] = "UTC",
+    encoding: Annotated[
+        str, Query(description=("Character encoding of the file, if it is not Unicode."))
+    ] = "",
+    name: Annotated[
+        str, Query(description="Name of the file, used in messages about it.")
+    ] = "file",
+    enabled: Annotated[bool, Query(description="Enable the imported jobs immediately.")] = False,
     overwrite: Annotated[
-        bool, Query(description="Take from the file also what people changed here.")
+        bool,
+        Query(
+            description=(
+                "Overwrite fields with the file's values, even if users changed them in Chronos."
+            )
+        ),
     ] = False,
     dry_run: bool = False,
 ) -> Response:
-    """Make jobs of what another system exports, all in one step.
+    """Import jobs from another scheduler's export, all in one step.
 
-    What is a job already gets what changed there since the last import. With `dry_run` nothing is
-    written.
+    Jobs that were imported before receive the changes made in the source since the last import.
+    With `dry_run`, nothing is written.
     """
     services = services_of(request)
     try:
@@ -129,23 +150,30 @@ async def import_jobs(
     remarks = [*importer.remarks]
     if importer.runs_by and not place.is_said:
         if not dry_run:
-            raise invalid("connection", "nothing says where jobs run", _PLACES[importer.runs_by])
+            raise invalid(
+                "connection",
+                "is needed to decide where the imported jobs run",
+                _PLACES[importer.runs_by],
+            )
         remarks.insert(0, f"before you import, {_PLACES[importer.runs_by]}")
     if place.connection:
         _check_connections(services, {place.connection: "--url ..."}, namespace)
     options = Options(timezone=timezone, place=_usable(place, importer), encoding=encoding)
     files = files_of(await body_of(request), name)
-    things = await run_in_threadpool(things_of, importer, files, options)
-    if not dry_run:  # jobs that are there may be news to this node
+    entries = await run_in_threadpool(things_of, importer, files, options)
+    if not dry_run:  # catch up, in case another node just created some jobs
         await services.gate.proposer.barrier()
-    how: dict[str, Any] = {"actor": actor_of(request), "request_id": part_of(key, "secrets")}
-    secrets = await _named(services, options.secrets.values, namespace, how)
+    write_options: dict[str, Any] = {
+        "actor": actor_of(request),
+        "request_id": part_of(key, "secrets"),
+    }
+    secrets = await _named(services, options.secrets.values, namespace, write_options)
     names = {old: new for old, (new, _) in secrets.items()}
     jobs = _present(services, namespace, key)
     items = await run_in_threadpool(
         report_of,
         system,
-        [replace(one, document=named_otherwise(one.document, names)) for one in things],
+        [replace(entry, document=named_otherwise(entry.document, names)) for entry in entries],
         namespace=namespace,
         enabled=enabled,
         present=Present(
@@ -158,29 +186,33 @@ async def import_jobs(
         ),
         now=services.clock.now_us(),
     )
-    items = await _checked(services, items, how | {"request_id": key})
-    items = settled(await updated(services, items, how | {"request_id": key}, dry_run=True))
-    wanted = [item.document for item in items if item.document is not None]
-    servers = {one.found.connection: one.found.connect for one in items if one.document}
+    items = await _checked(services, items, write_options | {"request_id": key})
+    items = settled(
+        await updated(services, items, write_options | {"request_id": key}, dry_run=True)
+    )
+    new_documents = [item.document for item in items if item.document is not None]
+    servers = {item.found.connection: item.found.connect for item in items if item.document}
     try:
         _check_connections(services, {name: servers[name] for name in servers if name}, namespace)
     except InvalidDocument as error:
         if not dry_run:
             raise
-        remarks = [f"before you import, {one.hint}" for one in error.problems] + remarks
-    kept = dict(secrets.values())
+        remarks = [f"before you import, {problem.hint}" for problem in error.problems] + remarks
+    secret_documents = dict(secrets.values())
     if not dry_run:
-        named = {*names_in([*wanted, *(item.again.document for item in items)])}
-        if told := [(KINDS[SECRET], kept[name]) for name in kept if name in named]:
-            await services.gate.resources.apply(told, **how)
-        if wanted:
-            await services.gate.jobs.create(wanted, **how | {"request_id": key})
-        items = await updated(services, items, how | {"request_id": key})
-    rows = [_row(item, namespace, kept) for item in items]
+        named = {*names_in([*new_documents, *(item.again.document for item in items)])}
+        if new_secrets := [
+            (KINDS[SECRET], secret_documents[name]) for name in secret_documents if name in named
+        ]:
+            await services.gate.resources.apply(new_secrets, **write_options)
+        if new_documents:
+            await services.gate.jobs.create(new_documents, **write_options | {"request_id": key})
+        items = await updated(services, items, write_options | {"request_id": key})
+    rows = [_row(item, namespace, secret_documents) for item in items]
     return answer(
         {
             "system": system,
-            "created": 0 if dry_run else len(wanted),
+            "created": 0 if dry_run else len(new_documents),
             "updated": 0 if dry_run else sum(bool(item.again.changes) for item in items),
             "counts": counts_of(rows),
             "remarks": remarks,
@@ -190,51 +222,57 @@ async def import_jobs(
 
 
 async def _named(
-    services: Services, values: Mapping[str, str], namespace: str, how: Mapping[str, Any]
+    services: Services, values: Mapping[str, str], namespace: str, write_options: Mapping[str, Any]
 ) -> dict[str, tuple[str, Document]]:
-    """By the name that a reader gave a secret, its own, and its document.
+    """Map each imported secret's provisional name to its final name and document.
 
-    None takes the place of a secret that is there with another value.
+    A name is chosen that does not overwrite an existing secret with a different value.
     """
     named: dict[str, tuple[str, Document]] = {}
-    taken: set[str] = set()
-    for given, value in values.items():
-        for name in names_for(given):
+    used_names: set[str] = set()
+    for provisional, value in values.items():
+        for name in names_for(provisional):
             document = {"name": name, "namespace": namespace, "value": value}
-            told = [(KINDS[SECRET], document)]
-            if name in taken:
+            resources = [(KINDS[SECRET], document)]
+            if name in used_names:
                 continue
-            if await services.gate.resources.apply(told, dry_run=True, **how) != ["updated"]:
+            if await services.gate.resources.apply(resources, dry_run=True, **write_options) != [
+                "updated"
+            ]:
                 break
-        taken.add(name)
-        named[given] = name, document
+        used_names.add(name)
+        named[provisional] = name, document
     return named
 
 
-def _check_place(importer: Importer, place: Place) -> None:
-    """Refuse what a system's jobs would not listen to."""
-    if importer.runs_by != "command" and (place.labels or place.user or place.is_here):
-        raise invalid("here", "is for commands, with host and user", f"not for {importer.things}")
-    if not importer.runs_by and place.connection:
-        reason = f"is not asked for: {importer.things} say themselves where they run"
+def _check_place(importer: Importer, location: Place) -> None:
+    """Reject run location options that do not apply to an importer's jobs."""
+    if importer.runs_by != "command" and (location.labels or location.user or location.is_here):
+        raise invalid(
+            "here",
+            "only applies to commands, as do host and user",
+            f"omit these options when importing {importer.things}",
+        )
+    if not importer.runs_by and location.connection:
+        reason = f"does not apply: {importer.things} specify where they run"
         raise invalid("connection", reason, "leave it out")
 
 
-def _usable(place: Place, importer: Importer) -> Place:
-    """A dry run shows what would be, also before somebody says where."""
-    if importer.runs_by == "connection" and not place.connection:
+def _usable(location: Place, importer: Importer) -> Place:
+    """Use a placeholder connection, so that a dry run works before the user has chosen one."""
+    if importer.runs_by == "connection" and not location.connection:
         return Place(connection="NAME")
-    return place
+    return location
 
 
-def _check_connections(services: Services, wanted: Mapping[str, str], namespace: str) -> None:
-    """Refuse jobs before there are the connections that they name.
+def _check_connections(services: Services, connections: Mapping[str, str], namespace: str) -> None:
+    """Check that the connections that imported jobs refer to exist.
 
     Raises:
-        InvalidDocument: each that is not there, with the flags that make it.
+        InvalidDocument: lists each missing connection, with the command that creates it.
     """
     problems = []
-    for name, flags in wanted.items():
+    for name, flags in connections.items():
         full = name if "/" in name else f"{namespace}/{name}"
         if services.view.resource(f"{CONNECTION}/{full}") is None:
             hint = f"chronosctl connection set {full} {flags}"
@@ -244,31 +282,35 @@ def _check_connections(services: Services, wanted: Mapping[str, str], namespace:
 
 
 def _present(services: Services, namespace: str, key: str) -> list[Any]:
-    """The jobs of a namespace, without those that this very request made before."""
+    """Return a namespace's jobs, except those created by an earlier try of this request."""
     done = services.gate.proposer.accepted(key)
-    made = set(done.value) if done and isinstance(done.value, list | tuple) else set()
+    created_ids = set(done.value) if done and isinstance(done.value, list | tuple) else set()
     return [
-        job for job in services.view.jobs() if job.namespace == namespace and job.id not in made
+        job
+        for job in services.view.jobs()
+        if job.namespace == namespace and job.id not in created_ids
     ]
 
 
-async def _checked(services: Services, items: list[Item], how: dict[str, Any]) -> list[Item]:
-    """The same, refused where the cluster does not take the job; one holds up no other."""
-    wanted = [item.document for item in items if item.document is not None]
-    if not wanted:
+async def _checked(
+    services: Services, items: list[Item], write_options: dict[str, Any]
+) -> list[Item]:
+    """Dry-run the new jobs and mark those that are refused, without blocking the others."""
+    new_documents = [item.document for item in items if item.document is not None]
+    if not new_documents:
         return items
     try:
-        await services.gate.jobs.create(wanted, dry_run=True, **how)
+        await services.gate.jobs.create(new_documents, dry_run=True, **write_options)
     except (InvalidDocument, Refused):
-        return [await _checked_one(services, item, how) for item in items]
+        return [await _checked_one(services, item, write_options) for item in items]
     return items
 
 
-async def _checked_one(services: Services, item: Item, how: dict[str, Any]) -> Item:
+async def _checked_one(services: Services, item: Item, write_options: dict[str, Any]) -> Item:
     if item.document is None:
         return item
     try:
-        await services.gate.jobs.create([item.document], dry_run=True, **how)
+        await services.gate.jobs.create([item.document], dry_run=True, **write_options)
     except InvalidDocument as error:
         return item.refused(error.problems[0])
     except Refused as error:
@@ -280,21 +322,23 @@ async def _checked_one(services: Services, item: Item, how: dict[str, Any]) -> I
 
 
 def _row(item: Item, namespace: str, secrets: Collection[str]) -> Document:
-    found = item.found
-    kept = sorted({*names_in([item.document, item.again.document])}.intersection(secrets))
-    off = ["is switched off there, and so is the job"] if found.is_off else []
-    notes = [f"its secrets are kept apart, as {', '.join(kept)}"] if kept else []
+    entry = item.found
+    secret_names = sorted({*names_in([item.document, item.again.document])}.intersection(secrets))
+    off = ["is disabled in the source system, so the job is disabled too"] if entry.is_off else []
+    notes = (
+        [f"its secrets are stored separately, as {', '.join(secret_names)}"] if secret_names else []
+    )
     return {
-        "name": found.name,
-        "schedule": found.schedule,
+        "name": entry.name,
+        "schedule": entry.schedule,
         "outcome": item.outcome,
         "job": f"{namespace}/{item.job}" if item.job else None,
         "differs": list(item.differs),
-        "changes": [shown(one) for one in item.again.changes],
-        "conflicts": [shown(one) for one in item.again.conflicts],
-        "notes": [*found.notes, *off, *notes],
-        "reason": found.reason,
-        "hint": found.hint,
-        "next": [rfc3339(at) for at in item.times.here],
-        "next_there": [rfc3339(at) for at in item.times.there],
+        "changes": [shown(change) for change in item.again.changes],
+        "conflicts": [shown(conflict) for conflict in item.again.conflicts],
+        "notes": [*entry.notes, *off, *notes],
+        "reason": entry.reason,
+        "hint": entry.hint,
+        "next": [rfc3339(fire) for fire in item.times.here],
+        "next_there": [rfc3339(fire) for fire in item.times.there],
     }

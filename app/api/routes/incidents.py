@@ -1,4 +1,4 @@
-"""Incidents: what is wrong, who was told, who answered; and whether a channel works."""
+"""Routes that list, acknowledge and resolve incidents, and test notification channels."""
 
 from __future__ import annotations
 
@@ -37,28 +37,37 @@ JOBS_SHOWN: Final = 100
 async def list_incidents(
     request: Request,
     state: Annotated[
-        str | None, Query(description="open, acknowledged or resolved; with commas.")
+        str | None,
+        Query(
+            description=(
+                "Only incidents in these states, separated by commas: open, acknowledged or "
+                "resolved."
+            )
+        ),
     ] = None,
-    job_id: Annotated[str | None, Query(description="An id, or namespace/name.")] = None,
+    job_id: Annotated[
+        str | None,
+        Query(description=("Only incidents that involve this job, given by ID or namespace/name.")),
+    ] = None,
     limit: Limit = 100,
 ) -> Response:
-    """List incidents, the latest first."""
+    """List incidents, newest first."""
     view = services_of(request).view
-    wanted = set(state.split(",")) if state else None
+    states = set(state.split(",")) if state else None
     job = view.job(job_id) if job_id else None
-    found = [
-        one
-        for one in reversed(view.incidents())
-        if (wanted is None or one.state in wanted)
-        and (not job_id or (job is not None and job.id in one.jobs))
+    matching = [
+        incident
+        for incident in reversed(view.incidents())
+        if (states is None or incident.state in states)
+        and (not job_id or (job is not None and job.id in incident.jobs))
     ]
-    shown = [_document(view, one) for one in found[:limit]]
-    return fetched(request, {"incidents": shown, "total": len(found)})
+    page = [_document(view, incident) for incident in matching[:limit]]
+    return fetched(request, {"incidents": page, "total": len(matching)})
 
 
 @router.get("/incidents/{incident_id}", responses=documents(200, Envelope[IncidentShape], 404))
 async def read_incident(request: Request, incident_id: str) -> Response:
-    """Show an incident."""
+    """Show an incident and the notifications sent for it."""
     return fetched(request, _shown(request, incident_id))
 
 
@@ -72,9 +81,11 @@ async def answer_incident(
     incident_id: str,
     action: Literal["acknowledge", "resolve"],
     key: Key,
-    note: Annotated[str, Query(max_length=1000, description="Kept with the incident.")] = "",
+    note: Annotated[
+        str, Query(max_length=1000, description="A note to store with the incident.")
+    ] = "",
 ) -> Response:
-    """Say that somebody has seen it, so that nobody else is called; or that it is over."""
+    """Acknowledge an incident, so that nobody else is paged, or resolve it."""
     await services_of(request).gate.incidents.answer(
         incident_id, note, is_over=action == "resolve", actor=actor_of(request), request_id=key
     )
@@ -86,7 +97,7 @@ async def answer_incident(
 )
 @needs("channel:update")
 async def test_channel(request: Request, ref: str) -> Response:
-    """Send a message to a channel now, and say what came of it."""
+    """Send a test message to a notification channel, and report whether it was delivered."""
     services = services_of(request)
     key = KINDS["channel"].key(ref)
     if (channel := services.view.resource(key)) is None:
@@ -97,7 +108,9 @@ async def test_channel(request: Request, ref: str) -> Response:
         now = services.clock.now_us()
         await run_in_threadpool(services.sender.test, key, actor_of(request), now)
     except Undelivered as error:
-        raise Refusal("CONFLICT", f"{ref} took no message: {error}") from error
+        raise Refusal(
+            "CONFLICT", f"the test message could not be delivered to {ref}: {error}"
+        ) from error
     return answer({"channel": ref, "delivered": True})
 
 
@@ -105,13 +118,13 @@ def _shown(request: Request, identity: str) -> Document:
     view = services_of(request).view
     if (incident := view.incident(identity)) is not None:
         return _document(view, incident)
-    raise not_found("incident", identity, "an id from GET /api/v1/incidents")
+    raise not_found("incident", identity, "use an id listed by GET /api/v1/incidents")
 
 
 def _document(view: View, incident: Incident) -> Document:
-    found = ((key, view.job(key)) for key in incident.jobs[:JOBS_SHOWN])
-    jobs = [f"{job.namespace}/{job.name}" if job else key for key, job in found]
-    messages = [_message(one) for one in incident.messages]
+    job_pairs = ((key, view.job(key)) for key in incident.jobs[:JOBS_SHOWN])
+    jobs = [f"{job.namespace}/{job.name}" if job else key for key, job in job_pairs]
+    messages = [_message(message) for message in incident.messages]
     recovered = [
         name for key, name in zip(incident.jobs, jobs, strict=False) if incident.recovered_us(key)
     ]

@@ -1,4 +1,4 @@
-"""Edits of a job: replaced as a whole, or changed in part."""
+"""Routes that replace a job or update some of its fields."""
 
 from __future__ import annotations
 
@@ -33,7 +33,9 @@ router = ApiRouter(
     prefix="/api/v1/jobs", needs="job:update", tags=["jobs"], dependencies=[Depends(confirm_read)]
 )
 
-Comment = Annotated[str, Query(max_length=500, description="Kept with the version.")]
+Comment = Annotated[
+    str, Query(max_length=500, description=("A comment to store with the new job version."))
+]
 
 
 @router.put(
@@ -49,10 +51,11 @@ async def update_job(
     comment: Comment = "",
     dry_run: bool = False,
 ) -> Response:
-    """Replace a job; what the document leaves out returns to its default.
+    """Replace a job. Fields that the document omits are reset to their defaults.
 
-    With `dry_run` only check it: the version of the answer is the present one if nothing would
-    change, `next` are the fires to come, and `effect` what changes in the next 24 hours.
+    With `dry_run`, the document is only validated. The response then has the current version number
+    if nothing would change, the upcoming fire times in `next`, and the changes within the next 24
+    hours in `effect`.
     """
     services = services_of(request)
     job = find_job(services, ref)
@@ -73,26 +76,26 @@ async def patch_job(
     comment: Comment = "",
     dry_run: bool = False,
 ) -> Response:
-    """Change some fields of a job and keep the rest: a merge patch (RFC 7396), null resets a field.
+    """Update some fields of a job with a merge patch (RFC 7396). Null resets a field.
 
-    `dry_run` as with `PUT`.
+    `dry_run` works as it does for `PUT`.
     """
     services = services_of(request)
     patch = await read_object(request)
 
     async def edit(name: str) -> Response:
         job = find_job(services, ref)
-        whole = merged(job_document(job), patch)
-        wanted = Edit(whole, if_version or job.version, comment, dry_run, patch)
-        return await _replace(request, job, wanted, name)
+        patched = merged(job_document(job), patch)
+        update = Edit(patched, if_version or job.version, comment, dry_run, patch)
+        return await _replace(request, job, update, name)
 
     return await until_it_holds(edit, key, if_version)
 
 
 class Edit(NamedTuple):
-    """A whole document for a job, at which version, and what is kept with it.
+    """A job update: the complete new document, the expected version and a comment.
 
-    `said` is what somebody wrote of it, where that is a part.
+    For a partial update, `said` is the patch that the user sent.
     """
 
     document: Document
@@ -103,7 +106,7 @@ class Edit(NamedTuple):
 
 
 async def replace_job(request: Request, job: StoredJob, edit: Edit, key: str) -> StoredJob:
-    """Carry out an edit, or check it; the job as it is then."""
+    """Apply a job update, or validate it in a dry run, and return the resulting job."""
     return await services_of(request).gate.jobs.update(
         job.id,
         edit.document,
@@ -118,11 +121,13 @@ async def replace_job(request: Request, job: StoredJob, edit: Edit, key: str) ->
 
 async def _replace(request: Request, job: StoredJob, edit: Edit, key: str) -> Response:
     services, changed = services_of(request), await replace_job(request, job, edit, key)
-    shown = shown_job(services, changed)
+    response = shown_job(services, changed)
     if edit.dry_run:
         now = services.clock.now_us()
         view = services.view
-        before, after = (view.fires(one) if one.enabled else None for one in (job, changed))
-        shown |= timing_document(changed, view.fires(changed), now, FIRES_PREVIEWED, view)
-        shown["effect"] = effect_document(effect_of(before, after, now))
-    return answer(shown)
+        before, after = (
+            view.fires(version) if version.enabled else None for version in (job, changed)
+        )
+        response |= timing_document(changed, view.fires(changed), now, FIRES_PREVIEWED, view)
+        response["effect"] = effect_document(effect_of(before, after, now))
+    return answer(response)

@@ -1,4 +1,4 @@
-"""Jobs: list, create, read, replace, delete, switch, trigger, and what is known about them."""
+"""Job routes: list, create, read, enable, disable and delete, plus fire times and stats."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ Sort = Literal[
     "name", "-name", "next_run", "-next_run", "last_run", "-last_run", "created_at", "-created_at"
 ]
 SortKey = tuple[Any, str, str]
-"""What jobs are sorted by: the field that was asked for, then what makes each one of a kind."""
+"""Sort key of a job: the requested field, then the namespace and name as tiebreakers."""
 Keyed = tuple[SortKey, StoredJob]
 _NEVER: Final = 1 << 60
 
@@ -73,69 +73,86 @@ async def list_jobs(
     namespace: str | None = None,
     enabled: bool | None = None,
     tag: Annotated[
-        list[str] | None, Query(description="`key:value`, or `key`; all must hold.")
+        list[str] | None,
+        Query(
+            description=(
+                "Only jobs with this tag, as `key:value` or `key`. Repeat to require several tags."
+            )
+        ),
     ] = None,
-    q: Annotated[str | None, Query(description="Found in name, description, URL or tags.")] = None,
+    q: Annotated[
+        str | None,
+        Query(description=("Only jobs with these words in their name, description, URL or tags.")),
+    ] = None,
     sort: Sort = "name",
     recent: Annotated[
-        int, Query(ge=0, le=50, description="Add `words` and so many `recent_runs` to each job.")
+        int,
+        Query(
+            ge=0,
+            le=50,
+            description=(
+                "Add this many `recent_runs`, and the schedule description `words`, to each job."
+            ),
+        ),
     ] = 0,
     limit: Limit = LIMIT_MAX,
     cursor: Cursor = None,
     offset: Offset = 0,
 ) -> Response:
-    """List jobs, filtered and sorted; by namespace and name unless `sort` says otherwise."""
+    """List jobs with optional filters. The default order is by namespace and name."""
     services = services_of(request)
-    wanted = _filter(namespace, enabled, tag or [], q)
-    place: SortKey | None = None
+    predicate = _filter(namespace, enabled, tag or [], q)
+    after: SortKey | None = None
     if cursor is not None:
         kinds = (str, str, str, str) if sort.removeprefix("-") == "name" else (str, int, str, str)
-        written, *rest = decode_cursor(cursor, kinds)
+        written, *key_parts = decode_cursor(cursor, kinds)
         if written != sort:
-            raise invalid("cursor", f"belongs to sort={written}", "the same sort on every page")
-        place = (rest[0], str(rest[1]), str(rest[2]))
-    # Not on the loop: a look at 100,000 jobs would hold up every other answer.
-    page, total, more = await run_in_threadpool(
-        _page, services.view, wanted, sort, place, limit, offset
+            raise invalid(
+                "cursor", f"was created for sort={written}", "use the same sort on every page"
+            )
+        after = (key_parts[0], str(key_parts[1]), str(key_parts[2]))
+    # Run off the event loop, because scanning 100,000 jobs would delay every other response.
+    page, total, has_more = await run_in_threadpool(
+        _page, services.view, predicate, sort, after, limit, offset
     )
-    shown = [shown_job(services, job) for _, job in page]
+    job_documents = [shown_job(services, job) for _, job in page]
     if recent:
         more_of = await run_in_threadpool(looked_at, services, [job for _, job in page], recent)
-        shown = [job | told for job, told in zip(shown, more_of, strict=True)]
+        job_documents = [job | extras for job, extras in zip(job_documents, more_of, strict=True)]
     return fetched(
         request,
         {
-            "jobs": shown,
+            "jobs": job_documents,
             "total": total,
-            "next_cursor": encode_cursor(sort, *page[-1][0]) if more and page else None,
+            "next_cursor": encode_cursor(sort, *page[-1][0]) if has_more and page else None,
         },
     )
 
 
 def _page(
     view: View,
-    wanted: Callable[[StoredJob], bool] | None,
+    predicate: Callable[[StoredJob], bool] | None,
     sort: Sort,
-    place: SortKey | None,
+    after: SortKey | None,
     limit: int,
     offset: int,
 ) -> tuple[list[Keyed], int, bool]:
-    """The jobs behind a place with their keys, how many there are in all, and whether more follow.
+    """Return a page of jobs with their sort keys, the total, and whether more follow.
 
-    The place itself may be gone by now. No more is sorted than is shown.
+    The job at the cursor may have been deleted. Only as many jobs are sorted as the page needs.
     """
     descending = sort.startswith("-")
     field = sort.removeprefix("-")
     if field == "name":
         jobs = view.jobs_by_name()
-        if wanted is not None:
-            jobs = [job for job in jobs if wanted(job)]
-        return _page_by_name(jobs, place, limit, offset, descending=descending)
+        if predicate is not None:
+            jobs = [job for job in jobs if predicate(job)]
+        return _page_by_name(jobs, after, limit, offset, descending=descending)
     keys = _sort_keys(view, field)
-    rows = [(keys(job), job) for job in view.jobs() if wanted is None or wanted(job)]
+    rows = [(keys(job), job) for job in view.jobs() if predicate is None or predicate(job)]
     total = len(rows)
-    if place is not None:
-        rows = [row for row in rows if (row[0] < place if descending else row[0] > place)]
+    if after is not None:
+        rows = [row for row in rows if (row[0] < after if descending else row[0] > after)]
     choose = nlargest if descending else nsmallest
     page = choose(offset + limit, rows, key=itemgetter(0))
     return page[offset:], total, len(rows) > len(page)
@@ -143,31 +160,31 @@ def _page(
 
 def _page_by_name(
     jobs: Sequence[StoredJob],
-    place: SortKey | None,
+    after: SortKey | None,
     limit: int,
     offset: int,
     *,
     descending: bool,
 ) -> tuple[list[Keyed], int, bool]:
-    """As `_page`, of jobs that are in order already: what stands before the page costs nothing."""
+    """Like `_page`, for jobs that are already sorted, so that skipping jobs costs nothing."""
     total = len(jobs)
     if descending:
-        end = max(0, total - offset) if place is None else bisect_left(jobs, place, key=name_key)
+        end = max(0, total - offset) if after is None else bisect_left(jobs, after, key=name_key)
         first = max(0, end - limit)
-        page, more = jobs[first:end][::-1], first > 0
+        page, has_more = jobs[first:end][::-1], first > 0
     else:
-        first = offset if place is None else bisect_right(jobs, place, key=name_key)
-        page, more = jobs[first : first + limit], first + limit < total
-    return [(name_key(job), job) for job in page], total, more
+        first = offset if after is None else bisect_right(jobs, after, key=name_key)
+        page, has_more = jobs[first : first + limit], first + limit < total
+    return [(name_key(job), job) for job in page], total, has_more
 
 
 def _filter(
     namespace: str | None, enabled: bool | None, tags: list[str], q: str | None
 ) -> Callable[[StoredJob], bool] | None:
-    """Whether a job is asked for; None where every job is."""
+    """Return a predicate for the job list's filters, or None if there are no filters."""
     pairs = tags_wanted(tags)
-    words = q.casefold().split() if q else []
-    if namespace is None and enabled is None and not pairs and not words:
+    terms = q.casefold().split() if q else []
+    if namespace is None and enabled is None and not pairs and not terms:
         return None
 
     def wanted(job: StoredJob) -> bool:
@@ -175,11 +192,11 @@ def _filter(
             return False
         if enabled is not None and job.enabled is not enabled:
             return False
-        held = job.spec.tags
+        job_tags = job.spec.tags
         for key, value in pairs:
-            if key not in held or value not in (None, held[key]):
+            if key not in job_tags or value not in (None, job_tags[key]):
                 return False
-        if words:
+        if terms:
             spec = job.spec
             text = " ".join(
                 [
@@ -187,19 +204,19 @@ def _filter(
                     spec.namespace,
                     spec.name,
                     spec.description,
-                    redacted_url(spec.url),  # a search must not guess at secrets
+                    redacted_url(spec.url),  # so that searching cannot reveal secrets
                     spec.schedule,
                 ]
-                + [f"{key}:{value}" for key, value in held.items()]
+                + [f"{key}:{value}" for key, value in job_tags.items()]
             ).casefold()
-            return all(word in text for word in words)
+            return all(term in text for term in terms)
         return True
 
     return wanted
 
 
 def _sort_keys(view: View, field: str) -> Callable[[StoredJob], SortKey]:
-    """Keys end in namespace and name, so that each is one of a kind and pages do not overlap."""
+    """Return a sort key function. Keys end in namespace and name, so pages never overlap."""
     if field == "next_run":
         return lambda job: (view.next_run(job) or _NEVER, job.namespace, job.name)
     if field == "last_run":
@@ -220,21 +237,21 @@ def _sort_keys(view: View, field: str) -> Callable[[StoredJob], SortKey]:
 )
 @needs("job:create")
 async def create_job(request: Request, key: Key, dry_run: bool = False) -> Response:
-    """Create a job; with `dry_run` only check it and show what it would be (200)."""
+    """Create a job. With `dry_run`, only validate it and show the result (200)."""
     services = services_of(request)
     document = await read_object(request)
     jobs = await services.gate.jobs.create(
         [document], actor=actor_of(request), request_id=key, dry_run=dry_run
     )
     if dry_run:
-        told = timing_document(
+        timing = timing_document(
             jobs[0],
             services.view.fires(jobs[0]),
             services.clock.now_us(),
             FIRES_PREVIEWED,
             services.view,
         )
-        return answer(shown_job(services, jobs[0]) | told)
+        return answer(shown_job(services, jobs[0]) | timing)
     job = jobs[0]
     headers = {"Location": f"/api/v1/jobs/{job.id}"}
     return answer(shown_job(services, job), 201, headers)
@@ -248,7 +265,7 @@ async def create_job(request: Request, key: Key, dry_run: bool = False) -> Respo
 )
 @needs("job:create")
 async def create_batch(request: Request, key: Key, dry_run: bool = False) -> Response:
-    """Create up to 10,000 jobs, all or none; faults are named `jobs[3].schedule`."""
+    """Create up to 10,000 jobs atomically. Errors name fields like `jobs[3].schedule`."""
     services = services_of(request)
     document = await read_object(request)
     jobs = document.get("jobs")
@@ -276,9 +293,10 @@ async def create_batch(request: Request, key: Key, dry_run: bool = False) -> Res
     except InvalidDocument as error:
         if len(jobs) > 1:
             raise
-        # The gate names the faults of a lone document without a place in a list.
+        # For a single document, the write service reports fields without a list index.
         raise InvalidDocument(
-            Problem(f"jobs[0].{fault.field}", fault.reason, fault.hint) for fault in error.problems
+            Problem(f"jobs[0].{problem.field}", problem.reason, problem.hint)
+            for problem in error.problems
         ) from None
     data = {"created": 0 if dry_run else len(created), "ids": [job.id for job in created]}
     return answer(data, 200 if dry_run else 201)
@@ -289,37 +307,44 @@ async def job_next_fires(
     request: Request,
     ref: str,
     count: Annotated[int, Query(ge=1, le=1000)] = 10,
-    past: Annotated[int, Query(ge=0, le=1000, description="So many that passed, too.")] = 0,
+    past: Annotated[
+        int, Query(ge=0, le=1000, description="Number of past fire times to include.")
+    ] = 0,
 ) -> Response:
-    """Tell the coming fire times of a job, whether it is enabled or not."""
+    """List a job's upcoming fire times, even if the job is disabled."""
     services = services_of(request)
     job = find_job(services, ref)
     now = services.clock.now_us()
     fires = services.view.fires(job)
-    told = await run_in_threadpool(timing_document, job, fires, now, count, services.view)
-    told["past"] = await run_in_threadpool(past_fires, job, fires, now, past)
-    return fetched(request, {"job_id": job.id, "enabled": job.enabled, **told})
+    timing = await run_in_threadpool(timing_document, job, fires, now, count, services.view)
+    timing["past"] = await run_in_threadpool(past_fires, job, fires, now, past)
+    return fetched(request, {"job_id": job.id, "enabled": job.enabled, **timing})
 
 
 @router.get("/{ref:jobref}/why", responses=documents(200, Envelope[WhyShape], 400, 404))
 async def explain_job(
     request: Request,
     ref: str,
-    at: Annotated[str, Query(description="The moment, RFC 3339; the latest fire time.")] = "",
+    at: Annotated[
+        str,
+        Query(
+            description=("The time to explain (RFC 3339). Defaults to the job's latest fire time.")
+        ),
+    ] = "",
 ) -> Response:
-    """Tell why a job ran at a moment or did not, from recorded facts; or whether it will."""
+    """Explain from recorded facts why a job did or did not run at a time, or whether it will."""
     services = services_of(request)
     job = find_job(services, ref)
     now = services.clock.now_us()
     moment = instant(at, "at") if at else services.view.fires(job).last_before(now + 1) or now
-    found = await run_in_threadpool(why, services.view, services.history, job.id, moment, now)
-    return fetched(request, {"job_id": job.id, **why_document(found)})
+    explanation = await run_in_threadpool(why, services.view, services.history, job.id, moment, now)
+    return fetched(request, {"job_id": job.id, **why_document(explanation)})
 
 
 @router.get("/{ref:jobref}/stats", responses=documents(200, Envelope[JobStats], 400, 404))
 @needs("execution:read")
 async def job_stats(request: Request, ref: str, window: str = "24h") -> Response:
-    """Tell how a job went in a window that ends now."""
+    """Show a job's run statistics for a time window that ends now."""
     services = services_of(request)
     span = window_us(window)
     job = find_job(services, ref)
@@ -331,14 +356,14 @@ async def job_stats(request: Request, ref: str, window: str = "24h") -> Response
 @router.post("/{ref:jobref}/enable", responses=documents(200, Envelope[Job], 404, 503))
 @needs("job:enable")
 async def enable_job(request: Request, ref: str, key: Key) -> Response:
-    """Let a job fire by its schedule; does nothing to an enabled one."""
+    """Enable a job, so that it runs on its schedule. Has no effect if it is already enabled."""
     return await _switch(request, ref, key, enabled=True)
 
 
 @router.post("/{ref:jobref}/disable", responses=documents(200, Envelope[Job], 404, 503))
 @needs("job:disable")
 async def disable_job(request: Request, ref: str, key: Key) -> Response:
-    """Stop a job from firing; what runs ends, what waits for a retry is cancelled."""
+    """Disable a job. Running attempts finish, and runs waiting for a retry are cancelled."""
     return await _switch(request, ref, key, enabled=False)
 
 
@@ -352,7 +377,7 @@ async def _switch(request: Request, ref: str, key: str, *, enabled: bool) -> Res
 
 @router.get("/{ref:jobref}", responses=documents(200, Envelope[Job], 404))
 async def read_job(request: Request, ref: str) -> Response:
-    """Show a job by id or `namespace/name`."""
+    """Show a job, given by ID or `namespace/name`."""
     services = services_of(request)
     job = find_job(services, ref)
     return fetched(request, shown_job(services, job), version=job.version)
@@ -361,12 +386,12 @@ async def read_job(request: Request, ref: str) -> Response:
 @router.delete("/{ref:jobref}", responses=documents(200, Envelope[Job], 404, 409, 503))
 @needs("job:delete")
 async def delete_job(request: Request, ref: str, key: Key, if_version: IfVersion) -> Response:
-    """Delete a job and cancel what it has open; its history stays."""
+    """Delete a job and cancel its open runs. Its history is kept."""
     services = services_of(request)
     job = find_job(services, ref)
     if if_version is not None and if_version != job.version:
-        reason = f"names version {if_version}, the job is at {job.version}"
+        reason = f"specifies version {if_version}, but the job is at version {job.version}"
         problem = Problem("If-Match", reason, "read the job again")
         raise Refusal("CONFLICT", f"If-Match {reason}", [problem])
-    gone = await services.gate.jobs.delete(job.id, actor=actor_of(request), request_id=key)
-    return answer(shown_job(services, gone))
+    deleted = await services.gate.jobs.delete(job.id, actor=actor_of(request), request_id=key)
+    return answer(shown_job(services, deleted))

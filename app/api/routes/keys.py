@@ -1,4 +1,4 @@
-"""Keys of programs: made and shown once, and given another text while the old one still works."""
+"""Routes that create and rotate API keys. A key's secret is shown only once."""
 
 from __future__ import annotations
 
@@ -29,12 +29,18 @@ router = ApiRouter(prefix="/api/v1/keys", needs="", tags=["keys"])
 KIND: Final = KINDS["key"]
 OVERLAP_MAX: Final = "90d"
 
-_SECRET: Final = Field(description="What programs show; it is kept nowhere.")
+_SECRET: Final = Field(
+    description=(
+        "The secret that clients send to authenticate. It is not stored and cannot be shown again."
+    )
+)
 KeySecret: Final[Any] = create_model(
     "KeySecret", __base__=shapes_of(KIND).document, secret=(str, _SECRET)
 )
 
-Overlap = Annotated[str, Query(description="So long the old text works, too; 0s ends it now.")]
+Overlap = Annotated[
+    str, Query(description=("How long the old secret remains valid. 0s revokes it immediately."))
+]
 
 
 @router.post(
@@ -44,16 +50,17 @@ Overlap = Annotated[str, Query(description="So long the old text works, too; 0s 
     openapi_extra=takes(shapes_of(KIND).request),
 )
 async def create_key(request: Request, key: Key) -> Response:
-    """Create a key; `secret` is what programs show, and never shown again.
+    """Create an API key. Its `secret` is returned only once.
 
-    Who lacks `admin:users` makes keys of their own, which never permit more than they have.
+    Users without `admin:users` can only create keys for themselves, which never have more
+    permissions than they do.
     """
     services, actor = services_of(request), actor_of(request)
     document, access = await read_object(request), access_of(actor)
     if not access.where("admin:users"):
         document = {"owner": access.person} | document
     if is_past(KIND.read(document).body.get("expires_at", ""), services.clock.now_us()):
-        raise invalid("expires_at", "is past", "a time to come, or none")
+        raise invalid("expires_at", "is past", "use a time in the future, or omit it")
     text = new_text()
     saved = await services.gate.resources.save(
         KIND,
@@ -71,7 +78,10 @@ async def create_key(request: Request, key: Key) -> Response:
     responses=documents(200, Envelope[KeySecret], 400, 404, 409, 503),
 )
 async def rotate_key(request: Request, name: str, key: Key, overlap: Overlap = "24h") -> Response:
-    """Give a key another text, shown once; the old one works on for the overlap."""
+    """Rotate an API key's secret and return the new one once.
+
+    The old secret remains valid for the `overlap` period.
+    """
     services = services_of(request)
     resource = find_resource(services, KIND, name)
     overlap_us = parse_duration(overlap, "overlap")
@@ -90,10 +100,10 @@ async def rotate_key(request: Request, name: str, key: Key, overlap: Overlap = "
 
 
 def _shown_once(services: Services, saved: Resource, text: str, status: int) -> Response:
-    """The key with its text; a repeated request cannot see it again."""
+    """Return an API key with its secret. A repeated request does not get the secret again."""
     if digest(text) not in saved.own.get(HASHES, {}):
-        message = f"the secret of {saved.name} was shown to an earlier request"
-        raise Refused("CONFLICT", f"{message}; rotate the key for another")
+        message = f"the secret of {saved.name} was already returned to an earlier request"
+        raise Refused("CONFLICT", f"{message}; rotate the key to get a new one")
     headers = {"Location": f"/api/v1/keys/{saved.name}"} if status == 201 else {}
-    shown = shown_resource(services, KIND, saved, {})
-    return answer(shown | {"secret": text}, status, headers | {"Cache-Control": "no-store"})
+    key_document = shown_resource(services, KIND, saved, {})
+    return answer(key_document | {"secret": text}, status, headers | {"Cache-Control": "no-store"})

@@ -1,4 +1,4 @@
-"""Which kinds of things people can define, and what a document of each may say."""
+"""Lists the resource kinds that users can define, with the schema of each."""
 
 from __future__ import annotations
 
@@ -20,21 +20,22 @@ router = ApiRouter(prefix="/api/v1", needs="", tags=["kinds"], dependencies=[Dep
 
 @router.get("/kinds", responses=documents(200, Envelope[Kinds]))
 async def list_kinds(request: Request) -> Response:
-    """List the kinds, each with the JSON Schema of its own fields.
+    """List the resource kinds, each with the JSON Schema of its fields.
 
-    Those that only newer nodes know are `unknown`: their things are kept, and shown there.
+    Kinds that only newer nodes support are listed under `unknown`. Their resources are kept, and
+    can be viewed on those nodes.
     """
-    totals = Counter(one.kind for one in services_of(request).view.resources())
+    totals = Counter(resource.kind for resource in services_of(request).view.resources())
     kinds = [
         {
-            "name": one.name,
-            "plural": one.plural,
-            "about": one.about,
-            "is_global": one.is_global,
-            "total": totals.pop(one.name, 0),
-            "schema": one.spec.model_json_schema(),
+            "name": kind.name,
+            "plural": kind.plural,
+            "about": kind.about,
+            "is_global": kind.is_global,
+            "total": totals.pop(kind.name, 0),
+            "schema": kind.spec.model_json_schema(),
         }
-        for one in sorted(KINDS.values(), key=lambda one: one.plural)
+        for kind in sorted(KINDS.values(), key=lambda kind: kind.plural)
     ]
     unknown = [{"name": name, "total": total} for name, total in sorted(totals.items())]
     return fetched(request, {"kinds": kinds, "unknown": unknown})

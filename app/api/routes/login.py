@@ -1,7 +1,8 @@
-"""Login by the identity provider: where it begins and ends, and where its code becomes a session.
+"""Single sign-on routes: start a login, handle the callback and exchange the code.
 
-Who asks for a session, the console or `chronosctl`, keeps a verifier and gives its digest, the
-challenge. So a code in an address, a log or a browser's history is of no use to others.
+The client that wants a session (the console or `chronosctl`) keeps a secret verifier and sends its
+digest, the challenge. A code that leaks through a URL, a log or the browser history is therefore
+useless to anyone else.
 """
 
 from __future__ import annotations
@@ -34,20 +35,22 @@ LOGIN: Final = "/auth/login"
 CALLBACK: Final = "/auth/callback"
 SESSION: Final = "/auth/session"
 _CHALLENGE: Final = re.compile(r"[A-Za-z0-9_-]{43}")
-"""What a digest looks like, and a state."""
+"""Format of a challenge digest, and of the `state` parameter."""
 _ADDRESS: Final = re.compile(r"https?://[!$-;=?A-Z\[\]_a-z~]+")
-"""Without what browsers read in another way than we do, such as a backslash."""
+"""URLs without characters that browsers parse differently than Python, such as a backslash."""
 _UNSEEN: Final = {"Cache-Control": "no-store", "Referrer-Policy": "no-referrer"}
-_NONE: Final = "This node knows no identity provider; auth.oidc in its configuration names one."
+_NONE: Final = (
+    "No identity provider is configured on this node. Set auth.oidc in its configuration."
+)
 _TYPED: Final = (
-    "Copy this code into the terminal in which you began. It is good for a minute. Give it to "
-    "nobody else: who asks you for it wants to act in your name."
+    "Copy this code into the terminal where you started the login. It is valid for one "
+    "minute. Do not share it: anyone who asks you for it is trying to act as you."
 )
 
 
 @router.get(PROVIDER)
 async def show_provider(request: Request) -> Response:
-    """Tell how people can log in by an identity provider; nothing where they cannot."""
+    """Describe the configured identity provider, or return null if there is none."""
     services = node_services(request)
     oidc, config = services.callers.oidc, services.config
     if oidc.login is None:
@@ -59,17 +62,22 @@ async def show_provider(request: Request) -> Response:
 
 @router.get(LOGIN)
 async def begin(request: Request, challenge: str = "", return_to: str = "") -> Response:
-    """Send a person to the identity provider."""
+    """Start a single sign-on login by redirecting the user to the identity provider."""
     services = node_services(request)
     login, config = services.callers.oidc.login, services.config
     if login is None:
-        return page("No login here", _NONE, status=404)
+        return page("Single sign-on is not configured", _NONE, status=404)
     if not _CHALLENGE.fullmatch(challenge):
-        text = "A login begins in the console, or with: chronosctl login --sso"
+        text = "Start the login from the console, or with: chronosctl login --sso"
         return page("Begin elsewhere", text, status=400)
     if return_to and not is_allowed(return_to, config):
-        log.warning("a login was to end elsewhere", return_to=return_to[:200])
-        text = f"{return_to[:200]} may not be told who you are; auth.oidc.return_to names who may."
+        log.warning(
+            "login refused because its return URL is not allowed", return_to=return_to[:200]
+        )
+        text = (
+            f"{return_to[:200]} is not allowed to receive your login. Allowed URLs are listed "
+            "in auth.oidc.return_to."
+        )
         return page("Not there", text, status=400)
     callback = _own_address(request, config) + CALLBACK
     try:
@@ -91,11 +99,11 @@ async def begin(request: Request, challenge: str = "", return_to: str = "") -> R
 
 @router.get(CALLBACK)
 async def end(request: Request) -> Response:
-    """Take a person back from the identity provider, and tell whoever asked."""
+    """Handle the identity provider's callback, and pass the result to the waiting client."""
     services = node_services(request)
     login = services.callers.oidc.login
     if login is None:
-        return page("No login here", _NONE, status=404)
+        return page("Single sign-on is not configured", _NONE, status=404)
     try:
         response = await _ended(request, login)
     except Failed as failed:
@@ -109,68 +117,70 @@ async def end(request: Request) -> Response:
 
 async def _ended(request: Request, login: Login) -> Response:
     callers = node_services(request).callers
-    person, asker = await login.end(request.query_params, request.cookies)
+    person, client = await login.end(request.query_params, request.cookies)
     user = await callers.bindings.admit(person)
     if user.refusal:
-        raise Failed(user.refusal, asker.return_to, f"for {user.name}")
-    code = await callers.oidc.code_for(user.name, user.groups, asker.challenge)
-    log.info("a person came from the identity provider", user=user.name, groups=user.groups)
-    if asker.return_to:
-        return _sent_back(asker.return_to, code=code)
+        raise Failed(user.refusal, client.return_to, f"for {user.name}")
+    code = await callers.oidc.code_for(user.name, user.groups, client.challenge)
+    log.info("user authenticated by the identity provider", user=user.name, groups=user.groups)
+    if client.return_to:
+        return _sent_back(client.return_to, code=code)
     return page(f"You are {user.name}", _TYPED, f"<code>{code}</code>")
 
 
 @router.post(SESSION)
 async def exchange(request: Request) -> Response:
-    """Give the session for a code, to who has the verifier of its challenge."""
+    """Exchange a login code and the verifier of its challenge for a session."""
     services, body = node_services(request), await read_json(request)
     code, verifier = (body.get("code"), body.get("verifier")) if isinstance(body, dict) else (0, 0)
     if not isinstance(code, str) or not isinstance(verifier, str):
-        raise invalid("body", "has no code and verifier", '{"code": "...", "verifier": "..."}')
+        raise invalid(
+            "body", "must contain a code and a verifier", '{"code": "...", "verifier": "..."}'
+        )
     callers = services.callers
     person = callers.oidc.person_of(code.strip(), verifier)
     if person is None or callers.refusal_of(person.name):
-        raise invalid("code", "is not good, or not any more", "begin again")
+        raise invalid("code", "is invalid or has expired", "begin again")
     token = await callers.sessions.begin(person.name, person.groups)
     return logged_in(services, person.name, token)
 
 
 def is_allowed(return_to: str, config: Config) -> bool:
-    """Whether an address may get the code of a login: here, or below one of the settings."""
+    """Return whether a URL may receive a login code: a local one, or under a configured URL."""
     if not _ADDRESS.fullmatch(return_to):
         return False
     try:
-        asked = urlsplit(return_to)
-        if asked.scheme == "http" and is_this_machine(return_to):
+        parts = urlsplit(return_to)
+        if parts.scheme == "http" and is_this_machine(return_to):
             return True
-        known = (config.notifications.console_url, *config.auth.oidc.return_to)
-        return any(_is_below(asked.geturl(), one) for one in filter(None, known))
+        allowed = (config.notifications.console_url, *config.auth.oidc.return_to)
+        return any(_is_below(parts.geturl(), base_url) for base_url in filter(None, allowed))
     except ValueError:
         return False
 
 
-def _is_below(url: str, known: str) -> bool:
-    asked, base = urlsplit(url), urlsplit(known)
+def _is_below(url: str, base_url: str) -> bool:
+    parts, base = urlsplit(url), urlsplit(base_url)
     path = base.path.rstrip("/") + "/"
     return (
-        (asked.scheme, asked.netloc.lower()) == (base.scheme, base.netloc.lower())
-        and (asked.path or "/").startswith(path)
-        and not re.search(r"\.\.|%2e", asked.path, re.IGNORECASE)
+        (parts.scheme, parts.netloc.lower()) == (base.scheme, base.netloc.lower())
+        and (parts.path or "/").startswith(path)
+        and not re.search(r"\.\.|%2e", parts.path, re.IGNORECASE)
     )
 
 
 def _own_address(request: Request, config: Config) -> str:
-    """Where browsers reach this API."""
+    """Return the base URL at which browsers reach this API."""
     return (config.notifications.api_url or str(request.base_url)).rstrip("/")
 
 
 def _failed(failed: Failed) -> Response:
-    log.warning("a login by the identity provider failed", code=failed.code, reason=str(failed))
+    log.warning("identity provider login failed", code=failed.code, reason=str(failed))
     if failed.return_to:
         return _sent_back(failed.return_to, error=failed.code)
     return page("You are not logged in", WHY[failed.code], status=403)
 
 
-def _sent_back(return_to: str, **said: str) -> Response:
-    url = f"{return_to}{'&' if '?' in return_to else '?'}{urlencode(said)}"
+def _sent_back(return_to: str, **parameters: str) -> Response:
+    url = f"{return_to}{'&' if '?' in return_to else '?'}{urlencode(parameters)}"
     return RedirectResponse(url, 303, _UNSEEN)

@@ -1,4 +1,4 @@
-"""Model cards: what was learned, how it was tested, and a training on request."""
+"""Routes that list forecast model cards and their test results, and request training."""
 
 from __future__ import annotations
 
@@ -36,19 +36,26 @@ READS = [Depends(confirm_read)]
 @router.get("", responses=documents(200, Envelope[Models], 400, 404), dependencies=READS)
 async def list_models(
     request: Request,
-    kind: Annotated[str | None, Query(description="What it foretells; several by commas.")] = None,
-    verdict: Annotated[str | None, Query(description="What its test led to; likewise.")] = None,
-    job: Annotated[str | None, Query(description="A job's id, or namespace/name.")] = None,
+    kind: Annotated[
+        str | None, Query(description=("Only models of these kinds, separated by commas."))
+    ] = None,
+    verdict: Annotated[
+        str | None,
+        Query(description=("Only models with these backtest verdicts, separated by commas.")),
+    ] = None,
+    job: Annotated[
+        str | None, Query(description=("Only models of this job, given by ID or namespace/name."))
+    ] = None,
     limit: Limit = 200,
     cursor: Cursor = None,
     offset: Offset = 0,
 ) -> Response:
-    """List the latest card of each kind and job, those trained last first."""
+    """List the latest model card for each kind and job, most recently trained first."""
     services = services_of(request)
-    kinds = _names("kind", kind, [one.value for one in ModelKind])
-    verdicts = _names("verdict", verdict, [one.value for one in Verdict])
+    kinds = _names("kind", kind, [member.value for member in ModelKind])
+    verdicts = _names("verdict", verdict, [member.value for member in Verdict])
     job_id = find_job(services, job).id if job else None
-    found = [
+    cards = [
         versions[0]
         for versions in services.view.models()
         if (not kinds or versions[0].kind.value in kinds)
@@ -56,36 +63,48 @@ async def list_models(
         and (job_id is None or versions[0].job_id == job_id)
     ]
     page, following = page_of(
-        found, lambda card: (-card.trained_at, card.id), limit, cursor, offset
+        cards, lambda card: (-card.trained_at, card.id), limit, cursor, offset
     )
     training = [
-        {"job_id": job_id, "requested_at": rfc3339(at)}
-        for job_id, at in services.view.trainings().items()
+        {"job_id": job_id, "requested_at": rfc3339(requested_us)}
+        for job_id, requested_us in services.view.trainings().items()
     ]
-    shown = [card_document(card, services.view) for card in page]
-    data = {"models": shown, "total": len(found), "next_cursor": following, "training": training}
+    page_documents = [card_document(card, services.view) for card in page]
+    data = {
+        "models": page_documents,
+        "total": len(cards),
+        "next_cursor": following,
+        "training": training,
+    }
     return fetched(request, data)
 
 
-def _names(field: str, text: str | None, known: list[str]) -> set[str]:
+def _names(field: str, text: str | None, valid: list[str]) -> set[str]:
     names = {name.strip() for name in (text or "").split(",") if name.strip()}
     for name in names:
-        if name not in known:
-            raise invalid(field, f"{name[:60]!r} is not one", "one of " + ", ".join(known))
+        if name not in valid:
+            raise invalid(
+                field, f"{name[:60]!r} is not a valid {field}", "one of " + ", ".join(valid)
+            )
     return names
 
 
 @router.get("/{model_id}", responses=documents(200, Envelope[ModelDetail], 404), dependencies=READS)
 async def read_model(request: Request, model_id: str) -> Response:
-    """Show a card with its numbers and the versions beside it."""
+    """Show a model card with its parameters and the other versions of the model."""
     view = services_of(request).view
     for versions in view.models():
         for card in versions:
             if card.id == model_id:
-                others = [card_document(one, view) for one in versions]
-                whole = card_document(card, view) | {"numbers": card.numbers, "versions": others}
-                return fetched(request, whole)
-    raise not_found("model", model_id, "an id from GET /api/v1/models; old ones are forgotten")
+                version_documents = [card_document(version, view) for version in versions]
+                detail = card_document(card, view) | {
+                    "numbers": card.numbers,
+                    "versions": version_documents,
+                }
+                return fetched(request, detail)
+    raise not_found(
+        "model", model_id, "use an id listed by GET /api/v1/models; old models are deleted"
+    )
 
 
 @router.post(
@@ -96,22 +115,27 @@ async def read_model(request: Request, model_id: str) -> Response:
 )
 @needs("model:create")
 async def train_models(request: Request, key: Key) -> Response:
-    """Ask the leader to train now: a job's models, or all; look at the cards for what came."""
+    """Request immediate training of one job's models, or of all models.
+
+    The leader trains them in the background, and the results appear in the model cards.
+    """
     services = services_of(request)
     body = await read_object(request)
     for name in body:
         if name != "job":
-            raise invalid(name[:60], "is not known", 'send {"job": "namespace/name"} or {}')
+            raise invalid(name[:60], "is not a known field", 'send {"job": "namespace/name"} or {}')
     ref = body.get("job")
     if ref is not None and not isinstance(ref, str):
-        raise invalid("job", "is not text", "a job's id, namespace/name, or null for all")
+        raise invalid(
+            "job", "is not a string", "use a job id, namespace/name, or null for all jobs"
+        )
     job = find_job(services, ref) if ref else None
-    at = await services.gate.models.train(job, actor=actor_of(request), request_id=key)
-    return answer({"job_id": job.id if job else "", "requested_at": rfc3339(at)}, 202)
+    requested_us = await services.gate.models.train(job, actor=actor_of(request), request_id=key)
+    return answer({"job_id": job.id if job else "", "requested_at": rfc3339(requested_us)}, 202)
 
 
 def card_document(card: ModelCard, view: View) -> Document:
-    """A card as the public sees it, all but its numbers."""
+    """Return a model card's API representation, without its numeric parameters."""
     job = view.job(card.job_id) if card.job_id else None
     return {
         "id": card.id,
@@ -130,7 +154,10 @@ def card_document(card: ModelCard, view: View) -> Document:
 
 
 def named(job_id: str, job: Job | None) -> Document:
-    """A job's id with its names, empty where it is gone or the whole cluster is meant."""
+    """Return a job's ID, name and namespace. The names are empty if there is no such job.
+
+    That is the case for a deleted job, and for a model of the whole cluster.
+    """
     return {
         "job_id": job_id,
         "job_name": job.name if job else "",

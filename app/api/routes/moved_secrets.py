@@ -1,4 +1,4 @@
-"""Secrets that stand in the text of jobs, moved to where they are kept apart."""
+"""Moves secrets that are written inline in jobs to the secret store."""
 
 from __future__ import annotations
 
@@ -30,13 +30,15 @@ JOBS_MAX: Final = 1_000
 
 
 class JobsToMove(Shape):
-    """Whose secrets are moved."""
+    """The jobs whose inline secrets should be moved to the secret store."""
 
-    jobs: list[str] = Field([], description="Ids, or namespace/name; all where none is named.")
+    jobs: list[str] = Field(
+        [], description=("Job IDs or namespace/name references. If empty, all jobs.")
+    )
 
 
 class MovedSecret(Shape):
-    """A secret of a job: where it stood, and what it is called now."""
+    """A secret moved out of a job: the field that contained it, and its new name."""
 
     job: str
     field: str
@@ -44,7 +46,7 @@ class MovedSecret(Shape):
 
 
 class MovedSecretList(Shape):
-    """What was moved, or would be; `more` where further jobs have secrets in their text."""
+    """The secrets that were or would be moved. `more` is true if other jobs still have some."""
 
     moved: list[MovedSecret]
     more: bool
@@ -56,21 +58,21 @@ class MovedSecretList(Shape):
     openapi_extra=takes(JobsToMove),
 )
 async def move_secrets(request: Request, key: Key, dry_run: bool = False) -> Response:
-    """Keep the secrets that stand in jobs apart, and have the jobs name them."""
+    """Move inline secrets from jobs to the secret store, replacing them with references."""
     services = services_of(request)
     refs = (await read_object(request)).get("jobs") or []
     if not isinstance(refs, list) or len(refs) > JOBS_MAX:
-        raise invalid("jobs", f"is not a list of {JOBS_MAX} jobs at most", '["default/backup"]')
+        raise invalid("jobs", f"is not a list of at most {JOBS_MAX} jobs", '["default/backup"]')
     jobs = [find_job(services, str(ref)) for ref in refs]
     jobs = jobs or await run_in_threadpool(_with_secrets, services.view)
     moved = await services.gate.moved_secrets.move(
         jobs[:JOBS_MAX], actor=actor_of(request), request_id=str(key), dry_run=dry_run
     )
-    return answer({"moved": [one._asdict() for one in moved], "more": len(jobs) > JOBS_MAX})
+    return answer({"moved": [secret._asdict() for secret in moved], "more": len(jobs) > JOBS_MAX})
 
 
 def _with_secrets(view: View) -> list[Job]:
-    """The jobs that have any in their text."""
+    """Return the jobs that contain inline secrets."""
     return [
         job
         for job in view.jobs()

@@ -1,4 +1,4 @@
-"""The cluster at a glance: what ended in a window, what is under way, what comes."""
+"""The cluster overview: recently finished runs, open runs and upcoming runs."""
 
 from __future__ import annotations
 
@@ -31,10 +31,15 @@ async def overview(
     request: Request,
     window: str = "1h",
     timeline: Annotated[
-        bool, Query(description="The latest runs of the busiest jobs; else an empty list.")
+        bool,
+        Query(
+            description=(
+                "Include the latest runs of the busiest jobs. If false, that list is empty."
+            )
+        ),
     ] = True,
 ) -> Response:
-    """Summarise a window that ends now: 15m, 1h, 6h, 24h, or any duration from 1m to 31d."""
+    """Summarize the cluster's runs in a window that ends now, from 1m to 31d long."""
     services = services_of(request)
     view = services.view
     span = window_us(window)

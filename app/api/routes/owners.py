@@ -1,4 +1,4 @@
-"""Owners: whose permissions jobs and resources use, and transfers to another owner."""
+"""Routes that list and transfer the owners whose permissions jobs and resources use."""
 
 from __future__ import annotations
 
@@ -26,22 +26,24 @@ router = ApiRouter(
     tags=["owners"],
     dependencies=[Depends(confirm_read)],
 )
-_LIST_HINT: Final = "a resource that chronosctl owner list shows"
+_LIST_HINT: Final = "use a resource listed by chronosctl owner list"
 
 
 @router.get("", responses=documents(200, Envelope[OwnedResources]))
 async def list_owned_resources(
     request: Request,
-    owner: Annotated[str, Query(description="Only those of this owner.")] = "",
-    suspended: Annotated[bool, Query(description="Only those that are suspended.")] = False,
+    owner: Annotated[str, Query(description="Only jobs and resources of this owner.")] = "",
+    suspended: Annotated[
+        bool, Query(description="Only jobs and resources that are suspended.")
+    ] = False,
 ) -> Response:
     """List the jobs and resources that act with their owner's permissions."""
-    found = [
+    matching = [
         entry
         for entry in (await run_in_threadpool(_entries, request)).values()
         if owner in ("", entry["owner"]) and (entry["suspended_reason"] or not suspended)
     ]
-    return fetched(request, {"resources": found, "total": len(found)})
+    return fetched(request, {"resources": matching, "total": len(matching)})
 
 
 @router.post(
@@ -51,7 +53,10 @@ async def list_owned_resources(
 )
 @needs("admin:users", everywhere=True)
 async def transfer_ownership(request: Request, key: Key) -> Response:
-    """Give jobs and resources to a new owner, who must have their permissions, and resume them."""
+    """Transfer jobs and resources to a new owner, and resume any that are suspended.
+
+    The new owner must have the permissions that they use.
+    """
     services = node_services(request)
     document = await read_fields(request, ("to", "resources", "from"))
     owner = document.get("to")
@@ -74,11 +79,11 @@ async def transfer_ownership(request: Request, key: Key) -> Response:
 
 
 def _entries(request: Request) -> dict[str, Document]:
-    """What the caller may see of all that uses delegated permissions, by key, sorted by name."""
-    whole, entries = node_services(request).view, {}
+    """Return the visible jobs and resources that use an owner's permissions, sorted by name."""
+    full_view, entries = node_services(request).view, {}
     for key, ownership in services_of(request).view.ownerships().items():
-        if permissions := sorted({describe(need) for need in whole.delegations(key)}):
-            job = None if whole.resource(key) else whole.job(key)
+        if permissions := sorted({describe(need) for need in full_view.delegations(key)}):
+            job = None if full_view.resource(key) else full_view.job(key)
             entries[key] = {
                 "resource": f"job/{job.namespace}/{job.name}" if job else key.replace("//", "/"),
                 "owner": ownership.owner,
@@ -89,16 +94,18 @@ def _entries(request: Request) -> dict[str, Document]:
 
 
 def _selected(entries: dict[str, Document], document: Document) -> list[str]:
-    """The keys of what a transfer request names."""
+    """Return the keys of the jobs and resources that a transfer request selects."""
     names, previous = document.get("resources") or [], document.get("from")
     if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
         raise invalid("resources", "must be a list of names", '["job/web/deploy"]')
     if bool(names) == bool(previous):
-        raise invalid("resources", "or from is needed, but not both", "name one of them")
+        raise invalid(
+            "resources", "or from is needed, but not both", "send either resources or from"
+        )
     if previous:
         if keys := [key for key, entry in entries.items() if entry["owner"] == previous]:
             return keys
-        raise not_found("owner", str(previous), "an owner that chronosctl owner list shows")
+        raise not_found("owner", str(previous), "use an owner listed by chronosctl owner list")
     by_name = {entry["resource"]: key for key, entry in entries.items()}
     if unknown := [name for name in names if name not in by_name]:
         raise not_found("owned resource", unknown[0], _LIST_HINT)

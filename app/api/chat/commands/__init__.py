@@ -1,1 +1,1 @@
-"""One command a module: what is typed, what it does, and what is answered."""
+"""Built-in chat commands, one module each."""

@@ -1,4 +1,4 @@
-"""`ack INCIDENT`."""
+"""The `ack INCIDENT` chat command."""
 
 from __future__ import annotations
 
@@ -9,17 +9,21 @@ from app.api.problems import not_found
 
 @command("ack", "INCIDENT")
 async def acknowledge(asked: Asked, identity: str) -> Answer:
-    """Say that you look after an incident, so that nobody else is called."""
-    found = [one for one in asked.services.view.incidents() if one.id.startswith(identity)]
-    if len(found) != 1:
-        raise not_found("incident", identity, "status lists those that are open")
-    incident = found[0]
+    """Acknowledge an incident, so that nobody else is paged."""
+    matches = [
+        candidate
+        for candidate in asked.services.view.incidents()
+        if candidate.id.startswith(identity)
+    ]
+    if len(matches) != 1:
+        raise not_found("incident", identity, "type status to list the open incidents")
+    incident = matches[0]
     if not incident.is_open:
         return say(f"{incident.title}: over")
     if incident.acknowledged_us:
-        who = f"{incident.title}: {incident.by} looks after it since "
-        return say((who, At(incident.acknowledged_us)))
+        prefix = f"{incident.title}: acknowledged by {incident.by} at "
+        return say((prefix, At(incident.acknowledged_us)))
     await asked.services.gate.incidents.answer(
         incident.id, "", is_over=False, actor=asked.caller, request_id=asked.request_id
     )
-    return say(f"{incident.title}: you look after it, and nobody else is called")
+    return say(f"{incident.title}: acknowledged by you; nobody else will be paged")

@@ -1,4 +1,4 @@
-"""`approve RUN STEP` and `reject RUN STEP`."""
+"""The `approve RUN STEP` and `reject RUN STEP` chat commands."""
 
 from __future__ import annotations
 
@@ -16,36 +16,38 @@ from engine.model.workflow import StepStatus, graph_of
 
 @command("approve", "RUN STEP")
 async def approve(asked: Asked, run: str, step: str) -> Answer:
-    """Have a workflow go on that waits for somebody."""
+    """Approve a waiting workflow step, so that the workflow continues."""
     return await _settle(asked, run, step, is_approved=True)
 
 
 @command("reject", "RUN STEP")
 async def reject(asked: Asked, run: str, step: str) -> Answer:
-    """Have a step fail that waits for somebody."""
+    """Reject a workflow step that is waiting for approval, so that it fails."""
     return await _settle(asked, run, step, is_approved=False)
 
 
-async def _settle(asked: Asked, begun: str, step: str, *, is_approved: bool) -> Answer:
-    runs = await run_in_threadpool(asked.services.view.flows)
-    found = [one for one in runs if one.startswith(begun)]
-    flow = asked.services.view.flow(found[0]) if len(found) == 1 else None
+async def _settle(context: Asked, begun: str, step: str, *, is_approved: bool) -> Answer:
+    runs = await run_in_threadpool(context.services.view.flows)
+    matches = [run_id for run_id in runs if run_id.startswith(begun)]
+    flow = context.services.view.flow(matches[0]) if len(matches) == 1 else None
     if flow is None:
-        raise not_found("open run", begun, "status JOB lists what waits")
-    await asked.services.gate.executions.answer_step(
-        found[0],
+        raise not_found("open run", begun, "type status JOB to list the steps waiting for approval")
+    await context.services.gate.executions.answer_step(
+        matches[0],
         step,
         is_approved=is_approved,
         note="",
-        actor=asked.caller,
-        request_id=asked.request_id,
+        actor=context.caller,
+        request_id=context.request_id,
     )
-    return say((asked.link(flow.workflow), f": {step} {'approved' if is_approved else 'rejected'}"))
+    return say(
+        (context.link(flow.workflow), f": {step} {'approved' if is_approved else 'rejected'}")
+    )
 
 
-def awaited(asked: Asked, job: Job) -> Iterator[tuple[ExecutionId, str, str]]:
-    """The steps of a workflow that wait for somebody: run, step, and what is asked."""
-    view = asked.services.view
+def awaited(context: Asked, job: Job) -> Iterator[tuple[ExecutionId, str, str]]:
+    """Yield the run ID, step name and message of each workflow step awaiting approval."""
+    view = context.services.view
     for run in view.open_executions(job.id) if job.spec.is_workflow else ():
         if (flow := view.flow(run.id)) is None:
             continue

@@ -1,4 +1,4 @@
-"""`help`."""
+"""The `help` chat command."""
 
 from __future__ import annotations
 
@@ -8,6 +8,6 @@ from app.api.chat.asking import COMMANDS, Asked, command
 
 @command("help")
 async def tell(_asked: Asked, *_about: str) -> Answer:
-    """List the commands."""
-    known = map(COMMANDS.get, COMMANDS.names())
-    return say(*(f"{one.usage}: {one.about}" for one in known))
+    """List the available commands."""
+    commands = map(COMMANDS.get, COMMANDS.names())
+    return say(*(f"{entry.usage}: {entry.about}" for entry in commands))

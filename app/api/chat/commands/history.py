@@ -1,4 +1,4 @@
-"""`history JOB`."""
+"""The `history JOB` chat command."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from app.api.routes.executions import page_of_job
 
 @command("history", "JOB")
 async def history(asked: Asked, ref: str) -> Answer:
-    """Tell how the latest runs of a job went."""
+    """Show the results of a job's latest runs."""
     job = await asked.job(ref)
     page = await page_of_job(asked.services, job.id, None, SHOWN_MAX, None, 0)
     runs = [
         (At(instant(run["scheduled_time"], "scheduled_time")), ": ", *run_line(asked, run))
         for run in page["executions"]
     ]
-    more = page["total"] - len(runs)
+    remaining = page["total"] - len(runs)
     return say(
         (asked.link(job), "" if runs else " has not run"),
         *runs,
-        *([f"and {more:,} before"] if more else []),
+        *([f"and {remaining:,} earlier"] if remaining else []),
     )

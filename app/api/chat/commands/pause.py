@@ -1,4 +1,4 @@
-"""`pause JOB [for 2h]`."""
+"""The `pause JOB [for 2h]` chat command."""
 
 from __future__ import annotations
 
@@ -10,15 +10,17 @@ from engine.model.pause import ScopeKind
 
 @command("pause", "JOB [for 2h]")
 async def pause(asked: Asked, ref: str, *length: str) -> Answer:
-    """Hold back a job, for a while or until it is resumed."""
+    """Pause a job for a given time, or until it is resumed."""
     job = await asked.job(ref)
     services, name = asked.services, f"{job.namespace}/{job.name}"
-    held = services.view.pause_at(job, services.clock.now_us())
-    is_held = held is not None and held.scope.kind is ScopeKind.JOB and held.until_us is None
-    if length or not is_held:  # a second click pauses nothing twice
-        wanted = {"scope": f"job:{job.id}", "for": "".join(length).removeprefix("for")}
+    current = services.view.pause_at(job, services.clock.now_us())
+    is_held = (
+        current is not None and current.scope.kind is ScopeKind.JOB and current.until_us is None
+    )
+    if length or not is_held:  # a second click must not create another pause
+        fields = {"scope": f"job:{job.id}", "for": "".join(length).removeprefix("for")}
         await services.gate.pauses.pause(
-            {key: value for key, value in wanted.items() if value},
+            {key: value for key, value in fields.items() if value},
             actor=asked.caller,
             request_id=asked.request_id,
         )

@@ -1,4 +1,4 @@
-"""`resume JOB`."""
+"""The `resume JOB` chat command."""
 
 from __future__ import annotations
 
@@ -11,15 +11,21 @@ from engine.model.pause import Scope, ScopeKind
 
 @command("resume", "JOB")
 async def resume(asked: Asked, ref: str) -> Answer:
-    """End the pause of a job."""
+    """Resume a paused job."""
     job = await asked.job(ref)
     services = asked.services
     now, scope = services.clock.now_us(), Scope(ScopeKind.JOB, job.id)
-    own = [one for one in services.view.pauses() if one.scope == scope and one.holds(now)]
-    for one in own:
+    job_pauses = [
+        pause for pause in services.view.pauses() if pause.scope == scope and pause.holds(now)
+    ]
+    for pause in job_pauses:
         await services.gate.pauses.resume(
-            one.id, actor=asked.caller, request_id=part_of(asked.request_id, one.id)
+            pause.id, actor=asked.caller, request_id=part_of(asked.request_id, pause.id)
         )
-    wider = services.view.pause_at(job, now) if not own else None
-    more = [f"Others are paused with it: chronosctl resume {wider.id}"] if wider else []
-    return say((asked.link(job), ": ", *held_line(asked, job)), *more)
+    wider = services.view.pause_at(job, now) if not job_pauses else None
+    notes = (
+        [f"This pause covers other jobs too. To end it, run: chronosctl resume {wider.id}"]
+        if wider
+        else []
+    )
+    return say((asked.link(job), ": ", *held_line(asked, job)), *notes)

@@ -1,4 +1,4 @@
-"""`run JOB`."""
+"""The `run JOB` chat command."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from engine.model.execution import Execution
 from engine.model.job import Job
 
 AT_ONCE_US: Final = SECOND_US
-"""A run that is over so soon is told of once."""
+"""A run that finishes within this time is reported in a single reply."""
 PATIENCE_US: Final = 25 * 60 * SECOND_US
-"""Slack takes further answers for half an hour."""
+"""How long to wait for a run to finish. Slack accepts follow-up replies for 30 minutes."""
 
 
 @command("run", "JOB")
 async def run(asked: Asked, ref: str) -> Answer:
-    """Run a job now, and tell how it ended."""
+    """Run a job now and report the result."""
     job = await asked.job(ref)
     execution = await asked.services.gate.executions.trigger(
         job.id, actor=asked.caller, request_id=asked.request_id
@@ -30,12 +30,12 @@ async def run(asked: Asked, ref: str) -> Answer:
     return await _told(asked, job, execution, AT_ONCE_US)
 
 
-async def _told(asked: Asked, job: Job, execution: Execution, patience_us: int) -> Answer:
-    """How the run stands once it is over, or patience is."""
-    ended = await wait_for_end(asked.services, execution, patience_us)
-    now = asked.services.view.execution(execution.id) or execution
+async def _told(context: Asked, job: Job, execution: Execution, patience_us: int) -> Answer:
+    """Wait up to `patience_us` for a run to finish, then reply with its status."""
+    ended = await wait_for_end(context.services, execution, patience_us)
+    now = context.services.view.execution(execution.id) or execution
     run = ended or execution_document(now, job)
-    answer = say((asked.link(job), ": ", *run_line(asked, run)))
+    reply = say((context.link(job), ": ", *run_line(context, run)))
     if ended or patience_us == PATIENCE_US:
-        return answer
-    return answer._replace(later=partial(_told, asked, job, execution, PATIENCE_US))
+        return reply
+    return reply._replace(later=partial(_told, context, job, execution, PATIENCE_US))
