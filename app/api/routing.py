@@ -1,4 +1,7 @@
-"""What every route under `/api/v1` has in common: nothing that a caller says is passed over."""
+"""Route and router classes that check permissions and reject unknown input.
+
+Every route under `/api/v1` uses them, so nothing that a caller sends is silently ignored.
+"""
 
 from __future__ import annotations
 
@@ -26,31 +29,36 @@ from engine.guard.need import Need
 Handler = Callable[[Request], Coroutine[Any, Any, Response]]
 
 EVERYWHERE: Final = frozenset({"consistency", "_"})
-"""A client may ask for confirmed reads once for all its calls; also where nothing is read.
+"""Query parameters that every API route accepts.
 
-`_` says nothing: browsers' libraries add it with another value each time, against caches.
+A client may send `consistency` on all of its calls, even those that read nothing. `_` is ignored:
+browser libraries add it with a changing value to bypass caches.
 """
 
 BY_NAMESPACE: Final = frozenset({"admin:audit"})
-"""Permissions of administrators that somebody may have in some namespaces alone."""
+"""Admin permissions that can be granted per namespace instead of cluster-wide."""
 F = TypeVar("F", bound=Callable[..., Any])
 
 
 class Guard(NamedTuple):
-    """The permission that a route asks for, "" for none; and whether it must hold everywhere."""
+    """The permission that a route requires, and whether it is needed in all namespaces.
+
+    An empty string means that no permission is required.
+    """
 
     permission: str
     everywhere: bool
 
 
 _GUARDS: Final[dict[Callable[..., Any], Guard]] = {}
-"""By the function of the route."""
+"""The required permission of each route, keyed by its handler function."""
 
 
 def needs(permission: str, *, everywhere: bool = False) -> Callable[[F], F]:
-    """Say what a route asks of its callers, somewhere at least; "" lets in whoever is known.
+    """Declare the permission that a route's callers need in at least one namespace.
 
-    What is for administrators is about the cluster, and so must hold everywhere.
+    An empty string admits any authenticated caller. Admin permissions concern the whole cluster, so
+    callers need them in all namespaces.
     """
     is_admins = permission.startswith("admin:") and permission not in BY_NAMESPACE
 
@@ -62,10 +70,10 @@ def needs(permission: str, *, everywhere: bool = False) -> Callable[[F], F]:
 
 
 class GuardedRoute(APIRoute):
-    """A route that somebody needs a permission for.
+    """A route that requires a permission.
 
-    What a call is about is looked at later: reads show what the caller may see, and each command
-    says what it needs.
+    Access to the specific job or resource is checked later: reads return only what the caller may
+    see, and each write command declares the permissions that it needs.
     """
 
     def __init__(
@@ -74,25 +82,26 @@ class GuardedRoute(APIRoute):
         endpoint: Callable[..., Any],
         *,
         responses: dict[int | str, dict[str, Any]] | None = None,
-        **how: Any,
+        **options: Any,
     ):
-        # Shapes of answers are for the OpenAPI document alone, and a node starts faster without.
-        super().__init__(path, endpoint, **how)
-        self.described = partial(APIRoute, path, endpoint, responses=responses, **how)
-        """The same with the shapes of its answers."""
+        # Response models are only needed for the OpenAPI document, and a node starts faster without
+        # them.
+        super().__init__(path, endpoint, **options)
+        self.described = partial(APIRoute, path, endpoint, responses=responses, **options)
+        """Factory for a copy of this route that includes its response models."""
 
     @property
     def needs(self) -> str:
-        """The permission; "" for whoever is known."""
+        """The permission that this route requires, or "" for any authenticated caller."""
         return _GUARDS[self.endpoint].permission
 
     @property
     def is_about_all(self) -> bool:
-        """Whether the permission must hold everywhere, as what it shows is the cluster's."""
+        """Whether this route shows cluster-wide data, so needs its permission everywhere."""
         return _GUARDS[self.endpoint].everywhere
 
     def get_route_handler(self) -> Handler:
-        """FastAPI's own handler, behind the question."""
+        """Wrap FastAPI's route handler with the permission check."""
         handle = super().get_route_handler()
         permission, everywhere = _GUARDS[self.endpoint]
 
@@ -106,25 +115,25 @@ class GuardedRoute(APIRoute):
 def check(
     request: Request, permission: str, namespace: str = "", *, everywhere: bool = False
 ) -> None:
-    """Let pass who has a permission in a namespace, or somewhere if none is named.
+    """Require the caller to have a permission in a namespace, or in any if none is given.
 
-    It must be everywhere for what is about the cluster.
+    Set `everywhere` for cluster-wide operations, which need the permission in all namespaces.
 
     Raises:
-        Refused: FORBIDDEN.
+        Refused: FORBIDDEN, if the caller lacks the permission.
     """
     caller = actor_of(request)
     if not permission:
         return
-    places = access_of(caller).where(permission)
-    is_allowed = namespace in places if namespace else places
-    if not (places.is_everywhere if everywhere else is_allowed):
+    namespaces = access_of(caller).where(permission)
+    is_allowed = namespace in namespaces if namespace else namespaces
+    if not (namespaces.is_everywhere if everywhere else is_allowed):
         _note(request, caller, permission)
         raise forbidden(caller, Need(permission, namespace), anywhere=not everywhere)
 
 
 def _note(request: Request, caller: str, permission: str) -> None:
-    """Have a refusal in the audit, under the job that it was about where it was one."""
+    """Record a denied request in the audit log, under its job if it refers to one."""
     services = node_services(request)
     job = services.view.job(next(map(str, request.path_params.values()), ""))
     services.attempts.note(
@@ -141,33 +150,33 @@ def _note(request: Request, caller: str, permission: str) -> None:
 
 
 class ApiRoute(GuardedRoute):
-    """A route that refuses parameters that it does not know, and bodies that it does not take."""
+    """A route that rejects unknown query parameters and unexpected request bodies."""
 
     @property
     def parameters(self) -> frozenset[str]:
-        """The names of the parameters that it knows."""
+        """Names of the query parameters that this route accepts."""
         return frozenset(_parameters(self.dependant))
 
     @property
     def takes_body(self) -> bool:
-        """Whether a body says something to it."""
+        """Whether this route accepts a request body."""
         return "requestBody" in (self.openapi_extra or {})
 
     @property
     def writes(self) -> bool:
-        """Whether it has something agreed on."""
+        """Whether this route writes to the Raft log."""
         return "idempotency-key" in _headers(self.dependant)
 
     def get_route_handler(self) -> Handler:
-        """FastAPI's own handler, behind the two questions."""
+        """Wrap the route handler with checks for unknown parameters and unexpected bodies."""
         handle = super().get_route_handler()
-        known, takes_body = self.parameters, self.takes_body
+        accepted, takes_body = self.parameters, self.takes_body
         lists = frozenset(_parameters(self.dependant, only_lists=True))
         if self.writes:
             handle = _confirming(handle)
 
         async def answer(request: Request) -> Response:
-            _refuse_unheard(request, known, lists)
+            _refuse_unheard(request, accepted, lists)
             if not takes_body:
                 await refuse_body(request)
             return await handle(request)
@@ -176,19 +185,21 @@ class ApiRoute(GuardedRoute):
 
 
 def operation_name(route: APIRoute) -> str:
-    """What an operation is called in the OpenAPI document, and so in generated clients."""
+    """Return a route's operation ID for the OpenAPI document and generated clients."""
     return route.name
 
 
 class GuardedRouter(APIRouter):
-    """A router of routes that need a permission: `needs`, unless they say another."""
+    """A router whose routes require the permission `needs`, unless they declare another."""
 
-    def __init__(self, *, needs: str, route_class: type[GuardedRoute] = GuardedRoute, **how: Any):
-        super().__init__(route_class=route_class, **how)
+    def __init__(
+        self, *, needs: str, route_class: type[GuardedRoute] = GuardedRoute, **options: Any
+    ):
+        super().__init__(route_class=route_class, **options)
         self._needs = needs
 
     def add_api_route(self, path: str, endpoint: Callable[..., Any], **how: Any) -> None:
-        """As in `APIRouter`."""
+        """Add a route, recording its required permission in the OpenAPI document."""
         if endpoint not in _GUARDS:
             needs(self._needs)(endpoint)
         permission = {"x-permission": _GUARDS[endpoint].permission}
@@ -197,29 +208,34 @@ class GuardedRouter(APIRouter):
 
 
 class ApiRouter(GuardedRouter):
-    """A router of such routes, each called like its function."""
+    """A router of `ApiRoute` routes, whose operation IDs are their handler names."""
 
-    def __init__(self, **how: Any):
-        super().__init__(route_class=ApiRoute, generate_unique_id_function=operation_name, **how)
+    def __init__(self, **options: Any):
+        super().__init__(
+            route_class=ApiRoute, generate_unique_id_function=operation_name, **options
+        )
 
 
 def _parameters(dependant: Dependant, *, only_lists: bool = False) -> Iterator[str]:
-    for one in dependant.query_params:
-        kind = one.field_info.annotation
+    for parameter in dependant.query_params:
+        kind = parameter.field_info.annotation
         if not only_lists or any(get_origin(part) is list for part in (kind, *get_args(kind))):
-            yield one.alias
+            yield parameter.alias
     for inner in dependant.dependencies:
         yield from _parameters(inner, only_lists=only_lists)
 
 
 def _headers(dependant: Dependant) -> Iterator[str]:
-    yield from (one.alias.lower() for one in dependant.header_params)
+    yield from (header.alias.lower() for header in dependant.header_params)
     for inner in dependant.dependencies:
         yield from _headers(inner)
 
 
 def _confirming(handle: Handler) -> Handler:
-    """The same; but what this node does not know may be known to the others, and it asks first."""
+    """Wrap a handler so that it retries once after NOT_FOUND, having caught up first.
+
+    Other nodes may already have an object that this node has not applied yet.
+    """
 
     async def answer(request: Request) -> Response:
         try:
@@ -233,22 +249,24 @@ def _confirming(handle: Handler) -> Handler:
     return answer
 
 
-def _refuse_unheard(request: Request, known: Collection[str], lists: Collection[str]) -> None:
-    """Turn away parameters of which nothing, or only the last value, would be heard."""
+def _refuse_unheard(request: Request, accepted: Collection[str], lists: Collection[str]) -> None:
+    """Reject unknown query parameters, and conflicting values for single-valued ones."""
     if not request.scope["query_string"]:
         return
     problems = []
     for name in request.query_params:
-        if name not in known and name not in EVERYWHERE:
-            problems.append(Problem(name[:60], "is not a known parameter", _hint(name, known)))
+        if name not in accepted and name not in EVERYWHERE:
+            problems.append(Problem(name[:60], "is not a known parameter", _hint(name, accepted)))
         elif name not in lists and len(set(request.query_params.getlist(name))) > 1:
-            problems.append(Problem(name, "has several values, and takes one", "send it once"))
+            problems.append(
+                Problem(name, "has several values, but accepts only one", "send the parameter once")
+            )
     if problems:
         raise InvalidDocument(problems)
 
 
-def _hint(name: str, known: Collection[str]) -> str:
-    if not known:
-        return "this route takes none"
-    near = difflib.get_close_matches(name, known, n=1)
-    return f"perhaps {near[0]}" if near else "one of " + ", ".join(sorted(known))
+def _hint(name: str, accepted: Collection[str]) -> str:
+    if not accepted:
+        return "this route takes no parameters"
+    near = difflib.get_close_matches(name, accepted, n=1)
+    return f"perhaps {near[0]}" if near else "one of " + ", ".join(sorted(accepted))

@@ -1,4 +1,4 @@
-"""TLS of the REST API: files that are taken up anew, and callers known by their certificates."""
+"""TLS for the REST API, with certificate reloading and client certificates."""
 
 from __future__ import annotations
 
@@ -15,24 +15,24 @@ from engine.core.certificates import Files, listening, shown_by
 log = structlog.get_logger(__name__)
 
 HANDSHAKE_S: Final = 5.0
-"""So long a caller may take until the connection is encrypted."""
+"""Seconds that a client has to complete the TLS handshake."""
 GREETED_MAX: Final = 256
-"""About so many callers may be that far at once, beside the connections that the API may have."""
+"""Approximate limit on concurrent TLS handshakes, in addition to the API's connections."""
 NAMES: Final = "chronos.certificate"
-"""Where the state of a connection keeps what its caller's certificate says."""
+"""Key under which a connection's state stores the names in the client certificate."""
 _NAMED: Final = ("DNS", "email", "URI", "IP Address")
 
 
 class _Greeted(ssl.SSLObject):
-    """A connection that may be refused before it is encrypted."""
+    """A TLS connection that can be refused before its handshake."""
 
     is_refused = False
 
     def do_handshake(self) -> None:
-        """As in `ssl.SSLObject`.
+        """Perform the TLS handshake, unless the connection was refused.
 
         Raises:
-            SSLError: there are too many callers.
+            SSLError: there are too many clients.
         """
         if self.is_refused:
             raise ssl.SSLError("too many callers")
@@ -40,14 +40,16 @@ class _Greeted(ssl.SSLObject):
 
 
 class Secured(ssl.SSLContext):
-    """The TLS of a listener: new connections get what the files hold, open ones go on.
+    """A server TLS context that reloads its certificate files when they change.
+
+    New connections use the current files, and open connections are not interrupted.
 
     Args:
-        files: of the listener.
-        is_crowded: whether no more callers can be taken.
+        files: the listener's certificate, key and client CA files.
+        is_crowded: returns whether the server is too busy to accept more clients.
 
     Attributes:
-        certificate: what it shows now, as PEM.
+        certificate: the certificate currently presented to clients, as PEM.
     """
 
     certificate: str
@@ -57,10 +59,10 @@ class Secured(ssl.SSLContext):
     _seen: tuple[object, ...]
 
     def __new__(cls, files: Files, is_crowded: Callable[[], bool]) -> Secured:
-        """TLS by these files.
+        """Create a TLS context from certificate files.
 
         Raises:
-            OSError: they cannot be used.
+            OSError: the files cannot be used.
         """
         self = super().__new__(cls, ssl.PROTOCOL_TLS_SERVER)
         self._files = files
@@ -70,21 +72,24 @@ class Secured(ssl.SSLContext):
         return self
 
     def renew(self) -> bool:
-        """Take up what is new in the files; whether there was anything.
+        """Reload the certificate files if they changed, and return whether they were reloaded.
 
-        Where they cannot be used, as while only one of them is written, what was there stays.
+        If the files cannot be used, for example while only one of them has been replaced, the
+        previous certificate stays in use.
         """
-        seen = _stamps(self._files)
-        if seen == self._seen:
+        stamps = _stamps(self._files)
+        if stamps == self._seen:
             return False
-        self._seen = seen
+        self._seen = stamps
         try:
             self._take_up()
         except OSError as error:
             reason = getattr(error, "reason", None) or str(error)
-            log.warning("new certificates cannot be used, the old ones stay", reason=reason)
+            log.warning(
+                "certificate reload failed, keeping the previous certificates", reason=reason
+            )
             return False
-        log.info("new certificates are in use", file=str(self._files.cert))
+        log.info("certificates reloaded", file=str(self._files.cert))
         return True
 
     def _take_up(self) -> None:
@@ -93,24 +98,24 @@ class Secured(ssl.SSLContext):
         self._current, self.certificate = context, shown_by(self._files)
 
     def wrap_bio(self, *given: Any, **named: Any) -> ssl.SSLObject:
-        """As in `ssl.SSLContext`, by what the files hold now."""
-        made = self._current.wrap_bio(*given, **named)
-        assert isinstance(made, _Greeted)
-        made.is_refused = self._is_crowded()
-        return made
+        """Create a TLS connection that uses the most recently loaded certificates."""
+        connection = self._current.wrap_bio(*given, **named)
+        assert isinstance(connection, _Greeted)
+        connection.is_refused = self._is_crowded()
+        return connection
 
 
 def names_of(connection: ssl.SSLObject | None) -> tuple[str, ...]:
-    """What the certificate of a caller says, once it was verified: its SHA-256 and its names."""
-    shown = connection.getpeercert() if connection is not None else None
-    whole = connection.getpeercert(binary_form=True) if connection is not None else None
-    if not shown or whole is None:
+    """Return the SHA-256 fingerprint and the names of a verified client certificate."""
+    certificate = connection.getpeercert() if connection is not None else None
+    der = connection.getpeercert(binary_form=True) if connection is not None else None
+    if not certificate or der is None:
         return ()
-    subject: Any = shown.get("subject", ())
-    others: Any = shown.get("subjectAltName", ())
+    subject: Any = certificate.get("subject", ())
+    alt_names: Any = certificate.get("subjectAltName", ())
     common = [value for part in subject for key, value in part if key == "commonName"]
-    named = [value for kind, value in others if kind in _NAMED]
-    return (hashlib.sha256(whole).hexdigest(), *common, *named)
+    named = [value for kind, value in alt_names if kind in _NAMED]
+    return (hashlib.sha256(der).hexdigest(), *common, *named)
 
 
 def _stamps(files: Files) -> tuple[object, ...]:
@@ -119,7 +124,7 @@ def _stamps(files: Files) -> tuple[object, ...]:
 
 def _stamp(path: Path) -> object:
     try:
-        found = path.stat()
+        stat = path.stat()
     except OSError:
         return None
-    return found.st_ino, found.st_size, found.st_mtime_ns
+    return stat.st_ino, stat.st_size, stat.st_mtime_ns

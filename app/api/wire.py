@@ -1,4 +1,4 @@
-"""What an ASGI application is not told of a request: its head as it came, and how to hang up."""
+"""Gives request bins what ASGI hides: the raw request head and a way to disconnect."""
 
 from __future__ import annotations
 
@@ -8,28 +8,28 @@ from typing import Any, Final, NamedTuple
 import h11
 
 WIRE: Final = "chronos.wire"
-"""Where the state of a request to a bin has it."""
+"""Key under which the state of a request to a request bin stores its `Wire`."""
 _BINS: Final = b"/in/"
 
 
 class Wire(NamedTuple):
-    """The bytes from the request line to the empty line, and what closes the connection."""
+    """A request's raw head (request line and headers) and a callback to close the connection."""
 
     head: bytes
     hang_up: Callable[[], None]
 
 
 def head_of(request: h11.Request) -> bytes:
-    """The head of a request: its line, and its headers with their names as they were written."""
+    """Serialize a request's line and headers, preserving the case of header names."""
     line = b"%b %b HTTP/%b" % (request.method, request.target, request.http_version)
     headers = (b"%b: %b" % header for header in request.headers.raw_items())
     return b"\r\n".join([line, *headers, b"\r\n"])
 
 
 class Heard(h11.Connection):
-    """The connection of one caller; notes in its state what bins keep of a request.
+    """An HTTP connection that saves the raw head of request bin requests in its state.
 
-    uvicorn gives each request a copy of that state once its head is read.
+    uvicorn gives each request a copy of that state once the head has been read.
     """
 
     def __init__(self, head_bytes_max: int, state: dict[str, Any], hang_up: Callable[[], None]):
@@ -38,7 +38,7 @@ class Heard(h11.Connection):
         self._hang_up = hang_up
 
     def next_event(self) -> Any:
-        """As in `h11.Connection`."""
+        """Return the next HTTP event, saving the raw head if it is a request to a request bin."""
         event = super().next_event()
         if isinstance(event, h11.Request):
             self._state.pop(WIRE, None)

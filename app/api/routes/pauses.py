@@ -1,4 +1,4 @@
-"""Pauses: jobs of a scope do not run for a while."""
+"""REST routes for pauses, which temporarily stop a set of jobs from running."""
 
 from __future__ import annotations
 
@@ -23,11 +23,14 @@ router = ApiRouter(
 
 @router.get("", responses=documents(200, Envelope[Pauses]))
 async def list_pauses(request: Request, past: bool = False) -> Response:
-    """List the pauses that hold or are planned, the latest first; with `past` those over, too."""
+    """List active and planned pauses, newest first.
+
+    Set `past` to include pauses that have ended.
+    """
     services = services_of(request)
-    found = [shown_pause(services, pause) for pause in reversed(services.view.pauses())]
-    shown = [pause for pause in found if past or pause["state"] != "over"]
-    return fetched(request, {"pauses": shown, "total": len(shown)})
+    pauses = [shown_pause(services, pause) for pause in reversed(services.view.pauses())]
+    listed = [pause for pause in pauses if past or pause["state"] != "over"]
+    return fetched(request, {"pauses": listed, "total": len(listed)})
 
 
 @router.post(
@@ -38,17 +41,23 @@ async def list_pauses(request: Request, past: bool = False) -> Response:
 )
 @needs("pause:create")
 async def pause_jobs(request: Request, key: Key) -> Response:
-    """Hold back a job, the jobs with a tag, a namespace or all, now or from a later moment on."""
+    """Pause one job, all jobs with a tag, a namespace, or every job.
+
+    The pause starts now or at a later time.
+    """
     services = services_of(request)
     document = await read_object(request)
-    made = await services.gate.pauses.pause(document, actor=actor_of(request), request_id=key)
-    return answer(shown_pause(services, made), 201)
+    pause = await services.gate.pauses.pause(document, actor=actor_of(request), request_id=key)
+    return answer(shown_pause(services, pause), 201)
 
 
 @router.delete("/{identity}", responses=documents(200, Envelope[Pause], 404, 503))
 @needs("pause:delete")
 async def end_pause(request: Request, identity: str, key: Key) -> Response:
-    """End a pause; one that has not begun is taken back. The answer is as it was before."""
+    """End a pause, or cancel it if it has not started yet.
+
+    The response shows the pause as it was before this request.
+    """
     services = services_of(request)
     ended = await services.gate.pauses.resume(identity, actor=actor_of(request), request_id=key)
     return answer(shown_pause(services, ended))

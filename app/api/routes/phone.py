@@ -1,4 +1,7 @@
-"""The web app for phones: files that anybody may read. What it shows comes by the REST API."""
+"""Serves the static files of the mobile web app, without authentication.
+
+The app loads all of its data through the REST API.
+"""
 
 from __future__ import annotations
 
@@ -14,9 +17,9 @@ router = APIRouter(include_in_schema=False)
 _FOLDER: Final = Path(__file__).parents[2] / "phone"
 _PAGE: Final = "index.html"
 FILES: Final = {
-    "/phone" if one.name == _PAGE else f"/phone/{one.name}": one for one in _FOLDER.iterdir()
+    "/phone" if file.name == _PAGE else f"/phone/{file.name}": file for file in _FOLDER.iterdir()
 }
-"""Every file by its path."""
+"""Files of the mobile web app, keyed by URL path."""
 _HEADERS: Final = {
     "Cache-Control": "no-cache",
     "Content-Security-Policy": (
@@ -25,13 +28,14 @@ _HEADERS: Final = {
         "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     ),
     "Referrer-Policy": "no-referrer",
-    "Service-Worker-Allowed": "../phone",  # else it may only serve what is below its own folder
+    # by default a service worker only controls paths below its own folder
+    "Service-Worker-Allowed": "../phone",
     "X-Content-Type-Options": "nosniff",
 }
 
 
 async def read_file(request: Request) -> FileResponse:
-    """Answer a file."""
+    """Return the static file for the requested URL path."""
     return FileResponse(FILES[request.scope["path"]], headers=_HEADERS)
 
 

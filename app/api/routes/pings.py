@@ -1,8 +1,9 @@
-"""The addresses where jobs that run elsewhere report, as those of Healthchecks.
+"""Ping URLs to which external jobs report, compatible with Healthchecks.
 
-`curl http://node:8080/ping/UUID` after the job's own command is enough; `/start`, `/fail`, `/log`
-and an exit status say more. The first part may be left out, as at `hc-ping.com`. Whoever knows the
-address may ping: no key is needed. A ping is answered when the cluster has it.
+Running `curl http://node:8080/ping/UUID` after the job's command reports success. Append `/start`,
+`/fail`, `/log` or an exit status to report more. The `/ping` prefix is optional, as on
+`hc-ping.com`. No API key is needed: anyone who knows the URL can ping. The response is sent once
+the cluster has committed the ping.
 """
 
 from __future__ import annotations
@@ -24,28 +25,41 @@ router = APIRouter(tags=["heartbeats"])
 READ_MAX: Final = 1 << 20
 RUN_MAX: Final = 100
 EXIT_STATUS_MAX: Final = 255
-_SIGNALS: Final = {one.value: one for one in Signal if one is not Signal.OVERDUE}
+_SIGNALS: Final = {signal.value: signal for signal in Signal if signal is not Signal.OVERDUE}
 _TEXT: Final = {"text/plain": {"schema": {"type": "string"}}}
 _HEADERS: Final = {"Ping-Body-Limit": str(SAID_MAX), "Access-Control-Allow-Origin": "*"}
 
 _ANSWERS: Final[dict[int | str, dict[str, Any]]] = {
-    200: {"description": "The cluster has it."},
-    400: {"description": "The address says nothing that is known.", "content": _TEXT},
-    404: {"description": "No job reports there.", "content": _TEXT},
+    200: {"description": "The cluster has recorded the ping."},
+    400: {
+        "description": "The ping URL has an unknown signal, or the run ID is too long.",
+        "content": _TEXT,
+    },
+    404: {"description": "No heartbeat monitor has this ping URL.", "content": _TEXT},
 }
 
-Run = Annotated[str, Query(alias="rid", description="Tells runs apart that overlap.")]
+Run = Annotated[
+    str,
+    Query(
+        alias="rid",
+        description=("Run ID, used to distinguish overlapping runs of the external job."),
+    ),
+]
 
 
 async def ping(request: Request, key: UUID, signal: str = "", rid: Run = "") -> Response:
-    """Take a ping: `success` or nothing, `start`, `fail`, `log`, or an exit status."""
+    """Record a ping from an external job.
+
+    The signal is `success` (the default), `start`, `fail`, `log` or an exit status.
+    """
     services = node_services(request)
     meaning = meaning_of(signal.strip("/").lower())
     if meaning is None or len(rid) > RUN_MAX:
         return PlainTextResponse("invalid url format", 400, _HEADERS)
     job = services.gate.pings.find(str(key))
     if job is None:
-        await services.gate.proposer.barrier()  # another node may know it already
+        # the job may be so new that only other nodes know it
+        await services.gate.proposer.barrier()
         job = services.gate.pings.find(str(key))
     if job is None:
         return PlainTextResponse("not found", 404, _HEADERS)
@@ -67,17 +81,20 @@ async def take_ping(request: Request, job: Job, meaning: tuple[Signal, int], rid
 
 
 def meaning_of(written: str) -> tuple[Signal, int] | None:
-    """The signal and the exit status that a word stands for, or None if it is unknown."""
+    """Parse a ping URL's suffix into a signal and exit status, or None if it is unknown."""
     if written.isdecimal():
         status = int(written[:9])
         failed = Signal.FAIL if status else Signal.SUCCESS
         return (failed, status) if status <= EXIT_STATUS_MAX else None
-    found = _SIGNALS.get(written or Signal.SUCCESS)
-    return (found, 0) if found else None
+    signal = _SIGNALS.get(written or Signal.SUCCESS)
+    return (signal, 0) if signal else None
 
 
 async def _text(request: Request) -> str:
-    """What came with the ping; of a long output the end, where the cause stands."""
+    """Return the ping's body as text, keeping only the end of long output.
+
+    The cause of a failure is usually at the end.
+    """
     body = bytearray()
     async for chunk in request.stream():
         body += chunk

@@ -1,4 +1,4 @@
-"""Plugins: their modules are sent here, and what they cost is shown."""
+"""REST routes for uploading plugin modules and viewing plugin status and overhead."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ router = ApiRouter(
 _MODULE: Final[dict[str, Any]] = {
     "requestBody": {
         "required": True,
-        "description": "The module, as compilers write it: a file that ends in .wasm.",
+        "description": "The compiled WebAssembly module (a .wasm file).",
         "content": {"application/octet-stream": {"schema": {"type": "string", "format": "binary"}}},
     }
 }
@@ -37,17 +37,17 @@ _MODULE: Final[dict[str, Any]] = {
 
 @router.get("/-/status", responses=documents(200, Envelope[PluginStates]))
 async def list_plugin_states(request: Request) -> Response:
-    """Say how plugins do on all nodes, and what each costs in time."""
+    """Show the status of each plugin on all nodes, and how much time it takes."""
     gathering = node_services(request).gathering
     nodes = await gathering.all()
-    found = gathering.states(services_of(request).view.resources(PLUGIN), nodes)
-    said = {
-        "plugins": found,
-        "total": len(found),
+    states = gathering.states(services_of(request).view.resources(PLUGIN), nodes)
+    body = {
+        "plugins": states,
+        "total": len(states),
         "lacking": nodes[0]["lacking"],
         "installed": together_installed(nodes),
     }
-    return fetched(request, said)
+    return fetched(request, body)
 
 
 @router.post(
@@ -57,14 +57,15 @@ async def list_plugin_states(request: Request) -> Response:
 )
 @needs("plugin:create")
 async def send_plugin_module(request: Request) -> Response:
-    """Keep a module on the nodes; a plugin then names it by its SHA-256.
+    """Upload a WebAssembly module to the nodes, so that a plugin can use it by SHA-256.
 
-    The same bytes can be sent again. 503 says that it is still being compiled, too.
+    Uploading the same bytes again is safe. A 503 response can also mean that the module is still
+    being compiled.
     """
     data = await body_of(request, MODULE_BYTES_MAX)
     if not data:
-        raise invalid("body", "is empty", "the bytes of a module")
-    found = await node_services(request).modules.take(data)
-    if found.problems:
-        raise InvalidDocument([Problem("module", text) for text in found.problems])
-    return answer({"module": found.digest, "size": found.size, "hooks": list(found.hooks)})
+        raise invalid("body", "is empty", "send the contents of a .wasm file")
+    module = await node_services(request).modules.take(data)
+    if module.problems:
+        raise InvalidDocument([Problem("module", text) for text in module.problems])
+    return answer({"module": module.digest, "size": module.size, "hooks": list(module.hooks)})

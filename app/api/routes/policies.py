@@ -1,4 +1,4 @@
-"""Policies beside their documents: previews, those to install, and approval of exceptions."""
+"""REST routes for policy previews, the built-in policy library and exception approval."""
 
 from __future__ import annotations
 
@@ -40,7 +40,10 @@ router = ApiRouter(
 POLICY: Final = KINDS["policy"]
 EXCEPTION: Final = KINDS["exception"]
 LOOKED_AT_MAX: Final = 50_000
-"""So many things a preview looks at, the first by their names: some seconds of one processor."""
+"""Maximum number of jobs or resources that a policy preview checks, in name order.
+
+Checking this many takes a few seconds on one CPU.
+"""
 
 
 @router.post(
@@ -49,21 +52,21 @@ LOOKED_AT_MAX: Final = 50_000
     openapi_extra=takes(shapes_of(POLICY).request),
 )
 async def preview_policy(request: Request) -> Response:
-    """Say what a policy would do to what exists, and which of its rules are odd; saves nothing.
+    """Preview a policy's effect on existing jobs or resources, without saving it.
 
-    It looks at 50,000 jobs at most.
+    The response also points out rules that look mistaken. At most 50,000 jobs are checked.
     """
     written = POLICY.read(await read_object(request))
     spec = PolicySpec.model_validate(written.body)
-    found = await run_in_threadpool(_preview, services_of(request), written.name, spec)
-    return answer(found)
+    result = await run_in_threadpool(_preview, services_of(request), written.name, spec)
+    return answer(result)
 
 
 @router.get("/policies/-/library", responses=documents(200, Envelope[PolicyShelf]))
 async def list_policy_library(request: Request) -> Response:
-    """List the policies that come with this build, as documents to save."""
-    found = shelf()
-    return fetched(request, {"policies": found, "total": len(found)})
+    """List the policies bundled with Chronos, as documents that are ready to save."""
+    policies = shelf()
+    return fetched(request, {"policies": policies, "total": len(policies)})
 
 
 @router.post(
@@ -72,43 +75,49 @@ async def list_policy_library(request: Request) -> Response:
 )
 @needs("exception:approve")
 async def approve_exception(request: Request, ref: str, key: Key) -> Response:
-    """Have an exception hold until its end; who asked for it, or owns it, may not."""
+    """Approve a policy exception, which then applies until it expires.
+
+    The user who requested or owns the exception cannot approve it.
+    """
     services = services_of(request)
-    actor, asked = actor_of(request), _exception(services, ref)
-    check(request, "exception:approve", asked.namespace)
-    await services.gate.exceptions.approve(asked, actor=actor, request_id=key)
+    actor, exception = actor_of(request), _exception(services, ref)
+    check(request, "exception:approve", exception.namespace)
+    await services.gate.exceptions.approve(exception, actor=actor, request_id=key)
     return answer(EXCEPTION.document(_exception(services, ref)) | {"used_by": []})
 
 
 def _exception(services: Services, ref: str) -> Resource:
-    found = services.view.resource(EXCEPTION.key(ref))
-    if found is None:
+    exception = services.view.resource(EXCEPTION.key(ref))
+    if exception is None:
         raise not_found("exception", ref, "a name of GET /api/v1/exceptions")
-    return found
+    return exception
 
 
 def _preview(services: Services, name: str, spec: PolicySpec) -> Document:
-    known = services.view.resources("exception")
-    exceptions = [(one.namespace, found) for one, found in readable(ExceptionSpec, known)]
+    resources = services.view.resources("exception")
+    exceptions = [
+        (resource.namespace, exception_spec)
+        for resource, exception_spec in readable(ExceptionSpec, resources)
+    ]
     subjects = islice(_subjects(services, spec), LOOKED_AT_MAX)
-    found = preview(name, spec, subjects, exceptions, services.clock.now_us())
-    return found | {"tests": [asdict(one) for one in faults(name, spec)]}
+    result = preview(name, spec, subjects, exceptions, services.clock.now_us())
+    return result | {"tests": [asdict(failure) for failure in faults(name, spec)]}
 
 
 def _subjects(services: Services, spec: PolicySpec) -> Iterator[Subject]:
-    """What exists of the policy's type, as far as the caller may see it."""
+    """Yield the jobs or resources that a policy applies to and the caller may see."""
     if spec.is_about_jobs:
         for job in services.view.jobs():
             if not (job.spec.runs_elsewhere and spec.rules_runs):
                 yield job_subject(job.spec, job.enabled)
                 yield from step_subjects(job.spec, job.enabled).values()
         return
-    for one in services.view.resources(spec.type):
-        yield Subject(spec.type, one.namespace, one.name, partial(_written, one))
+    for resource in services.view.resources(spec.type):
+        yield Subject(spec.type, resource.namespace, resource.name, partial(_written, resource))
 
 
 def _written(resource: Resource) -> Document:
-    """A thing of another kind as it was written, as far as its values tell."""
-    place = {"namespace": resource.namespace} if resource.namespace else {}
+    """Rebuild the document that the user wrote from a resource, with secrets redacted."""
+    scope = {"namespace": resource.namespace} if resource.namespace else {}
     hidden = dict.fromkeys(resource.sealed, HIDDEN)
-    return {**resource.body, **hidden, "name": resource.name, **place}
+    return {**resource.body, **hidden, "name": resource.name, **scope}

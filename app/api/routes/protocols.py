@@ -1,4 +1,4 @@
-"""By which protocols jobs reach their targets, and what each wants to know."""
+"""REST route that lists the protocols jobs can use to reach targets, with their options."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ router = ApiRouter(prefix="/api/v1", needs="", tags=["kinds"])
 
 @router.get("/protocols", responses=documents(200, Envelope[Protocols]))
 async def list_protocols(request: Request) -> Response:
-    """List the protocols that jobs can name beside HTTP and reports, with their options' schema."""
+    """List the protocols that jobs can use besides HTTP and reports, with option schemas."""
     return fetched(request, {"protocols": known_protocols()})
 
 
 @cache
 def known_protocols() -> list[Document]:
-    """All of them; they stay what they are as long as this process runs."""
-    found = []
+    """Describe all protocols. The result is cached, as it is fixed for the process."""
+    protocols = []
     for name, options in PROTOCOLS.items():
         title, about = words_of(name)
-        found.append(
+        protocols.append(
             {
                 "name": name,
                 "title": title,
@@ -42,4 +42,4 @@ def known_protocols() -> list[Document]:
                 "schema": options.model_json_schema(),
             }
         )
-    return sorted(found, key=lambda one: str(one["title"]).casefold())
+    return sorted(protocols, key=lambda protocol: str(protocol["title"]).casefold())

@@ -1,4 +1,7 @@
-"""Saved queries: kept by the cluster, run by any node; the built-in ones are read-only."""
+"""REST routes for saved SQL queries.
+
+Saved queries are stored in the cluster and can run on any node. Built-in queries are read-only.
+"""
 
 from __future__ import annotations
 
@@ -41,16 +44,25 @@ router = ApiRouter(
 @router.get("", responses=documents(200, Envelope[Queries]))
 async def list_queries(
     request: Request,
-    q: Annotated[str, Query(description="Words in name, title or description.")] = "",
-    namespace: Annotated[str | None, Query(description="Own queries of this namespace.")] = None,
+    q: Annotated[
+        str,
+        Query(
+            description=(
+                "Only queries whose name, title or description contains all of these words."
+            )
+        ),
+    ] = "",
+    namespace: Annotated[
+        str | None, Query(description=("Only user-defined queries in this namespace."))
+    ] = None,
 ) -> Response:
-    """List saved queries: the cluster's own, then the built-in ones."""
-    found = [
+    """List saved queries, with user-defined queries before the built-in ones."""
+    queries = [
         query_document(query)
         for query in all_queries(services_of(request).view)
         if _matches(query, q) and namespace in (None, query.namespace)
     ]
-    return fetched(request, {"queries": found, "total": len(found)})
+    return fetched(request, {"queries": queries, "total": len(queries)})
 
 
 @router.post(
@@ -82,12 +94,22 @@ async def read_query(request: Request, name: str) -> Response:
 )
 @needs("query:update")
 async def update_query(request: Request, name: str, key: Key, if_version: IfVersion) -> Response:
-    """Edit a saved query; `If-Match`, else `version` in the body, is the version that was read."""
+    """Replace a saved query.
+
+    To detect concurrent edits, send the version that you read in the `If-Match` header or, failing
+    that, as `version` in the body.
+    """
     document = await read_object(request)
-    wanted = document.get("version") if if_version is None else if_version
-    if wanted is not None and (not isinstance(wanted, int) or isinstance(wanted, bool)):
-        raise invalid("version", f"{str(wanted)[:60]!r} is not a version", "the one that was read")
-    return await _replace(request, name, document, wanted, key)
+    expected_version = document.get("version") if if_version is None else if_version
+    if expected_version is not None and (
+        not isinstance(expected_version, int) or isinstance(expected_version, bool)
+    ):
+        raise invalid(
+            "version",
+            f"{str(expected_version)[:60]!r} is not a version number",
+            "send the version that you got when you read the query",
+        )
+    return await _replace(request, name, document, expected_version, key)
 
 
 @router.patch(
@@ -97,13 +119,13 @@ async def update_query(request: Request, name: str, key: Key, if_version: IfVers
 )
 @needs("query:update")
 async def patch_query(request: Request, name: str, key: Key, if_version: IfVersion) -> Response:
-    """Change some fields of a saved query and keep the rest: a merge patch (RFC 7396)."""
+    """Update some fields of a saved query with a JSON merge patch (RFC 7396)."""
     patch = await read_object(request)
 
     async def edit(attempt: str) -> Response:
         stored = _find(services_of(request), name)
-        whole = merged(query_document(stored), patch)
-        return await _replace(request, name, whole, if_version or stored.version, attempt)
+        patched = merged(query_document(stored), patch)
+        return await _replace(request, name, patched, if_version or stored.version, attempt)
 
     return await until_it_holds(edit, key, if_version)
 
@@ -112,7 +134,9 @@ async def _replace(
     request: Request, name: str, document: Document, version: int | None, key: str
 ) -> Response:
     if document.get("name", name) != name:
-        raise invalid("name", "is not the name in the path", f"{name}, or save it as a new query")
+        raise invalid(
+            "name", "does not match the name in the URL", f"use {name}, or save it as a new query"
+        )
     query = parse_query({**document, "name": name})
     _find(services_of(request), name)
     return answer(await _save(request, query, version, key))
@@ -137,23 +161,28 @@ async def delete_query(request: Request, name: str, key: Key, if_version: IfVers
     openapi_extra=takes(QueryRun),
 )
 async def run_query(request: Request, name: str) -> Response:
-    """Run a saved query; `Accept` chooses the form of the rows, as with ad hoc SQL."""
+    """Run a saved query.
+
+    The `Accept` header selects the format of the rows, as it does for ad hoc SQL.
+    """
     query = _find(services_of(request), name)
     body = await read_object(request)
     for field in body:
         if field not in HOW:
             raise invalid(field[:60], "is not a known field", "one of " + ", ".join(HOW))
-    given = body.get("parameters", {})
-    if isinstance(given, dict):
-        body["parameters"] = values_of(query, given)
+    parameters = body.get("parameters", {})
+    if isinstance(parameters, dict):
+        body["parameters"] = values_of(query, parameters)
     return await answered(request, question_of({**body, "sql": query.sql}))
 
 
-async def _save(request: Request, query: SavedQuery, wanted: int | None, key: str) -> object:
+async def _save(
+    request: Request, query: SavedQuery, expected_version: int | None, key: str
+) -> object:
     services = services_of(request)
     _refuse_built_in(query.name, "changed")
     await services.gate.saved_queries.save(
-        query, if_version=wanted, actor=actor_of(request), request_id=key
+        query, if_version=expected_version, actor=actor_of(request), request_id=key
     )
     return query_document(_find(services, query.name))
 
@@ -165,12 +194,12 @@ def _find(services: Services, name: str) -> SavedQuery:
     return query
 
 
-def _refuse_built_in(name: str, what: str) -> None:
+def _refuse_built_in(name: str, action: str) -> None:
     if name in built_in():
         problem = Problem("name", f"{name} is built in", "save it under another name")
-        raise Refusal("CONFLICT", f"query {name} is built in and cannot be {what}", [problem])
+        raise Refusal("CONFLICT", f"query {name} is built in and cannot be {action}", [problem])
 
 
-def _matches(query: SavedQuery, words: str) -> bool:
+def _matches(query: SavedQuery, search: str) -> bool:
     text = f"{query.name} {query.title} {query.description}".lower()
-    return all(word in text for word in words.lower().split())
+    return all(word in text for word in search.lower().split())

@@ -1,4 +1,7 @@
-"""What a job's past advises about its schedule and retries; what that would mean; and done."""
+"""REST routes to view, preview and apply schedule and retry recommendations for a job.
+
+Recommendations are based on the job's run history.
+"""
 
 from __future__ import annotations
 
@@ -53,7 +56,10 @@ HOUR_US: Final = 3_600_000_000
     "/{ref:jobref}/recommendations", responses=documents(200, Envelope[Recommendations], 404)
 )
 async def job_recommendations(request: Request, ref: str) -> Response:
-    """Say what a job's past advises; with too few runs, that there are too few."""
+    """Recommend a schedule and retry policy for a job, based on its run history.
+
+    If the job has too few runs for a recommendation, the response says so.
+    """
     services = services_of(request)
     job = find_job(services, ref)
     _, advice = await run_in_threadpool(_advice, services, job)
@@ -64,24 +70,27 @@ async def job_recommendations(request: Request, ref: str) -> Response:
     "/{ref:jobref}/recommendations/preview", responses=documents(200, Envelope[WhatIf], 404)
 )
 async def preview_recommendations(request: Request, ref: str) -> Response:
-    """Show the last 30 days with the suggested schedule: which fires move, what load, what risk."""
+    """Simulate a job's last 30 days with the recommended schedule.
+
+    The response shows which fire times would move, and the expected load and risk of failure.
+    """
     services = services_of(request)
     job = find_job(services, ref)
     runs, advice = await run_in_threadpool(_advice, services, job)
     today, after = job.spec.timing, _suggested(job, advice)
     until = services.clock.now_us() // DAY_US * DAY_US
-    found = await run_in_threadpool(what_if, runs, today, after or today, job.id, until)
+    comparison = await run_in_threadpool(what_if, runs, today, after or today, job.id, until)
     return fetched(
         request,
         {
             "job_id": job.id,
-            "since": rfc3339(found.since_us),
-            "until": rfc3339(found.until_us),
+            "since": rfc3339(comparison.since_us),
+            "until": rfc3339(comparison.until_us),
             "why": advice.schedule.why,
-            "today": _outlook(today, found.today),
-            "suggested": _outlook(after, found.after) if after else None,
-            "gone": [rfc3339(fire) for fire in found.gone],
-            "added": [rfc3339(fire) for fire in found.added],
+            "today": _outlook(today, comparison.today),
+            "suggested": _outlook(after, comparison.after) if after else None,
+            "gone": [rfc3339(fire) for fire in comparison.gone],
+            "added": [rfc3339(fire) for fire in comparison.added],
         },
     )
 
@@ -97,19 +106,28 @@ async def apply_recommendations(
     key: Key,
     if_version: IfVersion,
     part: Annotated[
-        Literal["all", "schedule", "retry"], Query(description="What of the advice to follow.")
+        Literal["all", "schedule", "retry"],
+        Query(description=("Which part of the recommendation to apply.")),
     ] = "all",
-    note: Annotated[str, Query(max_length=500, description="Why; kept with the version.")] = "",
+    note: Annotated[
+        str,
+        Query(
+            max_length=500, description=("Reason for the change, stored with the new job version.")
+        ),
+    ] = "",
 ) -> Response:
-    """Follow the advice in a new version of the job; a rollback undoes it."""
+    """Apply the recommendations as a new version of the job.
+
+    Roll back to the previous version to undo the change.
+    """
     services = services_of(request)
     job = find_job(services, ref)
     _, advice = await run_in_threadpool(_advice, services, job)
-    changes, told = _changes(advice, part)
+    changes, reasons = _changes(advice, part)
     if not changes:
-        why = advice.retry.why if part == "retry" else advice.schedule.why
-        raise Refusal("CONFLICT", f"nothing is suggested: {why}")
-    comment = "advice: " + "; ".join([*told, *([note] if note else [])])
+        reason = advice.retry.why if part == "retry" else advice.schedule.why
+        raise Refusal("CONFLICT", f"there is no recommendation to apply: {reason}")
+    comment = "advice: " + "; ".join([*reasons, *([note] if note else [])])
     changed = await services.gate.jobs.update(
         job.id,
         job_document(job) | changes,
@@ -130,14 +148,14 @@ async def apply_recommendations(
 
 def _changes(advice: Advice, part: str) -> tuple[Document, list[str]]:
     changes: Document = {}
-    told = []
+    reasons = []
     if part != "retry" and advice.schedule.schedule:
         changes["schedule"] = advice.schedule.schedule
-        told.append(advice.schedule.why)
+        reasons.append(advice.schedule.why)
     if part != "schedule" and advice.retry.policy:
         changes["retry_policy"] = _policy(advice.retry.policy)
-        told.append(advice.retry.why)
-    return changes, told
+        reasons.append(advice.retry.why)
+    return changes, reasons
 
 
 def _advice(services: Services, job: Job) -> tuple[Runs, Advice]:
@@ -153,7 +171,7 @@ def _advice(services: Services, job: Job) -> tuple[Runs, Advice]:
 
 
 def _load(services: Services, timezone: str) -> list[float]:
-    """Starts a minute of the whole cluster in the last days, by hour of the day in a zone."""
+    """Return the cluster's recent average run starts per minute, by local hour of day."""
     now = services.clock.now_us()
     starts = hourly_starts(services.history, now - DAYS * DAY_US, now)
     if not starts:
@@ -196,8 +214,8 @@ def _document(services: Services, job: Job, advice: Advice) -> Document:
             "suggested": _policy(advice.retry.policy) if advice.retry.policy else None,
             "why": advice.retry.why,
             "cures": [
-                {"attempt": one.attempt, "tried": one.tried, "cured": one.cured}
-                for one in advice.retry.cures
+                {"attempt": cure.attempt, "tried": cure.tried, "cured": cure.cured}
+                for cure in advice.retry.cures
             ],
         },
         "backtest": {
@@ -222,12 +240,12 @@ def _suggested(job: Job, advice: Advice) -> Timing | None:
 
 def _next(job: Job, timing: Timing, now_us: int) -> list[dict[str, str | None]]:
     fires = schedule_of(timing, job.id)
-    found: list[dict[str, str | None]] = []
-    at = now_us
-    while len(found) < NEXT and (fire := fires.next_after(at)) is not None:
-        found.append({"utc": rfc3339(fire)})
-        at = fire
-    return found
+    fire_times: list[dict[str, str | None]] = []
+    after_us = now_us
+    while len(fire_times) < NEXT and (fire := fires.next_after(after_us)) is not None:
+        fire_times.append({"utc": rfc3339(fire)})
+        after_us = fire
+    return fire_times
 
 
 def _outlook(timing: Timing, outlook: Outlook) -> Document:

@@ -1,4 +1,4 @@
-"""What was edited in regions: what they ask each other, and what people decide."""
+"""REST routes that replicate edits between regions and let users resolve conflicts."""
 
 from __future__ import annotations
 
@@ -40,12 +40,14 @@ router = ApiRouter(
 @router.get("/edits", responses=documents(200, Envelope[RegionEdits]))
 async def region_edits(
     request: Request,
-    after: Annotated[int, Query(ge=-1, description="`upto` of the answer before.")] = -1,
+    after: Annotated[
+        int, Query(ge=-1, description=("Cursor: the `upto` value of the previous response."))
+    ] = -1,
 ) -> Response:
-    """Tell another region what was edited here, or has come here from others."""
+    """List the edits made in this region or received from others, for replication."""
     services = node_services(request)
-    found = await run_in_threadpool(edits_after, services.view, after)
-    return fetched(request, {"now_us": services.clock.now_us(), **found})
+    edits = await run_in_threadpool(edits_after, services.view, after)
+    return fetched(request, {"now_us": services.clock.now_us(), **edits})
 
 
 @router.post(
@@ -54,13 +56,16 @@ async def region_edits(
     openapi_extra=takes(Things),
 )
 async def shared_documents(request: Request) -> Response:
-    """Give another region documents that it lacks; it asks again for those left out."""
-    things = (await read_object(request)).get("things")
-    is_list = isinstance(things, list) and len(things) <= ASKED_AT_ONCE
-    keys = [one for one in things or () if isinstance(one, str) and one.count("/") > 1]
-    if not is_list or len(keys) != len(things or ()):
-        hint = f"up to {ASKED_AT_ONCE} such as job/default/backup"
-        raise InvalidDocument([Problem("things", "are no keys of things", hint)])
+    """Return shared documents that another region is missing.
+
+    The response may omit some; the calling region then requests those again.
+    """
+    requested = (await read_object(request)).get("things")
+    is_list = isinstance(requested, list) and len(requested) <= ASKED_AT_ONCE
+    keys = [key for key in requested or () if isinstance(key, str) and key.count("/") > 1]
+    if not is_list or len(keys) != len(requested or ()):
+        hint = f"send up to {ASKED_AT_ONCE} keys, such as job/default/backup"
+        raise InvalidDocument([Problem("things", "is not a list of job or resource keys", hint)])
     return answer(await run_in_threadpool(documents_of, node_services(request).view, keys))
 
 
@@ -70,16 +75,16 @@ async def region_conflicts(
     limit: Annotated[int, Query(ge=1, le=LIMIT_MAX)] = 100,
     offset: Annotated[int, Query(ge=0)] = 0,
 ) -> Response:
-    """Show edits that were made at once in several regions, and what came of them."""
+    """List conflicts between concurrent edits in different regions, with their outcomes."""
     view = node_services(request).view
-    found = await run_in_threadpool(conflicts_of, view)
-    shown = {
-        "conflicts": found[offset : offset + limit],
-        "total": len(found),
-        "open": sum(one["state"] == OPEN for one in found),
+    conflicts = await run_in_threadpool(conflicts_of, view)
+    body = {
+        "conflicts": conflicts[offset : offset + limit],
+        "total": len(conflicts),
+        "open": sum(conflict["state"] == OPEN for conflict in conflicts),
         "faults": view.replicated.faults(),
     }
-    return fetched(request, shown)
+    return fetched(request, body)
 
 
 @router.post(
@@ -88,13 +93,16 @@ async def region_conflicts(
     openapi_extra=takes(Decision),
 )
 async def decide_conflict(request: Request, key: Key) -> Response:
-    """Let a document be as it is, or as an overruled edit had it; in all regions."""
+    """Resolve an edit conflict in all regions.
+
+    Either keep the current document (`present`) or apply the edit that was overruled (`edit`).
+    """
     services, body = node_services(request), await read_object(request)
     name, take = str(body.get("conflict")), body.get("take")
-    if (known := services.view.replicated.conflict(name)) is None:
-        raise not_found("conflict", name, "one of those that are listed")
+    if (conflict := services.view.replicated.conflict(name)) is None:
+        raise not_found("conflict", name, "use a conflict from GET /api/v1/regions/-/conflicts")
     if take not in ("present", "edit"):
-        raise InvalidDocument([Problem("take", "is neither present nor edit", "present, edit")])
-    how = {"actor": actor_of(request), "request_id": key}
-    await decide(services.view, services.gate, known, takes_edit=take == "edit", **how)
+        raise InvalidDocument([Problem("take", "must be present or edit", "present, edit")])
+    options = {"actor": actor_of(request), "request_id": key}
+    await decide(services.view, services.gate, conflict, takes_edit=take == "edit", **options)
     return answer({"conflict": name, "state": DECIDED})

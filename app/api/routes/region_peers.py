@@ -1,4 +1,4 @@
-"""What regions say to each other: each second how they are, and what they agree on."""
+"""Routes that regions call on each other for per-second heartbeats and for consensus."""
 
 from __future__ import annotations
 
@@ -21,19 +21,19 @@ router = ApiRouter(
 
 @router.post("/-/beat", openapi_extra=SAID)
 async def take_beat(request: Request) -> Response:
-    """Another region says how it is."""
+    """Receive a heartbeat with the status of another region."""
     return await _taken(request, "beat")
 
 
 @router.post("/-/prepare", openapi_extra=SAID)
 async def take_proposal(request: Request) -> Response:
-    """It wants to replace what all agreed on."""
+    """Handle another region's proposal to replace the agreed value (prepare phase)."""
     return await _taken(request, "prepare")
 
 
 @router.post("/-/accept", openapi_extra=SAID)
 async def take_value(request: Request) -> Response:
-    """It says what that is."""
+    """Handle the value that another region proposes for agreement (accept phase)."""
     return await _taken(request, "accept")
 
 
@@ -43,7 +43,7 @@ async def job_reports(request: Request) -> Response:
     return await _taken(request, "reports")
 
 
-async def _taken(request: Request, what: str) -> Response:
-    """The messages are those of `engine/federation/peer.py` and `reports.py` beside it."""
+async def _taken(request: Request, message_type: str) -> Response:
+    """Pass a message from another region to the federation layer and return its reply."""
     document = await read_object(request)
-    return answer(await node_services(request).regions.take(what, document.get("said")))
+    return answer(await node_services(request).regions.take(message_type, document.get("said")))

@@ -1,4 +1,4 @@
-"""Regions: how each is, and where jobs run."""
+"""REST routes that show the status of regions and the region in which each job runs."""
 
 from __future__ import annotations
 
@@ -28,27 +28,38 @@ router = ApiRouter(
 
 @router.get("/-/status", responses=documents(200, Envelope[RegionStates], 503))
 async def region_states(request: Request) -> Response:
-    """Say how each region is, and how many jobs it runs."""
+    """Show the status of each region and the number of jobs that it runs."""
     services, regions = services_of(request), node_services(request).regions
-    told = await regions.told()
-    found = await run_in_threadpool(status_of, services.view, regions.atlas, told, services.clock)
-    return fetched(request, found)
+    peer_states = await regions.told()
+    status = await run_in_threadpool(
+        status_of, services.view, regions.atlas, peer_states, services.clock
+    )
+    return fetched(request, status)
 
 
 @router.get("/-/jobs", responses=documents(200, Envelope[PlacedJobs]))
 async def placed_jobs(
     request: Request,
-    job: Annotated[str, Query(description="Only this one, as namespace/name.")] = "",
-    q: Annotated[str, Query(description="Found in namespace/name.")] = "",
+    job: Annotated[str, Query(description="Only this job, given as namespace/name.")] = "",
+    q: Annotated[str, Query(description="Only jobs whose namespace/name contains this text.")] = "",
     region: Annotated[
-        str, Query(description="Only those that run there; `-` for those that run nowhere.")
+        str,
+        Query(
+            description=(
+                "Only jobs that run in this region. Use `-` for jobs that run in no region."
+            )
+        ),
     ] = "",
-    owner: Annotated[str, Query(description="Only those of that region, wherever they run.")] = "",
+    owner: Annotated[
+        str, Query(description=("Only jobs owned by this region, wherever they currently run."))
+    ] = "",
     limit: Annotated[int, Query(ge=1, le=LIMIT_MAX)] = 100,
     offset: Annotated[int, Query(ge=0)] = 0,
 ) -> Response:
-    """Say in which regions jobs run, and why there."""
+    """List the region in which each job runs, and the reason for that placement."""
     view, atlas = services_of(request).view, node_services(request).regions.atlas
-    found = await run_in_threadpool(atlas.search, view, job, words=q, region=region, owner=owner)
-    jobs = [one.document() for one in found[offset : offset + limit]]
-    return fetched(request, {"jobs": jobs, "total": len(found)})
+    placements = await run_in_threadpool(
+        atlas.search, view, job, words=q, region=region, owner=owner
+    )
+    jobs = [placement.document() for placement in placements[offset : offset + limit]]
+    return fetched(request, {"jobs": jobs, "total": len(placements)})

@@ -1,4 +1,7 @@
-"""Walks through what was recorded of an execution. Stateless: the caller keeps the cursor."""
+"""REST routes for replay sessions, which step through the recording of a run.
+
+The routes are stateless: the caller keeps track of the cursor.
+"""
 
 from __future__ import annotations
 
@@ -36,26 +39,40 @@ router = ApiRouter(
 )
 
 AROUND_MAX: Final = 200
-"""So many steps around the place are listed at most."""
+"""Maximum number of steps listed around the cursor of a replay session."""
 
 _SOURCES: Final = ("execution_id", "session", "recording")
 _FIELDS: Final = (*_SOURCES, "cursor", "breakpoints", "watches", "move", "to", "around")
 _MOVES: Final = [move.value for move in Move]
 _SOURCE_HINT: Final = 'send {"execution_id": "exe_...", "cursor": 0, "move": "forward"}'
-# The page brings its own policy; in a browser that opens it from here it is nobody's origin.
+# The exported page has its own content security policy. The sandbox also gives it an opaque origin
+# when a browser opens it from this server.
 _PAGE_HEADERS: Final = {
     "Content-Security-Policy": "sandbox allow-scripts",
     "X-Content-Type-Options": "nosniff",
 }
 
 Breakpoints = Annotated[
-    list[str] | None, Query(alias="breakpoint", description="Kept in the file; repeatable.")
+    list[str] | None,
+    Query(
+        alias="breakpoint",
+        description=("Breakpoint to include in the exported file. Can be repeated."),
+    ),
 ]
 Watches = Annotated[
-    list[str] | None, Query(alias="watch", description="Kept in the file; repeatable.")
+    list[str] | None,
+    Query(
+        alias="watch",
+        description=("Watch expression to include in the exported file. Can be repeated."),
+    ),
 ]
-First = Annotated[int, Query(ge=1, description="The number of the first step to show.")]
-StepLimit = Annotated[int | None, Query(ge=1, description="At most so many steps; else all.")]
+First = Annotated[int, Query(ge=1, description="Number of the first step to return.")]
+StepLimit = Annotated[
+    int | None,
+    Query(
+        ge=1, description=("Maximum number of steps to return. By default, all steps are returned.")
+    ),
+]
 
 
 @router.get(
@@ -64,7 +81,7 @@ StepLimit = Annotated[int | None, Query(ge=1, description="At most so many steps
 async def read_recording(
     request: Request, execution_id: str, first: First = 1, limit: StepLimit = None
 ) -> Response:
-    """Show an execution as one line of steps, each with the state after it."""
+    """Show a run as a sequence of steps, each with the run's state after that step."""
     recording = await _recording(request, execution_id)
     document = await run_in_threadpool(_recording_document, recording, first, limit)
     return fetched(request, document)
@@ -78,7 +95,10 @@ async def export_replay(
     breakpoints: Breakpoints = None,
     watches: Watches = None,
 ) -> Response:
-    """Export a session as a JSON file, without the envelope; `evaluate` takes it back."""
+    """Export a replay session as a JSON file, without the response envelope.
+
+    The file can be sent to the `evaluate` endpoint to resume the session.
+    """
     recording = await _recording(request, execution_id)
     session = _session(recording, cursor, breakpoints or [], watches or [])
     headers = _file(execution_id, "json")
@@ -88,7 +108,7 @@ async def export_replay(
 @router.get(
     "/executions/{execution_id}/replay.html",
     responses=documents(200, str, 400, 404)
-    | {200: {"description": "One HTML file.", "content": {"text/html": {}}}},
+    | {200: {"description": "A self-contained HTML file.", "content": {"text/html": {}}}},
 )
 async def export_player(
     request: Request,
@@ -97,7 +117,7 @@ async def export_player(
     breakpoints: Breakpoints = None,
     watches: Watches = None,
 ) -> Response:
-    """Export a session as one HTML file that works without a network."""
+    """Export a replay session as a single HTML file that works offline."""
     recording = await _recording(request, execution_id)
     session = _session(recording, cursor, breakpoints or [], watches or [])
     page = await run_in_threadpool(session_html, session)
@@ -110,7 +130,7 @@ async def export_player(
     responses=documents(200, Envelope[ExecutionsCompared], 404),
 )
 async def compare_executions(request: Request, execution_id: str, other: str) -> Response:
-    """Show two executions side by side, with the first difference named."""
+    """Compare two runs side by side and identify their first difference."""
     left, right = await _recording(request, execution_id), await _recording(request, other)
     compared = await run_in_threadpool(compare, left, right)
     sides = {"left": dict(left.execution), "right": dict(right.execution)}
@@ -123,21 +143,22 @@ async def compare_executions(request: Request, execution_id: str, other: str) ->
     openapi_extra=takes(ReplayQuestion),
 )
 async def evaluate_replay(request: Request) -> Response:
-    """Move a walk and tell where it stands; nothing is kept here.
+    """Move the cursor of a replay session and return the state at the new position.
 
-    A `session` may have 100,000 steps and 64 MiB. Later the `recording` that the answer names will
-    do; where that is `NOT_FOUND`, send the session again.
+    The server does not store the cursor. A `session` can have up to 100,000 steps and 64 MiB. Later
+    requests can send the `recording` name from the response instead. If that returns `NOT_FOUND`,
+    send the session again.
     """
     question = await read_object(request)
     recording, name = await _asked_for(request, question)
-    place = await run_in_threadpool(_evaluated, recording, question)
-    return answer(place | {"recording": name})
+    position = await run_in_threadpool(_evaluated, recording, question)
+    return answer(position | {"recording": name})
 
 
 async def _recording(request: Request, execution_id: str) -> Recording:
     services = services_of(request)
-    if kept := services.recordings.of_execution(execution_id):
-        return kept
+    if cached := services.recordings.of_execution(execution_id):
+        return cached
     execution = await find_execution(services, execution_id)
     return await run_in_threadpool(services.recordings.take_execution, execution)
 
@@ -162,7 +183,7 @@ def _recording_document(recording: Recording, first: int, limit: int | None) -> 
 def _session(
     recording: Recording, cursor: Any, breakpoints: Any, watches: Any, *, noun: str = ""
 ) -> Session:
-    """A session from what a caller said, all faults told at once."""
+    """Build a replay session from the caller's input, reporting all errors together."""
     problems: list[Problem] = []
     session = Session(
         recording,
@@ -176,7 +197,7 @@ def _session(
 
 
 async def _asked_for(request: Request, question: Document) -> tuple[Recording, str | None]:
-    """The recording that a question is about; one that was sent has a name to ask by next."""
+    """Return the recording that a request refers to, and its cache name if it was uploaded."""
     problems = [
         Problem(name[:60], "is not a known field", "one of " + ", ".join(_FIELDS))
         for name in question
@@ -191,23 +212,26 @@ async def _asked_for(request: Request, question: Document) -> tuple[Recording, s
     if source == "execution_id":
         return await _recording(request, question["execution_id"]), None
     name = question["recording"]
-    kept = recordings.of_name(name)
-    if kept is None:
-        hint = "send the session again: this node keeps the latest, and no other node has them"
+    cached = recordings.of_name(name)
+    if cached is None:
+        hint = (
+            "send the session again: this node caches only recent uploads, and other nodes "
+            "do not have them"
+        )
         raise not_found("recording", name, hint)
-    return kept, name
+    return cached, name
 
 
 def _source(question: Document, problems: list[Problem]) -> str:
-    """Which field names the recording: exactly one may."""
-    given = [name for name in _SOURCES if question.get(name) is not None]
-    if len(given) != 1:
-        reason = f"stands beside {given[1]}: only one may" if given else "is missing"
-        problems.append(Problem(given[0] if given else "execution_id", reason, _SOURCE_HINT))
+    """Return the request field that identifies the recording. Exactly one must be set."""
+    present = [name for name in _SOURCES if question.get(name) is not None]
+    if len(present) != 1:
+        reason = f"cannot be combined with {present[1]}" if present else "is missing"
+        problems.append(Problem(present[0] if present else "execution_id", reason, _SOURCE_HINT))
         return ""
-    (source,) = given
+    (source,) = present
     if source != "session" and not isinstance(question[source], str):
-        problems.append(Problem(source, "is not a text", _SOURCE_HINT))
+        problems.append(Problem(source, "must be a string", _SOURCE_HINT))
     return source
 
 
@@ -222,28 +246,30 @@ def _evaluated(recording: Recording, question: Document) -> Document:
     move, to = question.get("move"), question.get("to")
     problems: list[Problem] = []
     if move is not None and move not in _MOVES:
-        reason = f"{str(move)[:40]!r} is no move"
+        reason = f"{str(move)[:40]!r} is not a valid move"
         problems.append(Problem("move", reason, "one of " + ", ".join(_MOVES)))
-    place = None
+    target = None
     if move == Move.GOTO or (move == Move.CONTINUE and to is not None):
-        place = read_cursor(to, len(recording), "to", problems)
+        target = read_cursor(to, len(recording), "to", problems)
     around = _around(question.get("around", 0), problems)
     if problems:
         raise InvalidDocument(problems)
-    moved = session if move is None else session.moved(Move(move), place)
+    moved = session if move is None else session.moved(Move(move), target)
     return moved.document(around)
 
 
-def _around(given: Any, problems: list[Problem]) -> int:
-    if isinstance(given, int) and not isinstance(given, bool) and 0 <= given <= AROUND_MAX:
-        return given
-    hint = f"how many steps around the place to list: a whole number from 0 to {AROUND_MAX}"
-    problems.append(Problem("around", f"{str(given)[:40]!r} is not accepted", hint))
+def _around(value: Any, problems: list[Problem]) -> int:
+    if isinstance(value, int) and not isinstance(value, bool) and 0 <= value <= AROUND_MAX:
+        return value
+    hint = (
+        f"use a whole number from 0 to {AROUND_MAX}: the number of steps to list around the cursor"
+    )
+    problems.append(Problem("around", f"{str(value)[:40]!r} is not a valid number of steps", hint))
     return 0
 
 
 def _file(execution_id: str, form: str) -> dict[str, str]:
-    """Headers of a file that is shown where it can be, and saved under a name of its own."""
+    """Return headers that display a file inline and suggest a file name for saving it."""
     name = "".join(
         sign for sign in execution_id if sign.isascii() and (sign.isalnum() or sign in "-_")
     )

@@ -1,4 +1,4 @@
-"""Git repositories: how far the cluster is, and what people say to it."""
+"""REST routes for GitOps repositories: sync status, plans, promotion and push webhooks."""
 
 from __future__ import annotations
 
@@ -56,53 +56,56 @@ CHANGES_SHOWN: Final = 1_000
 
 @router.get("/-/status", responses=documents(200, Envelope[RepositoryStates]))
 async def list_repository_states(request: Request) -> Response:
-    """Say how far the cluster is with each repository."""
+    """Show the sync status of every Git repository."""
     services = services_of(request)
-    found = await run_in_threadpool(
-        lambda: [_shown(services, one) for one in services.view.resources(REPOSITORY)]
+    states = await run_in_threadpool(
+        lambda: [_shown(services, repository) for repository in services.view.resources(REPOSITORY)]
     )
-    return fetched(request, {"repositories": found, "total": len(found)})
+    return fetched(request, {"repositories": states, "total": len(states)})
 
 
 @router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[RepositoryStatus], 404))
 async def repository_status(request: Request, ref: str) -> Response:
-    """Say how far the cluster is with a repository, and what differs from it."""
+    """Show a Git repository's sync status and how the cluster has drifted from it."""
     services = services_of(request)
-    one = find_resource(services, KINDS[REPOSITORY], ref)
-    return fetched(request, await run_in_threadpool(_with_fields, services, one))
+    repository = find_resource(services, KINDS[REPOSITORY], ref)
+    return fetched(request, await run_in_threadpool(_with_fields, services, repository))
 
 
-def _with_fields(services: Services, one: Resource) -> Document:
-    """How far the cluster is, and which fields of what differs somebody set here."""
-    shown, things = _shown(services, one), services.view.synced(one.name).things
+def _with_fields(services: Services, repository: Resource) -> Document:
+    """Return a repository's sync status, with the locally edited fields of drifted items."""
+    status, synced_items = (
+        _shown(services, repository),
+        services.view.synced(repository.name).things,
+    )
     drift = Drift(services.view, services.history)
-    for thing in shown["drifted"]:
-        held = things.get(thing["thing"])
-        edits = drift.edits(thing["thing"], held) if held else ()
-        thing["fields"] = [edit._asdict() for edit in edits]
-    return shown
+    for item in status["drifted"]:
+        synced_item = synced_items.get(item["thing"])
+        edits = drift.edits(item["thing"], synced_item) if synced_item else ()
+        item["fields"] = [edit._asdict() for edit in edits]
+    return status
 
 
-def _shown(services: Services, one: Resource) -> Document:
-    synced = services.view.synced(one.name)
-    fault = services.view.suspension(one.key) or synced.fault
-    if not one.body.get("enabled", True):
+def _shown(services: Services, repository: Resource) -> Document:
+    synced = services.view.synced(repository.name)
+    error = services.view.suspension(repository.key) or synced.fault
+    if not repository.body.get("enabled", True):
         state = "off"
     elif synced.removing:
         state = "asking"
-    elif fault:
+    elif error:
         state = "failing"
     else:
         state = "synced" if synced.commit else "new"
     changed = drifted(services.view, synced.things)
     drift = Drift(services.view, services.history)
     return {
-        "repository": one.name,
+        "repository": repository.name,
         "state": state,
         "commit": synced.commit,
         "synced_at": rfc3339(synced.synced_us or None),
         "tried": synced.tried,
-        "fault": fault,
+        "fault": error,
         "things": len(synced.things),
         "removing": list(synced.removing),
         "ignored": describe_ignored(synced.ignored)[:IGNORED_SHOWN],
@@ -122,21 +125,20 @@ async def plan_repository(
         Query(
             max_length=1_000,
             pattern=rf"^({BRANCH})?$",
-            description="What another branch would change once it is merged, or a ref such as "
-            "refs/pull/7/head.",
+            description="Branch to plan as if it were merged, or a ref such as refs/pull/7/head.",
         ),
     ] = "",
 ) -> Response:
-    """Say what the latest commit would do, and do nothing."""
-    one = find_resource(services_of(request), KINDS[REPOSITORY], ref)
-    plan = await node_services(request).planner.plan(one, branch)
-    return fetched(request, _planned(one, plan))
+    """Show what syncing a repository's latest commit would change, without applying it."""
+    repository = find_resource(services_of(request), KINDS[REPOSITORY], ref)
+    plan = await node_services(request).planner.plan(repository, branch)
+    return fetched(request, _planned(repository, plan))
 
 
-def _planned(one: Resource, plan: Preview) -> Document:
+def _planned(repository: Resource, plan: Preview) -> Document:
     before, after = plan.fires
     return {
-        "repository": one.name,
+        "repository": repository.name,
         "commit": plan.commit,
         "summary": summary(plan),
         **{result: plan.count(result) for result in (CREATED, UPDATED, REMOVED)},
@@ -166,14 +168,14 @@ def _planned(one: Resource, plan: Preview) -> Document:
     openapi_extra=takes(Promote),
 )
 async def promote_branch(request: Request, ref: str, key: Key) -> Response:
-    """Bring another branch to that of a repository, by a pull request or merged at once."""
+    """Promote another branch into the repository's branch, by pull request or direct merge."""
     services, actor = node_services(request), actor_of(request)
-    one = find_resource(services_of(request), KINDS[REPOSITORY], ref)
+    repository = find_resource(services_of(request), KINDS[REPOSITORY], ref)
     branch, merge = _promotion(await read_object(request))
-    done = await services.promoter.promote(one, branch, actor, merge=merge)
-    await services.gate.repositories.ask(one.name, "", actor=actor, request_id=key)
-    shown = {"plan": _planned(one, done.plan), "url": done.url, "commit": done.commit}
-    return answer(shown)
+    done = await services.promoter.promote(repository, branch, actor, merge=merge)
+    await services.gate.repositories.ask(repository.name, "", actor=actor, request_id=key)
+    body = {"plan": _planned(repository, done.plan), "url": done.url, "commit": done.commit}
+    return answer(body)
 
 
 def _promotion(body: Document) -> tuple[str, bool]:
@@ -182,7 +184,9 @@ def _promotion(body: Document) -> tuple[str, bool]:
     branch, merge = reader.text("branch"), reader.flag("merge", default=False)
     reader.close()
     if not problems and not re.fullmatch(BRANCH, branch):
-        problems.append(Problem("branch", "is no name of a branch", "such as staging"))
+        problems.append(
+            Problem("branch", "is not a valid branch name", "use a name such as staging")
+        )
     if problems:
         raise InvalidDocument(problems)
     return branch, merge
@@ -195,29 +199,32 @@ def _promotion(body: Document) -> tuple[str, bool]:
     openapi_extra=takes(Sync),
 )
 async def sync_repository(request: Request, ref: str, key: Key) -> Response:
-    """Look at a repository now, and remove what somebody has agreed to."""
+    """Sync a Git repository now, and carry out the deletions that a user has confirmed."""
     services = services_of(request)
-    one = find_resource(services, KINDS[REPOSITORY], ref)
+    repository = find_resource(services, KINDS[REPOSITORY], ref)
     agreed = str((await read_object(request)).get("agreed") or "")
     await node_services(request).gate.repositories.ask(
-        one.name, agreed, actor=actor_of(request), request_id=key
+        repository.name, agreed, actor=actor_of(request), request_id=key
     )
-    return answer(await run_in_threadpool(_shown, services, one), 202)
+    return answer(await run_in_threadpool(_shown, services, repository), 202)
 
 
 @hooks.post("/{name}", status_code=202, responses=documents(202, None, 401, 404, 413, 503))
 async def take_push(request: Request, name: str) -> Response:
-    """Take a webhook of GitHub, GitLab and others, and look at the repository at once."""
+    """Receive a push webhook from GitHub, GitLab or another host, and sync the repository."""
     services = node_services(request)
     key = key_of(REPOSITORY, "", name)
-    one = services.view.resource(key)
-    sender = one.body.get("webhook") if one else None
-    if one is None or not sender:
-        raise not_found("repository", name, "one that has a webhook")
+    repository = services.view.resource(key)
+    sender = repository.body.get("webhook") if repository else None
+    if repository is None or not sender:
+        raise not_found("repository", name, "use a repository that has a webhook configured")
     hook = Hook(request.headers, await body_of(request, EVENT_BYTES_MAX))
-    secret = services.keyring.open(one.sealed["secret"], f"{key}.secret")
+    secret = services.keyring.open(repository.sealed["secret"], f"{key}.secret")
     if not SENDERS[sender].is_signed(secret, hook, services.clock.now_us()):
-        reason = f"it is not signed as {sender} does it with this repository's secret, or too old"
+        reason = (
+            f"the request is too old, or does not have a valid {sender} signature made with "
+            "this repository's secret"
+        )
         raise Refusal("UNAUTHENTICATED", reason)
     await services.gate.repositories.ask(name, "", actor="", request_id=new_request_id())
     return answer({}, 202)

@@ -1,4 +1,4 @@
-"""What things of every kind were, and back to it: the same routes for each kind."""
+"""Version history and rollback routes, generated for every resource kind."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from engine.model.kinds import KINDS, Kind
 
 
 def routes_of(kind: Kind) -> ApiRouter:
-    """List and show the versions of a kind's resources, and make one the newest."""
+    """Build the routes that list, read and roll back the versions of a resource kind."""
     router = ApiRouter(
         prefix=f"/api/v1/{kind.plural}/{{ref:jobref}}/-",
         needs=kind.permission("read"),
@@ -44,7 +44,7 @@ def routes_of(kind: Kind) -> ApiRouter:
         past = await _past(request, kind, ref)
         _version(kind, ref, past, number)
         before = services.view.resource(kind.key(ref))
-        resource, kept = await services.gate.resources.roll_back(
+        resource, kept_fields = await services.gate.resources.roll_back(
             kind,
             kind.key(ref),
             past.versions,
@@ -52,13 +52,13 @@ def routes_of(kind: Kind) -> ApiRouter:
             actor=actor_of(request),
             request_id=key,
         )
-        (shown,) = await run_in_threadpool(shown_resources, services, kind, [resource])
+        (document,) = await run_in_threadpool(shown_resources, services, kind, [resource])
         return answer(
             {
-                "resource": shown,
+                "resource": document,
                 "rolled_back_from": before.version if before else 0,
                 "new_version": resource.version,
-                "kept": kept,
+                "kept": kept_fields,
             }
         )
 
@@ -68,7 +68,10 @@ def routes_of(kind: Kind) -> ApiRouter:
             "GET",
             "/versions",
             f"List {kind.name} versions",
-            "Newest first, since it was last created; also of one that is gone.",
+            (
+                "List the versions of a resource since it was last created, newest first. "
+                "This also works for a deleted resource."
+            ),
             ResourceVersions,
             (404,),
         ),
@@ -77,7 +80,7 @@ def routes_of(kind: Kind) -> ApiRouter:
             "GET",
             version,
             f"Read {kind.name} version",
-            "The document as it was, its secrets hidden.",
+            "Show an earlier version of a resource, with its secrets redacted.",
             ResourceVersion,
             (400, 404),
         ),
@@ -86,7 +89,10 @@ def routes_of(kind: Kind) -> ApiRouter:
             "POST",
             "/rollback/{number}",
             f"Roll back {kind.name}",
-            "Make an earlier version the newest; secrets stay as they are stored now.",
+            (
+                "Restore an earlier version of a resource as its newest version. Secrets "
+                "keep their current values."
+            ),
             RolledBackResource,
             (400, 404, 409, 503),
         ),
@@ -98,7 +104,8 @@ def routes_of(kind: Kind) -> ApiRouter:
             name=title.lower().replace(" ", "_"),
             summary=title,
             description=about,
-            responses=documents(200, Envelope[shape], *codes),  # type: ignore[valid-type]  # one of three
+            # the model is one of three, chosen at run time
+            responses=documents(200, Envelope[shape], *codes),  # type: ignore[valid-type]
         )
     return router
 
@@ -113,10 +120,10 @@ async def _past(request: Request, kind: Kind, ref: str) -> Past:
 
 
 def _version(kind: Kind, ref: str, past: Past, number: int) -> Document:
-    for one in past.versions:
-        if one["version"] == number:
-            return one
-    hint = f"a number from GET /api/v1/{kind.plural}/{ref}/-/versions"
+    for version in past.versions:
+        if version["version"] == number:
+            return version
+    hint = f"use a version number from GET /api/v1/{kind.plural}/{ref}/-/versions"
     raise not_found("version", str(number), hint)
 
 

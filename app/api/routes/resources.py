@@ -1,4 +1,7 @@
-"""What people define besides jobs: every kind has the same routes, made of its declaration."""
+"""CRUD routes for resources (everything that users define other than jobs).
+
+Every resource kind gets the same routes, generated from its declaration.
+"""
 
 from __future__ import annotations
 
@@ -22,11 +25,11 @@ from engine.model.job import Document
 from engine.model.kinds import KINDS, Kind
 
 ELSEWHERE: Final = frozenset({"create_key"})
-"""What has a route of its own, in `keys.py`."""
+"""Operations that are not generated, because they have a handwritten route."""
 
 
 def routes_of(kind: Kind) -> ApiRouter:
-    """List, create, read, replace, patch and delete resources of a kind."""
+    """Build the routes to list, create, read, replace, patch and delete a resource kind."""
     router = ApiRouter(
         prefix=f"/api/v1/{kind.plural}",
         needs=kind.asked("read"),
@@ -41,22 +44,26 @@ def routes_of(kind: Kind) -> ApiRouter:
     ) -> Response:
         services = services_of(request)
         resources = [
-            one for one in services.view.resources(kind.name) if namespace in (None, one.namespace)
+            resource
+            for resource in services.view.resources(kind.name)
+            if namespace in (None, resource.namespace)
         ]
-        found = await run_in_threadpool(shown_resources, services, kind, resources)
-        return fetched(request, {kind.plural: found, "total": len(found)})
+        listed = await run_in_threadpool(shown_resources, services, kind, resources)
+        return fetched(request, {kind.plural: listed, "total": len(listed)})
 
     @needs(kind.asked("create"))
     async def create(request: Request, key: Key, comment: Comment = "") -> Response:
         saved = await _save(request, kind, await read_object(request), Edit(key, 0, comment))
-        place = "/".join(filter(None, (kind.plural, saved.get("namespace"), saved[kind.identity])))
-        return answer(saved, 201, {"Location": f"/api/v1/{place}"})
+        location = "/".join(
+            filter(None, (kind.plural, saved.get("namespace"), saved[kind.identity]))
+        )
+        return answer(saved, 201, {"Location": f"/api/v1/{location}"})
 
     async def read(request: Request, ref: str) -> Response:
         services = services_of(request)
         resource = find_resource(services, kind, ref)
-        (shown,) = await run_in_threadpool(shown_resources, services, kind, [resource])
-        return fetched(request, shown, version=resource.version)
+        (document,) = await run_in_threadpool(shown_resources, services, kind, [resource])
+        return fetched(request, document, version=resource.version)
 
     @needs(kind.asked("update"))
     async def replace(
@@ -73,9 +80,9 @@ def routes_of(kind: Kind) -> ApiRouter:
 
         async def attempted(attempt: str) -> Response:
             stored = find_resource(services_of(request), kind, ref)
-            whole = merged(kind.document(stored), changes)
+            patched = merged(kind.document(stored), changes)
             edit = Edit(attempt, if_version or stored.version, comment)
-            return await _replace(request, kind, ref, whole, edit)
+            return await _replace(request, kind, ref, patched, edit)
 
         return await until_it_holds(attempted, key, if_version)
 
@@ -83,14 +90,14 @@ def routes_of(kind: Kind) -> ApiRouter:
     async def delete(request: Request, ref: str, key: Key, comment: Comment = "") -> Response:
         services = services_of(request)
         resource = find_resource(services, kind, ref)
-        (gone,) = await run_in_threadpool(shown_resources, services, kind, [resource])
+        (deleted,) = await run_in_threadpool(shown_resources, services, kind, [resource])
         await services.gate.resources.delete(
             resource, actor=actor_of(request), request_id=key, comment=comment
         )
-        return answer(gone | {"used_by": []})
+        return answer(deleted | {"used_by": []})
 
     writes = (400, 404, 409, 503)
-    for function, method, where, words, how in (
+    for function, method, route_path, operation, options in (
         (list_all, "GET", "", f"list_{kind.plural}", {"responses": documents(200, list_shape)}),
         (
             create,
@@ -132,18 +139,24 @@ def routes_of(kind: Kind) -> ApiRouter:
             {"responses": documents(200, one_shape, 404, 409, 503)},
         ),
     ):
-        if words in ELSEWHERE:
+        if operation in ELSEWHERE:
             continue
-        title = words.replace("_", " ").capitalize()
+        title = operation.replace("_", " ").capitalize()
         about = f"{title}. {kind.about}"
         router.add_api_route(
-            where, function, methods=[method], name=words, summary=title, description=about, **how
+            route_path,
+            function,
+            methods=[method],
+            name=operation,
+            summary=title,
+            description=about,
+            **options,
         )
     return router
 
 
 class Edit(NamedTuple):
-    """The request's key, at which version it holds, and what is kept with it."""
+    """Metadata of a write request: idempotency key, expected version and comment."""
 
     key: str
     if_version: int | None
@@ -156,9 +169,13 @@ async def _replace(
     stored = find_resource(services_of(request), kind, ref)
     for field, value in ((kind.identity, stored.name), ("namespace", stored.namespace or None)):
         if document.get(field, value) != value:
-            raise invalid(field, f"is not that of the path, {value}", "it keeps its place")
-    whole = {**document, kind.identity: stored.name, "namespace": stored.namespace or "default"}
-    return answer(await _save(request, kind, whole, edit))
+            raise invalid(
+                field,
+                f"does not match the value in the URL, {value}",
+                "a resource cannot be renamed or moved; create a new one instead",
+            )
+    complete = {**document, kind.identity: stored.name, "namespace": stored.namespace or "default"}
+    return answer(await _save(request, kind, complete, edit))
 
 
 async def _save(request: Request, kind: Kind, document: Document, edit: Edit) -> Document:
@@ -168,12 +185,13 @@ async def _save(request: Request, kind: Kind, document: Document, edit: Edit) ->
         document,
         if_version=edit.if_version,
         actor=actor_of(request),
-        # Without the digest of what was sent: the log would keep it beside the sealed secret.
+        # Drop the digest of the request body, which the log would otherwise store next to the
+        # encrypted secret.
         request_id=str(edit.key),
         comment=edit.comment,
     )
-    (shown,) = await run_in_threadpool(shown_resources, services, kind, [saved])
-    return shown
+    (saved_document,) = await run_in_threadpool(shown_resources, services, kind, [saved])
+    return saved_document
 
 
 routers = [routes_of(kind) for kind in KINDS.values()]

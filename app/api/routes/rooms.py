@@ -1,4 +1,7 @@
-"""Rooms: WebSockets that speak the protocol of yjs, for browsers, other editors, and nodes."""
+"""WebSocket routes for collaborative editing rooms, using the Yjs protocol.
+
+Browsers, other editors and the cluster's own nodes connect to them.
+"""
 
 from __future__ import annotations
 
@@ -24,19 +27,22 @@ OF_NODES: Final = "/internal/rooms/{room:path}"
 UNREADABLE: Final = 1007
 TRY_AGAIN: Final = 1013
 SEATED_S: Final = 900
-"""After this time a client must reconnect, because the job may have moved to another namespace."""
+"""Seconds after which a client must reconnect and be authorized again.
+
+The job being edited may have moved to another namespace in the meantime.
+"""
 _WORDS_MAX: Final = 120
-"""A close frame has room for 123 bytes."""
+"""Maximum length of a close reason. A WebSocket close frame holds 123 bytes of text."""
 
 
 class _Connection:
-    """Frames of a connection that somebody opened."""
+    """Adapts an incoming WebSocket connection to the `Frames` interface."""
 
     def __init__(self, socket: WebSocket):
         self._socket = socket
 
     async def frames(self) -> AsyncIterator[bytes]:
-        """As in `Frames`."""
+        """Yield binary frames until the client disconnects."""
         while True:
             message = await self._socket.receive()
             if message["type"] == "websocket.disconnect":
@@ -45,19 +51,19 @@ class _Connection:
                 yield data
 
     async def send(self, frame: bytes) -> None:
-        """As in `Frames`."""
+        """Send a binary frame, raising `ConnectionError` if the client has disconnected."""
         try:
             await self._socket.send_bytes(frame)
         except WebSocketDisconnect as error:
             raise ConnectionError(str(error)) from None
 
     async def close(self) -> None:
-        """As in `Frames`."""
+        """Close the connection with a code that tells the client to reconnect."""
         await self._socket.close(TRY_AGAIN)
 
 
 async def enter(socket: WebSocket) -> None:
-    """Let a person or program into a room, as far as they may see what it is about."""
+    """Connect a caller to an editing room, if they may read the item being edited."""
     caller: Caller = socket.scope["chronos.actor"]
     visible: Services = socket.app.state.visible.to(access_of(caller))
     try:
@@ -69,15 +75,15 @@ async def enter(socket: WebSocket) -> None:
         async with asyncio.timeout(SEATED_S):
             await _serve(socket, seat.room, Member(str(caller), may_write=seat.writes))
     except TimeoutError:
-        await socket.close(TRY_AGAIN, "show once more who you are")
+        await socket.close(TRY_AGAIN, "reconnect to authenticate again")
 
 
 async def enter_as_node(socket: WebSocket) -> None:
-    """Let another node of this cluster into a room."""
-    shown = socket.headers.get("x-chronos-peer", "").encode()
+    """Connect another node of this cluster to an editing room."""
+    presented = socket.headers.get("x-chronos-peer", "").encode()
     tokens = socket.app.state.visible.whole.node.peer_tokens()
-    if not any(hmac.compare_digest(token.encode(), shown) for token in tokens):
-        refusal = failure("FORBIDDEN", "only nodes of this cluster may come in")
+    if not any(hmac.compare_digest(token.encode(), presented) for token in tokens):
+        refusal = failure("FORBIDDEN", "only nodes of this cluster may connect to this endpoint")
         await socket.send_denial_response(refusal)
         return
     await _serve(socket, socket.path_params["room"], Member(None, may_write=True))

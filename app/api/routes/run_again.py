@@ -1,4 +1,4 @@
-"""Runs a finished execution's job again, as it is or with a change."""
+"""REST routes that replay a finished run, either unchanged or with a modified request."""
 
 from __future__ import annotations
 
@@ -34,9 +34,10 @@ _BODY: Final = may_take(ReplayRequest)
 async def replay_job_execution(
     request: Request, ref: str, execution_id: str, key: Key, dry_run: bool = False
 ) -> Response:
-    """Run a finished execution's job again, as it is or with a change.
+    """Run the job of a finished run again, either unchanged or with a modified request.
 
-    With `dry_run` only show what would be sent, and how it differs from what was.
+    With `dry_run`, nothing runs: the response shows the request that would be sent and how it
+    differs from the original.
     """
     services = services_of(request)
     original = await find_of_job(services, ref, execution_id)
@@ -51,9 +52,10 @@ async def replay_job_execution(
 async def replay_execution(
     request: Request, execution_id: str, key: Key, dry_run: bool = False
 ) -> Response:
-    """Run a finished execution's job again, as it is or with a change.
+    """Run the job of a finished run again, either unchanged or with a modified request.
 
-    With `dry_run` only show what would be sent, and how it differs from what was.
+    With `dry_run`, nothing runs: the response shows the request that would be sent and how it
+    differs from the original.
     """
     original = await find_execution(services_of(request), execution_id)
     return await _replay(request, original, key, dry_run=dry_run)
@@ -61,12 +63,12 @@ async def replay_execution(
 
 async def _replay(request: Request, original: Document, key: str, *, dry_run: bool) -> Response:
     services = services_of(request)
-    wanted = await _wanted(request)
+    change = await _wanted(request)
     if dry_run:
-        return answer(_preview(request, original, wanted))
+        return answer(_preview(request, original, change))
     identity = original["id"]
     replay = await services.gate.executions.replay(
-        identity, actor=actor_of(request), request_id=key, change=wanted
+        identity, actor=actor_of(request), request_id=key, change=change
     )
     data: dict[str, Any] = {
         "replay_execution_id": replay.id,
@@ -78,7 +80,7 @@ async def _replay(request: Request, original: Document, key: str, *, dry_run: bo
 
 
 async def _wanted(request: Request) -> Any:
-    """The change in the body; None where there is no body, or none in it."""
+    """Return the `change` field of the request body, or None if there is none."""
     if not await body_of(request):
         return None
     body = await read_object(request)
@@ -92,10 +94,10 @@ async def _wanted(request: Request) -> Any:
     return body.get("change")
 
 
-def _preview(request: Request, original: Document, wanted: Any) -> Document:
+def _preview(request: Request, original: Document, requested_change: Any) -> Document:
     services = services_of(request)
     job = services.view.asked(find_job(services, original["job_id"]), original["job_version"])
-    change = None if wanted is None else parse_change(wanted, job)
+    change = None if requested_change is None else parse_change(requested_change, job)
     spec = changed(job, change).spec
     sent = asked(spec)
     preview = {
@@ -106,7 +108,7 @@ def _preview(request: Request, original: Document, wanted: Any) -> Document:
     return {
         "replay_execution_id": "",
         "original_execution_id": original["id"],
-        "message": "nothing was run: this is what would be sent",
+        "message": "dry run: nothing was run, and this is the request that would be sent",
         "request": sent,
         "differences": requests_apart(services, preview, original),
     }

@@ -1,4 +1,4 @@
-"""Scalers: how many workers each asks for now."""
+"""REST routes that show how many workers each autoscaler currently requests."""
 
 from __future__ import annotations
 
@@ -34,25 +34,29 @@ router = ApiRouter(
 
 @router.get("/-/status", responses=documents(200, Envelope[ScalerStates]))
 async def list_scaler_states(request: Request) -> Response:
-    """Say how many workers each scaler asks for."""
-    told = await _told(request)
+    """List all autoscalers with the number of workers that each one requests."""
+    applied = await _told(request)
     scalers = services_of(request).view.resources(SCALER)
-    found = [await _shown(node_services(request), one, told) for one in scalers]
-    return fetched(request, {"scalers": found, "total": len(found)})
+    statuses = [await _shown(node_services(request), scaler, applied) for scaler in scalers]
+    return fetched(request, {"scalers": statuses, "total": len(statuses)})
 
 
 @router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[ScalerStatus], 404, 409))
 async def scaler_status(request: Request, ref: str) -> Response:
-    """Say how many workers a scaler asks for."""
+    """Show the number of workers that an autoscaler requests."""
     scaler = find_resource(services_of(request), KINDS[SCALER], ref)
     if reason := services_of(request).view.suspension(scaler.key):
-        raise suspended(scaler.name, reason)  # a count of 0 would remove all workers
-    told = await _told(request)
-    return fetched(request, await _shown(node_services(request), scaler, told))
+        # fail instead of returning 0, which would remove all workers
+        raise suspended(scaler.name, reason)
+    applied = await _told(request)
+    return fetched(request, await _shown(node_services(request), scaler, applied))
 
 
 async def _told(request: Request) -> Mapping[str, Mapping[str, Any]]:
-    """What arrived where; nothing while there is no leader to ask, who alone knows."""
+    """Return the worker counts that were applied, by autoscaler.
+
+    Only the leader has this data, so the result is empty while there is no leader.
+    """
     try:
         return await node_services(request).node.scaler_states()
     except NotReady:
@@ -60,19 +64,19 @@ async def _told(request: Request) -> Mapping[str, Mapping[str, Any]]:
 
 
 async def _shown(
-    services: Services, scaler: Resource, told: Mapping[str, Mapping[str, Any]]
+    services: Services, scaler: Resource, applied: Mapping[str, Mapping[str, Any]]
 ) -> Document:
-    """A scaler, as the whole cluster needs it, whoever asks."""
+    """Return an autoscaler's status, based on the whole cluster whoever the caller is."""
     now_us, spec = services.clock.now_us(), scope_of(scaler).spec
-    sent = told.get(scaler.key, {})
-    if fault := services.view.suspension(scaler.key):
+    sent = applied.get(scaler.key, {})
+    if error := services.view.suspension(scaler.key):
         decision = Decision(now_us, 0, 0, 0)
     else:
         decision = await run_in_threadpool(services.decider.decide, scaler, now_us)
-        fault = sent.get("fault", "")
+        error = sent.get("fault", "")
     if not spec.enabled:
         state = "off"
-    elif fault:
+    elif error:
         state = "failing"
     else:
         state = "told" if spec.connection or spec.url else "asked"
@@ -85,5 +89,5 @@ async def _shown(
         "needed": decision.needed,
         "told": sent.get("workers"),
         "told_at": sent.get("at"),
-        "fault": fault,
+        "fault": error,
     }

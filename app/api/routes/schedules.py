@@ -1,4 +1,4 @@
-"""What a schedule means, before anybody saves it."""
+"""REST route that previews a schedule before it is saved."""
 
 from __future__ import annotations
 
@@ -36,13 +36,16 @@ async def preview_schedule(
     on_closed: str = "skip",
     window: str = "0s",
     window_start: str = "drawn",
-    job: Annotated[str, Query(description="The job that it is for, by id or name.")] = "",
+    job: Annotated[
+        str, Query(description=("The job that the schedule is meant for, by ID or name."))
+    ] = "",
     count: Annotated[int, Query(ge=1, le=1000)] = 10,
 ) -> Response:
-    """Put a schedule into words, with its coming fires and what the next clock change does to it.
+    """Describe a schedule in words and list its upcoming fire times.
 
-    With `job`, what is drawn is drawn for that job, and `effect` tells what the edit would change
-    in the next 24 hours.
+    The response also shows how the next daylight saving time change affects the schedule. With
+    `job`, pseudo-random offsets are computed for that job, and `effect` shows what the edit would
+    change in the next 24 hours.
     """
     services = services_of(request)
     now = services.clock.now_us()
@@ -62,12 +65,12 @@ async def preview_schedule(
         },
         stored.id if stored else "",
     )
-    meant = unsaved(spec, at=now, job_id=stored.id if stored else "")
+    draft_job = unsaved(spec, at=now, job_id=stored.id if stored else "")
     if calendar and services.view.calendar(calendar) is None:
-        names = [one.name for one in services.view.calendars()]
+        names = [existing.name for existing in services.view.calendars()]
         raise invalid("calendar", f"there is no calendar {calendar}", one_of(calendar, names))
-    fires = services.view.fires(meant)
-    data = await run_in_threadpool(timing_document, meant, fires, now, count)
+    fires = services.view.fires(draft_job)
+    data = await run_in_threadpool(timing_document, draft_job, fires, now, count)
     if stored:
         before = services.view.fires(stored) if stored.enabled else None
         data["effect"] = effect_document(effect_of(before, fires, now))

@@ -1,4 +1,7 @@
-"""Search: jobs, runs, findings, templates, the manual, pages and actions, by words and meaning."""
+"""REST routes for keyword and semantic search, and for reading the manual.
+
+Search covers jobs, runs, anomalies, templates, the manual, console pages and actions.
+"""
 
 from __future__ import annotations
 
@@ -32,46 +35,49 @@ async def search(
     q: Annotated[
         str,
         Query(
-            description="Words and filters, such as `failing nightly backups of team shop`, or an "
-            "execution's id or its beginning."
+            description=(
+                "Search terms and filters, such as `failing nightly backups of team shop`, "
+                "or an execution ID or its prefix."
+            )
         ),
     ] = "",
     limit: Annotated[int, Query(ge=1, le=RESULTS_MAX)] = 20,
 ) -> Response:
-    """Find jobs, runs, findings, templates, pages of the manual and actions, the best first.
+    """Search jobs, runs, anomalies, templates, the manual and actions, best match first.
 
-    Nothing is done: an action leads to where it is confirmed.
+    Searching never performs an action. An action result links to the page where the user confirms
+    it.
     """
     if len(q) > QUESTION_MAX:
         raise invalid("q", f"is longer than {QUESTION_MAX} characters", "a few words")
     services = services_of(request)
-    seen = Seen(services.view, services.queries, access_of(actor_of(request)))
-    answer = await run_in_threadpool(services.finder.find, q, seen, limit)
-    asked, results = answer.asked, answer.results
+    scope = Seen(services.view, services.queries, access_of(actor_of(request)))
+    outcome = await run_in_threadpool(services.finder.find, q, scope, limit)
+    query, results = outcome.asked, outcome.results
     return fetched(
         request,
         {
-            "results": [one.document for one in results],
+            "results": [result.document for result in results],
             "total": len(results),
             "filters": [
                 {
-                    "key": one.key,
-                    "value": one.value,
-                    "text": one.text,
-                    "without": asked.without(one),
+                    "key": query_filter.key,
+                    "value": query_filter.value,
+                    "text": query_filter.text,
+                    "without": query.without(query_filter),
                 }
-                for one in asked.filters
+                for query_filter in query.filters
             ],
-            "note": answer.note,
+            "note": outcome.note,
         },
     )
 
 
 @router.get("/manual/{name:path}", responses=documents(200, Envelope[ManualPage], 404))
 async def read_manual(request: Request, name: str) -> Response:
-    """Show a page of the manual, as Markdown."""
+    """Return a page of the manual as Markdown."""
     file = pages().get(name)
     if file is None:
-        raise not_found("page", name, "a name that GET /api/v1/search gives")
+        raise not_found("page", name, "use a page name returned by GET /api/v1/search")
     text = await run_in_threadpool(file.read_text, "utf-8")
     return fetched(request, {"name": name, "text": text})

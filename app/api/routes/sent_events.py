@@ -1,4 +1,4 @@
-"""Events that start jobs: where they are sent, and what became of the latest."""
+"""REST routes for sending events that trigger jobs, and for viewing recent events."""
 
 from __future__ import annotations
 
@@ -73,33 +73,48 @@ _TAKES: Final[dict[str, Any]] = {
 async def send_events(
     request: Request,
     key: Key,
-    namespace: Annotated[str | None, Query(description="Only the triggers there.")] = None,
-    source: Annotated[str, Query(description="Of events that say none.")] = "",
+    namespace: Annotated[
+        str | None, Query(description=("Deliver the events only to triggers in this namespace."))
+    ] = None,
+    source: Annotated[
+        str, Query(description=("Default `source` for events that do not specify one."))
+    ] = "",
     type_: Annotated[str, Query(alias="type", description="Likewise.")] = "",
-    dry_run: Annotated[bool, Query(description="Say what would come of it.")] = False,
+    dry_run: Annotated[
+        bool, Query(description=("Show what the events would trigger, without starting anything."))
+    ] = False,
 ) -> Response:
-    """Send events, which start the jobs of the triggers that they pass.
+    """Send events, which start the jobs of all matching triggers.
 
-    CloudEvents in binary, structured or batched form; or any JSON, which is the event's `data`
-    unless it has `type` and `data` itself. Each starts a thing once, however often it is sent.
+    The body can be CloudEvents in binary, structured or batched mode. Any other JSON becomes the
+    `data` of an event, unless it has `type` and `data` fields of its own. Sending the same event
+    again does not start its jobs again.
     """
     services = services_of(request)
     now = rfc3339(services.clock.now_us())
     written = await _written(request)
     events, problems = [], []
     gate, actor = node_services(request).gate, actor_of(request)
-    for number, one in enumerate(written):
+    for number, raw_event in enumerate(written):
         identity = str(key) if len(written) == 1 else f"{key}-{number}"
-        place = f"[{number}]." if len(written) > 1 else ""
+        prefix = f"[{number}]." if len(written) > 1 else ""
         try:
-            events.append(event_of(one, identity=identity, now=now, source=source, type_=type_))
+            events.append(
+                event_of(raw_event, identity=identity, now=now, source=source, type_=type_)
+            )
         except InvalidDocument as error:
-            problems += [replace(fault, field=place + fault.field) for fault in error.problems]
+            problems += [
+                replace(problem, field=prefix + problem.field) for problem in error.problems
+            ]
         else:
-            if fault := gate.schemas.fault(events[-1]):
-                problems.append(Problem(f"{place}data", fault))
+            if schema_error := gate.schemas.fault(events[-1]):
+                problems.append(Problem(f"{prefix}data", schema_error))
     if any(event["type"].startswith(OWN) for event in events):
-        problems.append(Problem("type", f"begins with {OWN}, as only the cluster's own do"))
+        problems.append(
+            Problem(
+                "type", f"must not start with {OWN}, which is reserved for the cluster's own events"
+            )
+        )
     if problems:
         raise InvalidDocument(problems)
     if caller := valid_traceparent(request.headers.get(TRACEPARENT)):
@@ -108,24 +123,28 @@ async def send_events(
     if not dry_run:
         await gate.subscriptions.publish(events, actor=actor, namespace=namespace)
     fates = await gate.events.take(events, actor=actor, namespace=namespace, dry_run=dry_run)
-    shown = [
-        {"id": event["id"], "source": event["source"], "results": [one._asdict() for one in own]}
-        for event, own in zip(events, fates, strict=True)
+    results = [
+        {
+            "id": event["id"],
+            "source": event["source"],
+            "results": [outcome._asdict() for outcome in outcomes],
+        }
+        for event, outcomes in zip(events, fates, strict=True)
     ]
-    return answer({"events": shown}, 200 if dry_run else 202)
+    return answer({"events": results}, 200 if dry_run else 202)
 
 
 async def _written(request: Request) -> list[Event]:
-    """The events of a request, as their sender wrote them."""
+    """Read the events from a request, before defaults and validation are applied."""
     kind = content_type(request)
     if f"{PREFIX}specversion" in request.headers:
         return [binary_event(request.headers, kind, await body_of(request))]
     value = await (_made(request) if kind == BATCH else read_json(request))
     if kind == BATCH or isinstance(value, list):
-        if not isinstance(value, list) or not all(isinstance(one, dict) for one in value):
-            raise invalid("body", "is no list of events", 'send [{"id": "1", "data": {}}]')
+        if not isinstance(value, list) or not all(isinstance(item, dict) for item in value):
+            raise invalid("body", "is not a list of events", 'send [{"id": "1", "data": {}}]')
         if len(value) > AT_ONCE_MAX:
-            message = f"{len(value):,} events are too many at once: at most {AT_ONCE_MAX:,}"
+            message = f"the request has {len(value):,} events, but the limit is {AT_ONCE_MAX:,}"
             raise Refusal("TOO_LARGE", message)
         return value
     is_event = isinstance(value, dict) and (kind == STRUCTURED or {"type", "data"} <= value.keys())
@@ -133,52 +152,57 @@ async def _written(request: Request) -> list[Event]:
 
 
 async def _made(request: Request) -> Any:
-    """The JSON that a program made, read at once."""
+    """Parse a machine-generated JSON body with the fast parser."""
     try:
         return orjson.loads(await body_of(request))
     except orjson.JSONDecodeError:
-        return await read_json(request)  # which says what is wrong
+        return await read_json(request)  # the slower parser explains what is wrong
 
 
 @all_triggers.get("/sources", responses=documents(200, Envelope[TriggerSources], 503))
 async def list_trigger_sources(request: Request) -> Response:
-    """Say how the servers do that triggers read, and to which triggers nothing comes any more."""
+    """Show the status of the servers that triggers read, and which triggers have gone silent."""
     view = services_of(request).view
-    known = await node_services(request).node.trigger_sources()
-    found = [one for one in known if view.resource(f"trigger/{one['trigger']}")]
-    return fetched(request, {"sources": found, "total": len(found)})
+    all_sources = await node_services(request).node.trigger_sources()
+    sources = [source for source in all_sources if view.resource(f"trigger/{source['trigger']}")]
+    return fetched(request, {"sources": sources, "total": len(sources)})
 
 
 @of_triggers.get("/events", responses=documents(200, Envelope[TriggerEvents], 404))
 async def list_trigger_events(request: Request, ref: str, limit: Limit = 20) -> Response:
-    """List the latest events that a trigger took, or looked at and left: one a second of these."""
+    """List the latest events that a trigger accepted or ignored.
+
+    At most one ignored event per second is recorded.
+    """
     services = services_of(request)
     trigger = find_resource(services, KINDS["trigger"], ref)
     await catch_up(request)
-    found = await run_in_threadpool(
+    events = await run_in_threadpool(
         latest_events, services.history, trigger.namespace, trigger.name, limit
     )
-    shown = [_shown(services, one) for one in found]
-    return fetched(request, {"events": shown, "total": len(shown)})
+    listed = [_shown(services, event) for event in events]
+    return fetched(request, {"events": listed, "total": len(listed)})
 
 
-def _shown(services: Services, one: SeenEvent) -> Document:
+def _shown(services: Services, event: SeenEvent) -> Document:
     return {
-        "at": rfc3339(one.at_us),
-        "id": one.event_id,
-        "source": one.source,
-        "type": one.type,
-        "key": one.key,
-        "execution_id": one.execution_id,
-        "state": _state_of(services, one),
-        "reason": one.reason,
-        "event": orjson.loads(one.event),
+        "at": rfc3339(event.at_us),
+        "id": event.event_id,
+        "source": event.source,
+        "type": event.type,
+        "key": event.key,
+        "execution_id": event.execution_id,
+        "state": _state_of(services, event),
+        "reason": event.reason,
+        "event": orjson.loads(event.event),
     }
 
 
-def _state_of(services: Services, one: SeenEvent) -> str:
-    if not one.execution_id:
+def _state_of(services: Services, event: SeenEvent) -> str:
+    if not event.execution_id:
         return "left"
-    if execution := services.view.execution(one.execution_id):
+    if execution := services.view.execution(event.execution_id):
         return execution.status.value
-    return one.status or ("waiting" if services.view.event_batch(one.execution_id) else "dropped")
+    return event.status or (
+        "waiting" if services.view.event_batch(event.execution_id) else "dropped"
+    )

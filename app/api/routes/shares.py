@@ -1,4 +1,4 @@
-"""What namespaces use of their quotas, and who holds and awaits semaphores."""
+"""REST routes that show namespace quota usage, and the holders and waiters of semaphores."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ router = ApiRouter(prefix="/api/v1", needs="execution:read", dependencies=[Depen
     "/namespaces/-/usage", tags=["namespaces"], responses=documents(200, Envelope[NamespacesUse])
 )
 async def use_of_namespaces(request: Request) -> Response:
-    """Say of each namespace what it uses of its quotas, and how many of its runs wait."""
+    """Show each namespace's quota usage and its number of waiting runs."""
     services = services_of(request)
     sizes = services.history.sizes
-    found = await run_in_threadpool(namespaces_in_use, services.view, sizes)
-    return fetched(request, {"namespaces": found, "total": len(found)})
+    usage = await run_in_threadpool(namespaces_in_use, services.view, sizes)
+    return fetched(request, {"namespaces": usage, "total": len(usage)})
 
 
 @router.get(
     "/semaphores/-/usage", tags=["semaphores"], responses=documents(200, Envelope[SemaphoresUse])
 )
 async def use_of_semaphores(request: Request) -> Response:
-    """Say of each semaphore which runs have a permit and which wait for one."""
-    found = await run_in_threadpool(semaphores_in_use, services_of(request).view)
-    return fetched(request, {"semaphores": found, "total": len(found)})
+    """Show which runs hold a permit of each semaphore, and which are waiting for one."""
+    usage = await run_in_threadpool(semaphores_in_use, services_of(request).view)
+    return fetched(request, {"semaphores": usage, "total": len(usage)})

@@ -1,4 +1,7 @@
-"""Read-only SQL over the history, as JSON, CSV, Arrow or Parquet; its plan, and its end."""
+"""REST routes to run, explain and cancel read-only SQL queries on the run history.
+
+Results are available as JSON, CSV, Arrow or Parquet.
+"""
 
 from __future__ import annotations
 
@@ -24,11 +27,11 @@ router = ApiRouter(prefix="/api/v1/sql", needs="execution:read", tags=["sql"])
 
 @router.post("", responses=documents(200, Envelope[SqlRows], 400), openapi_extra=takes(SqlQuestion))
 async def run_sql(request: Request) -> Response:
-    """Run one read-only statement, or show its plan; `Accept` chooses the form of the rows.
+    """Run one read-only SQL statement, or show its query plan.
 
-    It is JSON, `text/csv`, `application/vnd.apache.arrow.stream` or
-    `application/vnd.apache.parquet`. `as_of`, or the header `X-Chronos-As-Of`, is the time of the
-    export that the rows show.
+    The `Accept` header selects the result format: JSON, `text/csv`,
+    `application/vnd.apache.arrow.stream` or `application/vnd.apache.parquet`. Queries read an
+    export of the history. `as_of`, or the `X-Chronos-As-Of` header, gives the time of that export.
     """
     return await answered(request, question_of(await read_object(request)))
 
@@ -37,10 +40,11 @@ async def run_sql(request: Request) -> Response:
 async def describe_tables(
     request: Request,
     facts: Annotated[
-        bool, Query(description="Also how many rows there are, of what time, and samples.")
+        bool,
+        Query(description=("Also return each table's row count, time range and sample values.")),
     ] = False,
 ) -> Response:
-    """Describe every table and column that SQL can rely on."""
+    """Describe the stable tables and columns that SQL queries can use."""
     sandbox = services_of(request).sandbox
     tables = await run_in_threadpool(sandbox.schema)
     if facts:
@@ -50,18 +54,22 @@ async def describe_tables(
 
 @router.get("/running", responses=documents(200, Envelope[SqlRunning]))
 async def list_running_sql(request: Request) -> Response:
-    """List the queries that this node is answering, the oldest first."""
+    """List the SQL queries that are running on this node, oldest first."""
     running = services_of(request).sandbox.running()
-    found = [
-        {"id": one.id, "sql": one.sql, "started_at": rfc3339(one.started_us)} for one in running
+    queries = [
+        {"id": query.id, "sql": query.sql, "started_at": rfc3339(query.started_us)}
+        for query in running
     ]
-    return fetched(request, {"queries": found, "total": len(found)})
+    return fetched(request, {"queries": queries, "total": len(queries)})
 
 
 @router.delete("/{query_id}", responses=documents(200, Envelope[SqlCancelled], 404))
 async def cancel_sql(request: Request, query_id: str) -> Response:
-    """Kill the process of a running query at once; ask the node that runs it."""
+    """Cancel a running SQL query by killing its process.
+
+    Send this request to the node that is running the query.
+    """
     if not services_of(request).sandbox.cancel(query_id):
-        hint = "it may be over; GET /api/v1/sql/running lists what this node runs"
+        hint = "the query may have finished; GET /api/v1/sql/running lists the queries on this node"
         raise not_found("running query", query_id, hint)
     return answer({"id": query_id, "cancelled": True})

@@ -1,4 +1,4 @@
-"""Statistics of one job, kept up to date as executions arrive."""
+"""REST route for a job's run statistics, which are updated as runs are recorded."""
 
 from __future__ import annotations
 
@@ -32,31 +32,31 @@ LATEST_RUNS: Final = 500
 
 @router.get("/jobs/{ref:jobref}/statistics", responses=documents(200, Envelope[JobStatistics], 404))
 async def read_statistics(request: Request, ref: str) -> Response:
-    """Tell what all scheduled runs of a job came to, by hour of its week, and where it is going."""
+    """Show statistics of a job's scheduled runs: totals, by hour of the week, and trend."""
     services = services_of(request)
-    found = await run_in_threadpool(_statistics, services.queries, find_job(services, ref))
-    return fetched(request, found)
+    document = await run_in_threadpool(_statistics, services.queries, find_job(services, ref))
+    return fetched(request, document)
 
 
 def _statistics(queries: Queries, job: Job) -> Document:
     week = queries.week_profile(job.id)
     latest = Runs.of_table(queries.job_runs(job.id, LATEST_RUNS), job.spec.timezone)
     durations, latenesses = queries.job_quantiles(job.id)
-    found = job_statistics(week, latest)
+    stats = job_statistics(week, latest)
     return {
         "job_id": job.id,
         "timezone": job.spec.timezone,
-        "runs": found.runs,
-        "failed": found.failed,
-        "failure_rate": found.failed / found.runs if found.runs else None,
-        "duration_ms": _summary(found.duration, durations, [hour.duration for hour in week]),
-        "lateness_ms": _summary(found.lateness, latenesses, [hour.lateness for hour in week]),
+        "runs": stats.runs,
+        "failed": stats.failed,
+        "failure_rate": stats.failed / stats.runs if stats.runs else None,
+        "duration_ms": _summary(stats.duration, durations, [hour.duration for hour in week]),
+        "lateness_ms": _summary(stats.lateness, latenesses, [hour.lateness for hour in week]),
         "week": [_hour(hour) for hour in week],
         "failure_rates": [
-            {"scheduled_time": rfc3339(at), "failure_rate": rate} for at, rate in found.rates
+            {"scheduled_time": rfc3339(at_us), "failure_rate": rate} for at_us, rate in stats.rates
         ],
-        "drift": _drift(found.drift),
-        "drift_words": drift_words(found.drift),
+        "drift": _drift(stats.drift),
+        "drift_words": drift_words(stats.drift),
     }
 
 

@@ -1,4 +1,4 @@
-"""Subscriptions: how far each is, and events that are delivered once more."""
+"""REST routes for the delivery status of event subscriptions, and for redelivery."""
 
 from __future__ import annotations
 
@@ -33,15 +33,17 @@ router = ApiRouter(
 
 @router.get("/-/status", responses=documents(200, Envelope[SubscriptionStates]))
 async def list_subscription_states(request: Request) -> Response:
-    """Say how far events were delivered to each subscription."""
+    """Show the delivery status of every event subscription."""
     services = services_of(request)
-    found = [_how(services, one) for one in services.view.resources("subscription")]
-    return fetched(request, {"subscriptions": found, "total": len(found)})
+    statuses = [
+        _how(services, subscription) for subscription in services.view.resources("subscription")
+    ]
+    return fetched(request, {"subscriptions": statuses, "total": len(statuses)})
 
 
 @router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[SubscriptionStatus], 404))
 async def subscription_status(request: Request, ref: str, limit: Limit = 20) -> Response:
-    """Say how far events were delivered, and which were given up."""
+    """Show a subscription's delivery status and the events that could not be delivered."""
     services = services_of(request)
     subscription = find_resource(services, KINDS["subscription"], ref)
     await catch_up(request)
@@ -50,20 +52,20 @@ async def subscription_status(request: Request, ref: str, limit: Limit = 20) -> 
         services.history,
         subscription.namespace,
         subscription.name,
-        known.again if (known := services.view.delivered(subscription.key)) else 0,
+        progress.again if (progress := services.view.delivered(subscription.key)) else 0,
         limit,
     )
     return fetched(request, {**_how(services, subscription), "undelivered": [*map(_shown, lost)]})
 
 
 def _how(services: Services, subscription: Resource) -> Document:
-    known = services.view.delivered(subscription.key)
-    since_us = known.waits_since_us if known else 0
+    progress = services.view.delivered(subscription.key)
+    since_us = progress.waits_since_us if progress else 0
     lag_us = max(0, services.clock.now_us() - since_us) if since_us else 0
-    fault = services.view.suspension(subscription.key) or (known.fault if known else "")
+    error = services.view.suspension(subscription.key) or (progress.fault if progress else "")
     if not subscription.body.get("enabled", True):
         state = "off"
-    elif fault:
+    elif error:
         state = "failing"
     else:
         state = "behind" if since_us else "delivered"
@@ -72,21 +74,21 @@ def _how(services: Services, subscription: Resource) -> Document:
         "state": state,
         "waits_since": rfc3339(since_us or None),
         "lag_s": lag_us / SECOND_US,
-        "fault": fault,
-        "again": known is not None and known.again < known.again_upto,
+        "fault": error,
+        "again": progress is not None and progress.again < progress.again_upto,
     }
 
 
-def _shown(one: Refusal) -> Document:
+def _shown(undelivered: Refusal) -> Document:
     return {
-        "at": rfc3339(one.at_us),
-        "id": one.event_id,
-        "source": one.source,
-        "type": one.type,
-        "attempts": one.attempts,
-        "status_code": one.status_code,
-        "error": one.error,
-        "event": orjson.loads(one.event),
+        "at": rfc3339(undelivered.at_us),
+        "id": undelivered.event_id,
+        "source": undelivered.source,
+        "type": undelivered.type,
+        "attempts": undelivered.attempts,
+        "status_code": undelivered.status_code,
+        "error": undelivered.error,
+        "event": orjson.loads(undelivered.event),
     }
 
 
@@ -98,7 +100,7 @@ def _shown(one: Refusal) -> Document:
 )
 @needs("subscription:update")
 async def resend_events(request: Request, ref: str, key: Key) -> Response:
-    """Deliver events once more: all since a time, or those that were given up."""
+    """Redeliver a subscription's events: all since a given time, or only the failed ones."""
     services = services_of(request)
     subscription = find_resource(services, KINDS["subscription"], ref)
     since, after = str((await read_object(request)).get("since") or ""), None

@@ -1,4 +1,4 @@
-"""Targets: how they do, which runs wait for them, and whether they are called at all."""
+"""REST routes for the health, waiting runs and circuit breakers of targets."""
 
 from __future__ import annotations
 
@@ -36,11 +36,13 @@ router = ApiRouter(
 @router.get("/usage", responses=documents(200, Envelope[TargetsUse], 404))
 async def use_of_targets(
     request: Request,
-    target: Annotated[str, Query(description="Only this one, with all jobs that call it.")] = "",
+    target: Annotated[
+        str, Query(description=("Show only this target, with all of the jobs that call it."))
+    ] = "",
 ) -> Response:
-    """Say of each target that was called lately how it does, and how many runs wait for it."""
-    found = await run_in_threadpool(_found, services_of(request), target)
-    return fetched(request, {"targets": found, "total": len(found)})
+    """Show the health and number of waiting runs of each recently called target."""
+    targets = await run_in_threadpool(_found, services_of(request), target)
+    return fetched(request, {"targets": targets, "total": len(targets)})
 
 
 @router.post(
@@ -50,7 +52,11 @@ async def use_of_targets(
 )
 @needs("target:update", everywhere=True)
 async def switch_target(request: Request, action: Literal["open", "close"], key: Key) -> Response:
-    """Send no runs to a target for a while: they wait. Or send all, whatever comes of it."""
+    """Open or close a target's circuit breaker manually, for a limited time.
+
+    While it is open, runs for the target wait. While it is closed, all runs are sent even if they
+    fail.
+    """
     services, document = services_of(request), await read_object(request)
     name = document.get("target")
     if isinstance(name, str) and name:
@@ -58,19 +64,21 @@ async def switch_target(request: Request, action: Literal["open", "close"], key:
         jobs = await run_in_threadpool(_check, services, name)
         job = services.view.job(jobs[0])
         if job is not None and job.spec.labels:
-            reason = "its workers take these runs themselves"
+            reason = "workers claim these runs themselves"
             problem = Problem("target", reason, "pause the jobs, or stop the workers")
-            raise Refused("CONFLICT", f"{name} is no target of nodes: {reason}", (problem,))
-    known = await services.gate.targets.switch(
+            raise Refused(
+                "CONFLICT", f"{name} is not called by the cluster's nodes: {reason}", (problem,)
+            )
+    switch = await services.gate.targets.switch(
         document, is_open=action == "open", actor=actor_of(request), request_id=key
     )
-    state = "open" if known.is_open else "closed"
-    shown = {"target": known.target, "state": state, "reason": known.reason, "by": known.by}
-    return answer(shown | {"until": rfc3339(known.until_us)})
+    state = "open" if switch.is_open else "closed"
+    body = {"target": switch.target, "state": state, "reason": switch.reason, "by": switch.by}
+    return answer(body | {"until": rfc3339(switch.until_us)})
 
 
 def _found(services: Services, target: str) -> list[Document]:
-    """The targets as they are used, or one with all of its jobs."""
+    """Return the usage of all targets, or of one target with all of its jobs."""
     calls = calls_of_jobs(services.history, services.clock.now_us() - SPAN_US)
     target = target_named(target)
     if not target:
@@ -79,10 +87,10 @@ def _found(services: Services, target: str) -> list[Document]:
 
 
 def _check(services: Services, target: str) -> list[str]:
-    """The jobs that call a target."""
-    known = jobs_by_target(services.view)
-    if target in known:
-        return known[target]
-    near = difflib.get_close_matches(target, known, n=1)
+    """Return the jobs that call a target, raising NOT_FOUND if there are none."""
+    by_target = jobs_by_target(services.view)
+    if target in by_target:
+        return by_target[target]
+    near = difflib.get_close_matches(target, by_target, n=1)
     hint = f"perhaps {near[0]}" if near else "a name of GET /api/v1/targets/-/usage"
     raise not_found("target", target, hint)

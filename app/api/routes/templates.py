@@ -1,4 +1,4 @@
-"""Templates: find, preview, install and publish them, and upgrade the jobs made from them."""
+"""REST routes to find, preview, install and publish templates, and upgrade their jobs."""
 
 from __future__ import annotations
 
@@ -93,9 +93,13 @@ _UPGRADE_KEYS: Final = ("values", "version", "dry_run", "resolve")
 
 Namespace = Annotated[
     str | None,
-    Query(description="Own templates of this namespace; they come before built-in ones."),
+    Query(
+        description=(
+            "Namespace whose custom templates to use. They take precedence over built-in templates."
+        )
+    ),
 ]
-Version = Annotated[str, Query(description="A version of the template; the newest if left out.")]
+Version = Annotated[str, Query(description="Version of the template. Defaults to the newest.")]
 
 
 # ---- find ---------------------------------------------------------------------------------------
@@ -104,24 +108,29 @@ Version = Annotated[str, Query(description="A version of the template; the newes
 @router.get("", responses=documents(200, Envelope[Templates], 400))
 async def list_templates(
     request: Request,
-    q: Annotated[str, Query(description="Words in name, title, tags or description.")] = "",
+    q: Annotated[
+        str,
+        Query(
+            description=("Words to search for in the template's name, title, tags or description.")
+        ),
+    ] = "",
     category: str = "",
     tag: str = "",
     namespace: Namespace = None,
 ) -> Response:
-    """List templates: built-in ones, and own ones of a namespace or of all."""
+    """List the built-in templates, and the custom templates of one or all namespaces."""
     if category and category not in CATEGORIES:
         raise invalid(
             "category", f"{category[:60]!r} is unknown", "one of " + ", ".join(CATEGORIES)
         )
     shelves = _catalogue(services_of(request))
-    found = search(shelves, q=q, category=category, tag=tag, namespace=namespace)
+    matches = search(shelves, q=q, category=category, tag=tag, namespace=namespace)
     counts = dict.fromkeys(CATEGORIES, 0)
     for shelf in search(shelves, q=q, tag=tag, namespace=namespace):
         counts[shelf.newest.category] += 1
     data = {
-        "templates": [_card(shelf) for shelf in found],
-        "total": len(found),
+        "templates": [_card(shelf) for shelf in matches],
+        "total": len(matches),
         "categories": counts,
     }
     return fetched(request, data)
@@ -133,18 +142,18 @@ async def list_instances(
     template: Annotated[str, Query(description="`category/name`")] = "",
     namespace: str | None = None,
 ) -> Response:
-    """List the jobs that were made from templates, and whether a later version waits for them."""
+    """List the jobs created from templates, and whether each can be upgraded."""
     services = services_of(request)
     index = by_name(_catalogue(services))
-    found = []
+    instances = []
     for job in services.view.jobs():
         instance = instance_of(job, index)
         if instance is None or (template and instance.ref != template):
             continue
         if namespace is None or job.namespace == namespace:
-            found.append(_shown_instance(instance))
-    upgradable = sum(one["state"] == "upgradable" for one in found)
-    data = {"instances": found, "total": len(found), "upgradable": upgradable}
+            instances.append(_shown_instance(instance))
+    upgradable = sum(item["state"] == "upgradable" for item in instances)
+    data = {"instances": instances, "total": len(instances), "upgradable": upgradable}
     return fetched(request, data)
 
 
@@ -152,7 +161,7 @@ async def list_instances(
 async def read_template(
     request: Request, category: str, name: str, namespace: Namespace = None, version: Version = ""
 ) -> Response:
-    """Show a template with its variables, its job and its earlier versions."""
+    """Show a template with its variables, its job definition and its earlier versions."""
     shelf, template = _find(services_of(request), category, name, namespace, version)
     return fetched(request, _detail(shelf, template))
 
@@ -161,15 +170,20 @@ async def read_template(
     "/{category}/{name}/export",
     responses={
         **documents(200, None, 404),
-        200: {"content": {YAML: {}}, "description": "The template's document."},
+        200: {"content": {YAML: {}}, "description": "The template as a YAML document."},
     },
 )
 async def export_template(
     request: Request, category: str, name: str, namespace: Namespace = None, version: Version = ""
 ) -> Response:
-    """Give a template as YAML, fit to be published elsewhere; an own one as it was published."""
+    """Export a template as YAML that can be published on another cluster.
+
+    A custom template is returned exactly as it was published.
+    """
     shelf, template = _find(services_of(request), category, name, namespace, version)
-    texts = [one.text for one in shelf.published if one.version == template.version]
+    texts = [
+        published.text for published in shelf.published if published.version == template.version
+    ]
     text = texts[0] if texts else write_yaml(template_document(template))
     return Response(text, media_type=YAML)
 
@@ -185,7 +199,10 @@ async def export_template(
 async def preview_template(
     request: Request, category: str, name: str, namespace: Namespace = None
 ) -> Response:
-    """Show the job that the values would make, and when it would run; nothing is created."""
+    """Preview the job that a template would create from the given values.
+
+    The response includes the job's next fire times. Nothing is created.
+    """
     services = services_of(request)
     body = await read_object(request)
     shelf, template = _asked_for(services, category, name, namespace, body)
@@ -197,14 +214,14 @@ async def preview_template(
     spec = jobs[0].spec
     job = shown_job(services, jobs[0])
     fires = services.view.fires(jobs[0])
-    told = timing_document(jobs[0], fires, services.clock.now_us(), FIRES_SHOWN, services.view)
-    taken = services.view.job(f"{spec.namespace}/{spec.name}") is not None
+    timing = timing_document(jobs[0], fires, services.clock.now_us(), FIRES_SHOWN, services.view)
+    is_name_taken = services.view.job(f"{spec.namespace}/{spec.name}") is not None
     return answer(
         {
             "job": blotted(job, secrets),
-            "words": told["words"],
-            "next": told["next"],
-            "name_taken": taken,
+            "words": timing["words"],
+            "next": timing["next"],
+            "name_taken": is_name_taken,
         }
     )
 
@@ -219,7 +236,10 @@ async def preview_template(
 async def install_template(
     request: Request, category: str, name: str, key: Key, namespace: Namespace = None
 ) -> Response:
-    """Create the job that the values make; it remembers the template in its tags."""
+    """Create a job from a template and the given values.
+
+    The job's tags record which template it came from.
+    """
     services = services_of(request)
     body = await read_object(request)
     shelf, template = _asked_for(services, category, name, namespace, body)
@@ -236,7 +256,7 @@ def _asked_for(
     _only(body, _INSTALL_KEYS)
     for key in ("name", "namespace", "version"):
         if not isinstance(body.get(key, ""), str):
-            raise invalid(key, f"{body[key]!r:.60} is not text", "put it in quotes")
+            raise invalid(key, f"{body[key]!r:.60} is not a string", "put it in quotes")
     if not isinstance(body.get("enabled", True), bool):
         raise invalid("enabled", f"{body['enabled']!r:.60} is not a boolean", "true or false")
     if namespace is None:
@@ -247,16 +267,18 @@ def _asked_for(
 def _job_of(
     services: Services, shelf: Shelf, template: Template, body: Document
 ) -> tuple[Document, tuple[str, ...]]:
-    """The job's document, and the secrets that stand in it."""
-    where = body.get("namespace") or shelf.namespace or "default"
-    if shelf.namespace not in (BUILT_IN, where):
-        reason = f"{where!r} is not the template's own, {shelf.namespace!r}"
-        raise invalid("namespace", reason, "publish it there too, or leave namespace out")
+    """Fill in a template, returning the job document and the secret values in it."""
+    namespace = body.get("namespace") or shelf.namespace or "default"
+    if shelf.namespace not in (BUILT_IN, namespace):
+        reason = f"{namespace!r} differs from the template's namespace, {shelf.namespace!r}"
+        raise invalid(
+            "namespace", reason, "publish the template in that namespace too, or omit namespace"
+        )
     values = checked_values(template, body.get("values") or {})
     document = job_from(
         template,
         values,
-        namespace=where,
+        namespace=namespace,
         name=body.get("name") or "",
         enabled=body.get("enabled"),
     )
@@ -270,14 +292,15 @@ def _job_of(
 )
 @needs("job:update")
 async def upgrade_job(request: Request, ref: str, key: Key) -> Response:
-    """Move a job to another version of its template, or to other values; local edits are kept.
+    """Upgrade a job to another version of its template or to other values.
 
-    With `dry_run` it only says what would change, and which fields both sides changed. Without,
-    it is refused while such a conflict is not decided in `resolve`, such as
-    `{"timeout": "mine", "*": "theirs"}`.
+    Local edits to the job are preserved. With `dry_run`, the response only shows what would change
+    and which fields both sides changed. Otherwise the request is refused until every such conflict
+    is decided in `resolve`, such as `{"timeout": "mine", "*": "theirs"}`.
 
-    `base` is the old version, filled, `mine` the job, and `theirs` the new version, filled. `needs`
-    names variables whose values must be given in `values` first.
+    `base` is the old template version with its values filled in, `mine` is the current job, and
+    `theirs` is the new version with its values filled in. `needs` lists the variables that must
+    first be given in `values`.
     """
     services = services_of(request)
     job = find_job(services, ref)
@@ -301,7 +324,8 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Response:
         return answer(_shown_plan(services, instance, plan, would))
     _refuse_unfinished(plan)
     if plan.new.version == plan.old.version and not values:
-        # It is there already: a repeated request finds so, and makes no version of nothing.
+        # The job is already at this version, so a repeated request does not create an empty job
+        # version.
         return answer(_shown_plan(services, instance, plan, job))
     changed = await services.gate.jobs.update(
         job.id,
@@ -315,7 +339,7 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Response:
 
 
 async def _would_be(services: Services, plan: Plan, job: StoredJob, actor: str) -> StoredJob:
-    """The job as the plan would leave it; as it is, while a value is missing."""
+    """Return the job as the upgrade would leave it, or unchanged if values are missing."""
     if plan.needs:
         return job
     return await services.gate.jobs.update(
@@ -329,29 +353,36 @@ def _instance(services: Services, job: StoredJob) -> Instance:
         hint = "install one with POST /api/v1/templates/{category}/{name}/install"
         raise Refusal(
             "CONFLICT",
-            f"job {job.name} was not made from a template",
-            [Problem("ref", "names a job without a template", hint)],
+            f"job {job.name} was not created from a template",
+            [Problem("ref", "refers to a job that has no template", hint)],
         )
     if instance.shelf is None:
-        raise not_found("template", instance.ref, "publish it again, or edit the job by hand")
+        raise not_found(
+            "template", instance.ref, "publish the template again, or edit the job manually"
+        )
     if instance.shelf.version(instance.version) is None or not instance.version:
-        reason = f"version {instance.version!r} of {instance.ref} is not kept any more"
-        hint = "without it local edits cannot be told from the template: edit the job by hand"
+        reason = f"version {instance.version!r} of {instance.ref} is no longer stored"
+        hint = (
+            "edit the job manually: without that version, local edits cannot be separated "
+            "from the template"
+        )
         raise Refusal("CONFLICT", reason, [Problem("version", reason, hint)])
     return instance
 
 
-def _target_version(instance: Instance, wanted: str) -> Template:
+def _target_version(instance: Instance, version: str) -> Template:
     assert instance.shelf is not None, "checked before"
-    new = instance.shelf.version(wanted) if isinstance(wanted, str) else None
+    new = instance.shelf.version(version) if isinstance(version, str) else None
     if new is None:
-        known = ", ".join(one.version for one in instance.shelf.versions)
-        raise invalid("version", f"{wanted!r:.60} is not a version of it", f"one of {known}")
+        versions = ", ".join(template.version for template in instance.shelf.versions)
+        raise invalid(
+            "version", f"{version!r:.60} is not a version of this template", f"one of {versions}"
+        )
     return new
 
 
 def _refuse_unfinished(plan: Plan) -> None:
-    """A plan that still needs a value or a decision."""
+    """Refuse an upgrade plan that has missing values or unresolved conflicts."""
     if plan.needs:
         raise InvalidDocument(
             Problem(f"values.{variable.name}", reason, variable.description or variable.title)
@@ -362,7 +393,11 @@ def _refuse_unfinished(plan: Plan) -> None:
             "CONFLICT",
             "the job and the template both changed " + ", ".join(plan.conflicts),
             [
-                Problem(name, "was changed here and by the template", "resolve: mine or theirs")
+                Problem(
+                    name,
+                    "was changed in both the job and the template",
+                    "set resolve to mine or theirs",
+                )
                 for name in plan.conflicts
             ],
         )
@@ -371,10 +406,10 @@ def _refuse_unfinished(plan: Plan) -> None:
 def _shown_plan(services: Services, instance: Instance, plan: Plan, job: StoredJob) -> Document:
     assert instance.shelf is not None, "checked before"
     news = [
-        {"version": one.version, "changes": one.changes}
-        for one in instance.shelf.versions
+        {"version": template.version, "changes": template.changes}
+        for template in instance.shelf.versions
         if (version_order(plan.old.version) or ())
-        < (version_order(one.version) or ())
+        < (version_order(template.version) or ())
         <= (version_order(plan.new.version) or ())
     ]
     return {
@@ -407,34 +442,36 @@ def _shown_plan(services: Services, instance: Instance, plan: Plan, job: StoredJ
 async def publish_template(
     request: Request, key: Key, namespace: Namespace = None, dry_run: bool = False
 ) -> Response:
-    """Publish a template, or a later version of one, as a namespace's own; YAML or JSON.
+    """Publish a custom template, or a new version of one, in a namespace.
 
-    With `dry_run` it is only checked (200).
+    The body is YAML or JSON. With `dry_run`, the template is only validated and the status is 200.
     """
     services = services_of(request)
     text = await _text_of(request)
     loaded = read_yaml(text)
     if len(loaded) != 1:
-        raise invalid("template", f"holds {len(loaded)} documents", "send one template at a time")
+        raise invalid(
+            "template", f"contains {len(loaded)} documents", "send one template at a time"
+        )
     template = parse_template(loaded[0])
-    where = namespace or "default"
+    target_namespace = namespace or "default"
     if find(by_name(_catalogue(services)), template.ref) is not None:
-        reason = f"{template.ref} comes with Chronos"
+        reason = f"{template.ref} is the name of a built-in template"
         problem = Problem("name", reason, "choose another name")
         raise Refusal("CONFLICT", reason, [problem])
     if not dry_run:
         await services.gate.templates.publish(
-            template, text, namespace=where, actor=actor_of(request), request_id=key
+            template, text, namespace=target_namespace, actor=actor_of(request), request_id=key
         )
-    detail = _detail(Shelf(where, (template,)), template)
+    detail = _detail(Shelf(target_namespace, (template,)), template)
     if dry_run:
         return answer(detail)
-    location = f"/api/v1/templates/{template.ref}?namespace={where}"
+    location = f"/api/v1/templates/{template.ref}?namespace={target_namespace}"
     return answer(detail, 201, {"Location": location})
 
 
 async def _text_of(request: Request) -> str:
-    """The body as YAML text; JSON is written as YAML, for people to read."""
+    """Return the request body as YAML text, converting JSON so that it is easier to read."""
     kind, body = content_type(request), await body_of(request, TEXT_BYTES_MAX)
     if "json" in kind:
         return write_yaml(await read_json(request))
@@ -443,7 +480,7 @@ async def _text_of(request: Request) -> str:
     try:
         return text_of(request, body)
     except InvalidDocument as error:
-        problem = Problem("body", f"is not text that can be read: {error}", "YAML or JSON in UTF-8")
+        problem = Problem("body", f"cannot be decoded as text: {error}", "YAML or JSON in UTF-8")
         raise Refusal("INVALID_JSON", str(problem), [problem]) from None
 
 
@@ -457,23 +494,30 @@ async def withdraw_template(
     name: str,
     key: Key,
     namespace: str = "default",
-    version: Annotated[str, Query(description="One version; all if left out.")] = "",
+    version: Annotated[
+        str, Query(description=("The version to withdraw. By default, all versions are withdrawn."))
+    ] = "",
 ) -> Response:
-    """Withdraw an own template, or one version of it; jobs that were made from it stay."""
+    """Withdraw a custom template, or one version of it.
+
+    Jobs that were created from the template are not affected.
+    """
     services = services_of(request)
     ref = f"{category}/{name}"
     index = by_name(_catalogue(services))
-    own = (namespace, ref) in index
-    if not own and (BUILT_IN, ref) in index:
-        reason = f"{ref} comes with Chronos and cannot be withdrawn"
-        raise Refusal("CONFLICT", reason, [Problem("name", reason, "own templates can")])
+    is_custom = (namespace, ref) in index
+    if not is_custom and (BUILT_IN, ref) in index:
+        reason = f"{ref} is a built-in template and cannot be withdrawn"
+        raise Refusal(
+            "CONFLICT", reason, [Problem("name", reason, "only custom templates can be withdrawn")]
+        )
     await services.gate.templates.withdraw(
         ref, namespace=namespace, version=version, actor=actor_of(request), request_id=key
     )
     return answer({"template": ref, "namespace": namespace, "version": version})
 
 
-# ---- inside -------------------------------------------------------------------------------------
+# ---- helpers ------------------------------------------------------------------------------------
 
 
 def _catalogue(services: Services) -> list[Shelf]:
@@ -483,29 +527,32 @@ def _catalogue(services: Services) -> list[Shelf]:
 def _find(
     services: Services, category: str, name: str, namespace: str | None, version: str
 ) -> tuple[Shelf, Template]:
-    """A template's shelf and the version that is asked for.
+    """Return a template's catalog entry and the requested version.
 
     Raises:
-        Refusal: NOT_FOUND.
+        Refusal: NOT_FOUND, if the template or version does not exist.
     """
     ref = f"{category}/{name}"
     shelf = find(by_name(_catalogue(services)), ref, namespace or "default")
     if shelf is None:
         raise not_found(
-            "template", ref, "GET /api/v1/templates lists them; own ones need namespace"
+            "template",
+            ref,
+            "GET /api/v1/templates lists the templates; for a custom template, also pass namespace",
         )
     template = shelf.version(version)
     if template is None:
-        known = ", ".join(one.version for one in shelf.versions)
-        raise not_found("version", version, f"one of {known}")
+        versions = ", ".join(candidate.version for candidate in shelf.versions)
+        raise not_found("version", version, f"one of {versions}")
     return shelf, template
 
 
-def _only(body: Document, known: tuple[str, ...]) -> None:
-    unknown = [name for name in body if name not in known]
+def _only(body: Document, allowed: tuple[str, ...]) -> None:
+    unknown = [name for name in body if name not in allowed]
     if unknown:
         raise InvalidDocument(
-            Problem(name, "is not a known field", "one of " + ", ".join(known)) for name in unknown
+            Problem(name, "is not a known field", "one of " + ", ".join(allowed))
+            for name in unknown
         )
 
 
@@ -525,17 +572,19 @@ def _card(shelf: Shelf) -> Document:
 
 
 def _detail(shelf: Shelf, template: Template) -> Document:
-    known = {one.version: one for one in shelf.published}
+    published = {entry.version: entry for entry in shelf.published}
     versions: list[dict[str, Any]] = [
         {
-            "version": one.version,
-            "changes": one.changes,
-            "published_at": rfc3339(known[one.version].published_at)
-            if one.version in known
+            "version": revision.version,
+            "changes": revision.changes,
+            "published_at": rfc3339(published[revision.version].published_at)
+            if revision.version in published
             else None,
-            "published_by": known[one.version].published_by if one.version in known else "",
+            "published_by": published[revision.version].published_by
+            if revision.version in published
+            else "",
         }
-        for one in shelf.versions
+        for revision in shelf.versions
     ]
     return {
         **template_document(template),

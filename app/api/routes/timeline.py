@@ -1,4 +1,7 @@
-"""A window as a Gantt: what ran, what runs, and what is planned, in lanes of few enough marks."""
+"""REST route for a Gantt chart of finished, running and planned runs in a time window.
+
+Runs are grouped into lanes, and the number of marks (bars) is limited.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +41,10 @@ ENDED_MAX: Final = 400
 OPEN_MAX: Final = 100
 PLANNED_MAX: Final = 100
 JOBS_PLANNED_MAX: Final = 200
-"""Marks of one answer by kind; of planned fires, those of so many jobs are looked at."""
+"""Maximum number of jobs whose planned fire times one timeline response includes.
+
+The limits above cap the number of marks of each kind in a response.
+"""
 PLANNED: Final = "planned"
 SPAN_MAX_US: Final = parse_duration("366d")
 HOUR_US: Final = parse_duration("1h")
@@ -48,36 +54,65 @@ HOUR_US: Final = parse_duration("1h")
 async def timeline(
     request: Request,
     since: Annotated[
-        str | None, Query(description="RFC 3339; else an hour before `until`.")
+        str | None,
+        Query(
+            description=(
+                "Start of the time window (RFC 3339). Defaults to one hour before `until`."
+            )
+        ),
     ] = None,
-    until: Annotated[str | None, Query(description="RFC 3339; else now. May be ahead.")] = None,
+    until: Annotated[
+        str | None,
+        Query(
+            description=(
+                "End of the time window (RFC 3339). Defaults to now, and can be in the future."
+            )
+        ),
+    ] = None,
     by: Annotated[
-        str, Query(description="What a lane is: `job`, `namespace`, or `tag:<key>`.")
+        str, Query(description="How to group runs into lanes: `job`, `namespace` or `tag:<key>`.")
     ] = "job",
     namespace: str | None = None,
     tag: Annotated[
-        list[str] | None, Query(description="`key:value`, or `key`; all must hold.")
+        list[str] | None,
+        Query(
+            description=(
+                "Only jobs with this tag, as `key:value` or `key`. If repeated, all tags must "
+                "match."
+            )
+        ),
     ] = None,
-    q: Annotated[str, Query(description="Found in namespace/name of the job.")] = "",
+    q: Annotated[str, Query(description="Only jobs whose namespace/name contains this text.")] = "",
     status: Annotated[
         list[str] | None,
-        Query(description="One or several, repeated or with commas; `planned` is one, too."),
+        Query(
+            description=(
+                "Only runs with these statuses, repeated or separated by commas. Use `planned` "
+                "for future runs."
+            )
+        ),
     ] = None,
-    lanes: Annotated[int, Query(ge=1, le=LANES_MAX, description="At most so many.")] = LANES_MAX,
+    lanes: Annotated[
+        int, Query(ge=1, le=LANES_MAX, description=("Maximum number of lanes to return."))
+    ] = LANES_MAX,
 ) -> Response:
-    """Draw a window: runs that overlap it, merged where a lane has many, and coming fires.
+    """Return Gantt chart data for the runs and upcoming fire times in a time window.
 
-    It covers at most 366 days, and has at most 40 lanes, those with failures first, and 600 marks.
-    In a busy lane a mark stands for all `runs` that began within `cell_s` seconds, with the status
-    and id of the gravest.
+    The window covers at most 366 days. The response has at most 600 marks (bars) and 40 lanes,
+    preferring lanes with failures. In a busy lane, one mark represents all `runs` that started
+    within `cell_s` seconds, and carries the status and ID of the run with the most severe status.
     """
     services = services_of(request)
     now = services.clock.now_us()
     until_us = instant(until, "until") if until else now
     since_us = instant(since, "since") if since else until_us - HOUR_US
     if not 0 < until_us - since_us <= SPAN_MAX_US:
-        raise invalid("since", "is not before until, or more than a year", "a window up to 366d")
-    wanted = _statuses(status)
+        raise invalid(
+            "since",
+            "must be before until, and at most a year before it",
+            "use a window of up to 366d",
+        )
+    statuses = _statuses(status)
     window = Window(
         since_us=since_us,
         until_us=until_us,
@@ -85,22 +120,23 @@ async def timeline(
         namespace=namespace,
         tags=tuple(tags_wanted(tag or [])),
         q=q.strip(),
-        statuses=None if wanted is None else tuple(wanted - {PLANNED}),
+        statuses=None if statuses is None else tuple(statuses - {PLANNED}),
     )
-    # Before the history: what ends in between is in both, rather than in neither.
-    under_way = _open(services, window, now, wanted)
-    found, total = await run_in_threadpool(
+    # Read open runs before the history, so that a run that ends in between appears in both lists
+    # instead of neither.
+    under_way = _open(services, window, now, statuses)
+    history_lanes, total = await run_in_threadpool(
         services.queries.lanes, window, lanes_max=lanes, marks_max=ENDED_MAX
     )
-    board = _Board(window, found, total, lanes)
+    board = _Board(window, history_lanes, total, lanes)
     board.add_open(under_way)
-    if wanted is None or PLANNED in wanted:
+    if statuses is None or PLANNED in statuses:
         await run_in_threadpool(board.add_planned, services, now)
     return fetched(request, board.document(now))
 
 
 class _Board:
-    """The lanes of an answer; what is open and what is planned join those of the history."""
+    """Builds the lanes of a timeline by adding open and planned runs to finished ones."""
 
     def __init__(self, window: Window, lanes: list[Document], total: int, most: int):
         self.window = window
@@ -122,7 +158,7 @@ class _Board:
         }
 
     def add_open(self, found: list[tuple[Execution, Job]]) -> None:
-        """Add what is under way, the newest of it; one that ended meanwhile is there already."""
+        """Add the newest runs in progress, skipping any that the history already shows as ended."""
         ended = {mark["execution_id"] for lane in self.lanes.values() for mark in lane["marks"]}
         self.open_more = max(0, len(found) - OPEN_MAX)
         for execution, job in found[:OPEN_MAX]:
@@ -134,7 +170,7 @@ class _Board:
                 lane["marks"].append(_open_mark(execution, job))
 
     def add_planned(self, services: Services, now: Instant) -> None:
-        """Add the runs to come, those of the jobs that fire soonest."""
+        """Add the planned runs of the jobs that fire soonest."""
         window, view = self.window, services.view
         if window.until_us <= now:
             return
@@ -150,30 +186,30 @@ class _Board:
                 *(self._runs(view.runs_from(job, first), job) for first, job in jobs)
             )
             lane = self.lanes[key]
-            for count, (at, identity, name) in enumerate(runs):
+            for count, (at_us, identity, name) in enumerate(runs):
                 if count == share:
                     lane["planned_more"] = True
                     break
-                lane["marks"].append(_planned_mark(at, identity, name))
+                lane["marks"].append(_planned_mark(at_us, identity, name))
 
     def _coming(self, services: Services) -> Iterator[tuple[Instant, str]]:
-        for identity, at in services.view.next_fires().items():
-            if self.window.since_us <= at < self.window.until_us:
+        for identity, at_us in services.view.next_fires().items():
+            if self.window.since_us <= at_us < self.window.until_us:
                 job = services.view.job(identity)
                 if job is not None and belongs(self.window, job):
-                    yield at, identity
+                    yield at_us, identity
 
     def _runs(self, runs: Iterator[Instant], job: Job) -> Iterator[tuple[Instant, str, str]]:
-        for at in takewhile(lambda at: at < self.window.until_us, runs):
-            yield at, job.id, job.name
+        for at_us in takewhile(lambda fire_us: fire_us < self.window.until_us, runs):
+            yield at_us, job.id, job.name
 
     def _lane(self, job: Job) -> Document | None:
-        """The lane of a job, a new one if there is room."""
-        by, _, tag = self.window.by.partition(":")
-        if by == "job":
+        """Return a job's lane, creating it if needed, or None if the lane limit is reached."""
+        group_by, _, tag = self.window.by.partition(":")
+        if group_by == "job":
             key, label = job.id, f"{job.namespace}/{job.name}"
         else:
-            key = label = job.namespace if by == "namespace" else job.spec.tags.get(tag, "")
+            key = label = job.namespace if group_by == "namespace" else job.spec.tags.get(tag, "")
         lane = self.lanes.get(key)
         if lane is None:
             if len(self.lanes) >= self.most:
@@ -185,27 +221,30 @@ class _Board:
 
 
 def belongs(window: Window, job: Job) -> bool:
-    """Whether a job's runs are wanted, by what the job is now."""
+    """Return whether a job's current name, namespace and tags match the window's filters."""
     if window.namespace is not None and job.namespace != window.namespace:
         return False
     if window.q.lower() not in f"{job.namespace}/{job.name}".lower():
         return False
     tags = job.spec.tags
-    return all(has_tag(tags, one) for one in window.tags)
+    return all(has_tag(tags, tag) for tag in window.tags)
 
 
 def _open(
-    services: Services, window: Window, now: Instant, wanted: set[str] | None
+    services: Services, window: Window, now: Instant, statuses: set[str] | None
 ) -> list[tuple[Execution, Job]]:
-    """What is under way in a window, the newest first; it reaches to now."""
-    found: list[tuple[Execution, Job]] = []
+    """Return the runs in progress that overlap a time window, newest first.
+
+    A run in progress is treated as lasting until now.
+    """
+    runs: list[tuple[Execution, Job]] = []
     for execution in services.view.open_executions() if window.since_us <= now else ():
         job = services.view.job(execution.job_id)
-        if job is None or (wanted is not None and execution.status.value not in wanted):
+        if job is None or (statuses is not None and execution.status.value not in statuses):
             continue
         if _begin(execution) < window.until_us and belongs(window, job):
-            found.append((execution, job))
-    return sorted(found, key=lambda pair: _begin(pair[0]), reverse=True)
+            runs.append((execution, job))
+    return sorted(runs, key=lambda pair: _begin(pair[0]), reverse=True)
 
 
 def _begin(execution: Execution) -> Instant:
@@ -225,13 +264,13 @@ def _open_mark(execution: Execution, job: Job) -> Document:
     }
 
 
-def _planned_mark(at: Instant, job_id: str, job_name: str) -> Document:
+def _planned_mark(at_us: Instant, job_id: str, job_name: str) -> Document:
     return {
         **_mark(PLANNED, PLANNED, job_id, job_name),
-        "from": rfc3339(at),
-        "to": rfc3339(at),
+        "from": rfc3339(at_us),
+        "to": rfc3339(at_us),
         "execution_id": None,
-        "fire": rfc3339(at),
+        "fire": rfc3339(at_us),
         "lateness_ms": None,
     }
 
@@ -251,16 +290,18 @@ def _by(text: str) -> str:
     kind, _, key = text.partition(":")
     if text in ("job", "namespace") or (kind == "tag" and key):
         return text
-    raise invalid("by", f"{text[:60]!r} makes no lanes", "job, namespace, or tag:<key>")
+    raise invalid(
+        "by", f"{text[:60]!r} is not a way to group lanes", "use job, namespace or tag:<key>"
+    )
 
 
-def _statuses(given: list[str] | None) -> set[str] | None:
-    names = [name.strip() for text in given or [] for name in text.split(",") if name.strip()]
-    known = [*(status.value for status in Status), PLANNED]
+def _statuses(values: list[str] | None) -> set[str] | None:
+    names = [name.strip() for text in values or [] for name in text.split(",") if name.strip()]
+    valid = [*(status.value for status in Status), PLANNED]
     problems = [
-        Problem("status", f"{name[:60]!r} is not a status", "one of " + ", ".join(known))
+        Problem("status", f"{name[:60]!r} is not a status", "one of " + ", ".join(valid))
         for name in names
-        if name not in known
+        if name not in valid
     ]
     if problems:
         raise InvalidDocument(problems)

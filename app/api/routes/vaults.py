@@ -1,4 +1,4 @@
-"""Whether vaults answer, asked of the node that is called."""
+"""REST route that tests the connection to secret vaults from the node that is called."""
 
 from __future__ import annotations
 
@@ -25,18 +25,21 @@ router = ApiRouter(prefix="/api/v1", needs="vault:read", tags=["vaults"])
 
 @router.get("/vaults/-/answers", responses=documents(200, Envelope[VaultAnswers], 404))
 async def ask_vaults(request: Request, name: Annotated[str | None, Query()] = None) -> Response:
-    """Have this node log in to all vaults at once, or to one, and read nothing there."""
+    """Test that this node can log in to one vault, or to all vaults in parallel.
+
+    No secrets are read.
+    """
     services = services_of(request)
-    found = services.view.resources(VAULT)
+    vaults = services.view.resources(VAULT)
     if name is not None:
-        found = [find_resource(services, KINDS[VAULT], name)]
-    asked = (_asked(services, one.name) for one in found)
-    return answer({"vaults": list(await asyncio.gather(*asked))})
+        vaults = [find_resource(services, KINDS[VAULT], name)]
+    checks = (_asked(services, vault.name) for vault in vaults)
+    return answer({"vaults": list(await asyncio.gather(*checks))})
 
 
 async def _asked(services: Services, name: str) -> Document:
     begun_us = services.clock.monotonic_us()
-    fault = await services.vaults.check(name)
+    error = await services.vaults.check(name)
     took_us = services.clock.monotonic_us() - begun_us
     node = services.config.cluster.node_id
-    return {"vault": name, "node": node, "took_ms": took_us / 1000, "fault": fault}
+    return {"vault": name, "node": node, "took_ms": took_us / 1000, "fault": error}

@@ -1,4 +1,4 @@
-"""What a job was, and back to it."""
+"""REST routes for a job's version history and for rolling back to an earlier version."""
 
 from __future__ import annotations
 
@@ -32,10 +32,10 @@ async def list_versions(request: Request, ref: str) -> Response:
     services = services_of(request)
     job = services.view.job(ref)
     await catch_up(request)
-    found = await run_in_threadpool(services.queries.versions, job.id if job else ref)
-    if not found:
+    versions = await run_in_threadpool(services.queries.versions, job.id if job else ref)
+    if not versions:
         find_job(services, ref)
-    return fetched(request, {"versions": found, "total": len(found)})
+    return fetched(request, {"versions": versions, "total": len(versions)})
 
 
 @router.get(
@@ -46,11 +46,13 @@ async def read_version(request: Request, ref: str, number: Number) -> Response:
     services = services_of(request)
     job = services.view.job(ref)
     await catch_up(request)
-    found = await run_in_threadpool(services.queries.version, job.id if job else ref, number)
-    if found is None:
+    version = await run_in_threadpool(services.queries.version, job.id if job else ref, number)
+    if version is None:
         find_job(services, ref)
-        raise not_found("version", str(number), f"a number from GET /api/v1/jobs/{ref}/versions")
-    return fetched(request, found)
+        raise not_found(
+            "version", str(number), f"use a version number from GET /api/v1/jobs/{ref}/versions"
+        )
+    return fetched(request, version)
 
 
 @router.post(
@@ -59,12 +61,17 @@ async def read_version(request: Request, ref: str, number: Number) -> Response:
 )
 @needs("job:update")
 async def roll_back(request: Request, ref: str, number: Number, key: Key) -> Response:
-    """Make an earlier version the newest; secrets stay as they are stored now."""
+    """Restore an earlier version of a job as its newest version.
+
+    Secrets keep their current values.
+    """
     services = services_of(request)
     job = find_job(services, ref)
     await catch_up(request)
     if await run_in_threadpool(services.queries.version, job.id, number) is None:
-        raise not_found("version", str(number), f"a number from GET /api/v1/jobs/{ref}/versions")
+        raise not_found(
+            "version", str(number), f"use a version number from GET /api/v1/jobs/{ref}/versions"
+        )
     changed, before = await services.gate.versions.rollback(
         job.id, number, actor=actor_of(request), request_id=key
     )
@@ -78,7 +85,7 @@ async def roll_back(request: Request, ref: str, number: Number, key: Key) -> Res
 
 
 async def catch_up(request: Request) -> None:
-    """Let the history have what this node has applied, so that people see what they just did."""
+    """Wait for the history to catch up with this node, so that callers see their own writes."""
     services = services_of(request)
     index = services.view.applied_index
     if services.history.watermark < index:

@@ -1,4 +1,4 @@
-"""Workers: who is there, for people; and where they take runs and report them."""
+"""REST routes that list workers for users, and that workers use to claim and report runs."""
 
 from __future__ import annotations
 
@@ -42,15 +42,18 @@ T = TypeVar("T")
 @router.get("", responses=documents(200, Envelope[Workers], 400))
 @needs("job:read")
 async def list_workers(request: Request) -> Response:
-    """List the workers, and the labels for which runs wait in vain."""
+    """List the workers, and the labels that waiting runs need but no worker has."""
     services = services_of(request)
     view, now = services.view, services.clock.now_us()
     everyones = runs_by_worker(node_services(request).view.open_executions())
-    mine = runs_by_worker(view.open_executions())
-    rows = [_shown(view, one, len(everyones[one.name]), mine[one.name]) for one in view.workers()]
+    visible_runs = runs_by_worker(view.open_executions())
+    rows = [
+        _shown(view, worker, len(everyones[worker.name]), visible_runs[worker.name])
+        for worker in view.workers()
+    ]
     missing = [
-        {"labels": one.labels, "runs": one.runs, "since": rfc3339(one.since_us)}
-        for one in view.missed_workers(now)
+        {"labels": demand.labels, "runs": demand.runs, "since": rfc3339(demand.since_us)}
+        for demand in view.missed_workers(now)
     ]
     return fetched(request, {"workers": rows, "missing": missing})
 
@@ -58,12 +61,12 @@ async def list_workers(request: Request) -> Response:
 def _shown(view: View, worker: Worker, running: int, runs: list[Execution]) -> Document:
     return {
         "name": worker.name,
-        "labels": dict(one.split("=", 1) for one in worker.labels),
+        "labels": dict(label.split("=", 1) for label in worker.labels),
         "state": "silent" if worker.is_lost else "ready",
         "version": worker.version,
         "places": worker.places,
         "running": running,
-        "runs": [_run(view, one) for one in islice(runs, RUNS_SHOWN)],
+        "runs": [_run(view, run) for run in islice(runs, RUNS_SHOWN)],
         "since": rfc3339(worker.since_us),
         "last_heard": rfc3339(worker.heard_us),
     }
@@ -86,14 +89,17 @@ def _run(view: View, execution: Execution) -> Document:
     openapi_extra=takes(WorkerDocument),
 )
 async def register_worker(request: Request, name: str, key: Key) -> Response:
-    """Begin to be a worker; what an earlier process of that name still ran is lost."""
-    told = await _read(request, Register)
+    """Register a worker.
+
+    Runs still held by an earlier process with the same worker name are marked as lost.
+    """
+    registration = await _read(request, Register)
     await services_of(request).gate.workers.register(
         name,
-        session=told.session,
-        labels=told.labels,
-        version=told.version,
-        places=told.places,
+        session=registration.session,
+        labels=registration.labels,
+        version=registration.version,
+        places=registration.places,
         actor=actor_of(request),
         request_id=key,
     )
@@ -106,13 +112,13 @@ async def register_worker(request: Request, name: str, key: Key) -> Response:
     openapi_extra=takes(ClaimDocument),
 )
 async def claim_runs(request: Request, name: str) -> Response:
-    """Take runs that wait for a worker like this one, as soon as there are any."""
-    asked = await _read(request, Claim)
-    if not 0 <= asked.most <= CLAIM_MAX or not 0 <= asked.wait_s <= WAIT_S_MAX:
-        hint = f"at most {CLAIM_MAX} runs, and {WAIT_S_MAX:g} seconds"
+    """Claim runs that match this worker, waiting until some are available (long poll)."""
+    claim = await _read(request, Claim)
+    if not 0 <= claim.most <= CLAIM_MAX or not 0 <= claim.wait_s <= WAIT_S_MAX:
+        hint = f"request at most {CLAIM_MAX} runs, and wait at most {WAIT_S_MAX:g} seconds"
         raise invalid("most", "or wait_s is out of range", hint)
     desk = node_services(request).desk
-    return _answer(await desk.claim(name, asked, actor_of(request), request.is_disconnected))
+    return _answer(await desk.claim(name, claim, actor_of(request), request.is_disconnected))
 
 
 @router.post(
@@ -121,11 +127,14 @@ async def claim_runs(request: Request, name: str) -> Response:
     openapi_extra=takes(WorkerReport),
 )
 async def report_runs(request: Request, name: str) -> Response:
-    """Report commands that are over, and what others have written; an empty report is a sign."""
-    told = await _read(request, Report)
-    if len(told.ended) > REPORT_MAX or len(told.wrote) > REPORT_MAX:
-        raise invalid("ended", "is too long", f"at most {REPORT_MAX} at once")
-    late = await node_services(request).desk.report(name, told, actor_of(request))
+    """Report a worker's finished commands, and the output of those still running.
+
+    An empty report serves as the worker's heartbeat.
+    """
+    report = await _read(request, Report)
+    if len(report.ended) > REPORT_MAX or len(report.wrote) > REPORT_MAX:
+        raise invalid("ended", "has too many entries", f"send at most {REPORT_MAX} per report")
+    late = await node_services(request).desk.report(name, report, actor_of(request))
     return _answer(Taken(late))
 
 
@@ -133,9 +142,11 @@ async def report_runs(request: Request, name: str) -> Response:
 async def dismiss_worker(
     request: Request,
     name: str,
-    session: Annotated[str, Query(description="Of the process that ends.")] = "",
+    session: Annotated[
+        str, Query(description=("Session ID of the worker process that is shutting down."))
+    ] = "",
 ) -> Response:
-    """End being a worker: what it still had is tried again at once."""
+    """Deregister a worker. The runs that it still held are retried immediately."""
     await node_services(request).desk.dismiss(name, session, actor_of(request))
     return answer({"name": name})
 
@@ -144,11 +155,11 @@ async def _read(request: Request, kind: type[T]) -> T:
     try:
         return msgspec.json.decode(await body_of(request, BODY_MAX), type=kind)
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
-        raise invalid("body", f"cannot be read: {error}", "see /openapi.json") from error
+        raise invalid("body", f"cannot be parsed: {error}", "see /openapi.json") from error
 
 
 def _answer(data: Any) -> Response:
-    """The envelope around what workers read by its type."""
+    """Encode a typed worker message and wrap it in the standard response envelope."""
     text = msgspec.json.encode(data)
     body = b'{"success":true,"data":' + text + b',"error":null}'
     return Response(body, media_type="application/json")

@@ -1,4 +1,4 @@
-"""How a run of a workflow will go, before anybody saves or runs it."""
+"""REST route that predicts the timing of a workflow run before it is saved or started."""
 
 from __future__ import annotations
 
@@ -34,21 +34,30 @@ router = ApiRouter(
 )
 async def plan_workflow(
     request: Request,
-    begins: Annotated[str, Query(description="RFC 3339; else its next fire time, or now.")] = "",
+    begins: Annotated[
+        str,
+        Query(description=("Start of the run (RFC 3339). Defaults to the next fire time, or now.")),
+    ] = "",
     by: Annotated[
-        str, Query(description="A deadline: RFC 3339, or 06:00 on the workflow's clock.")
+        str,
+        Query(
+            description=(
+                "Deadline for the run: an RFC 3339 time, or a time such as 06:00 in the "
+                "workflow's time zone."
+            )
+        ),
     ] = "",
 ) -> Response:
-    """Tell when each step will run, the critical path, and what it takes to be done in time.
+    """Predict a workflow's step times, its critical path and how to meet a deadline.
 
-    Nothing runs. Steps take as long as they usually do in the workflow of this name.
+    Nothing is run. Step durations are the typical durations in the saved workflow of the same name.
     """
     services = services_of(request)
     document = as_job(await read_object(request))
     with own_fields():
         spec, _ = parse_job(document)
     if not spec.is_workflow:
-        raise invalid("nodes", "is missing", "the steps by their ids")
+        raise invalid("nodes", "is missing", "give the steps, keyed by ID")
     stored = services.view.job(f"{spec.namespace}/{spec.name}")
     now = services.clock.now_us()
     fires = services.view.fires_of(spec, stored.id if stored else "")

@@ -1,4 +1,4 @@
-"""Workflows: jobs whose runs are steps, written as graphs; and where each step of a run stands."""
+"""REST routes for workflows (jobs defined as a graph of steps) and their runs."""
 
 from __future__ import annotations
 
@@ -65,22 +65,24 @@ router = ApiRouter(
 async def list_workflows(
     request: Request,
     namespace: str = "",
-    q: Annotated[str, Query(description="Words in the name.")] = "",
+    q: Annotated[
+        str, Query(description="Only workflows whose name contains all of these words.")
+    ] = "",
     limit: Limit = 100,
     offset: Offset = 0,
 ) -> Response:
-    """List workflows by namespace and name."""
+    """List workflows, sorted by namespace and name."""
     services = services_of(request)
-    words = q.casefold().split()
-    found = [
+    terms = q.casefold().split()
+    workflows = [
         job
         for job in services.view.jobs()
         if job.spec.is_workflow
         and namespace in ("", job.namespace)
-        and all(word in job.name.casefold() for word in words)
+        and all(term in job.name.casefold() for term in terms)
     ]
-    page = [_shown(services, job) for job in found[offset : offset + limit]]
-    return fetched(request, {"workflows": page, "total": len(found)})
+    page = [_shown(services, job) for job in workflows[offset : offset + limit]]
+    return fetched(request, {"workflows": page, "total": len(workflows)})
 
 
 @router.post(
@@ -91,7 +93,10 @@ async def list_workflows(
 )
 @needs("workflow:create")
 async def create_workflow(request: Request, key: Key, dry_run: bool = False) -> Response:
-    """Create a workflow; with `dry_run` only check it (200)."""
+    """Create a workflow.
+
+    With `dry_run`, the workflow is only validated and the status is 200.
+    """
     services = services_of(request)
     document = as_job(await read_object(request))
     with own_fields():
@@ -116,7 +121,10 @@ async def update_workflow(
     comment: Comment = "",
     dry_run: bool = False,
 ) -> Response:
-    """Replace a workflow; runs that are under way end by the version that they began with."""
+    """Replace a workflow.
+
+    Runs in progress finish with the version that they started with.
+    """
     job = _find(request, ref)
     edit = Edit(as_job(await read_object(request)), if_version, comment, dry_run)
     return await _replaced(request, job, edit, key)
@@ -136,14 +144,14 @@ async def patch_workflow(
     comment: Comment = "",
     dry_run: bool = False,
 ) -> Response:
-    """Change some fields of a workflow: a merge patch (RFC 7396), also of single nodes."""
+    """Update some fields of a workflow or its nodes with a JSON merge patch (RFC 7396)."""
     patch = await read_object(request)
 
     async def edit(name: str) -> Response:
         job = _find(request, ref)
-        whole = as_job(merged(as_workflow(job_document(job)), patch))
-        wanted = Edit(whole, if_version or job.version, comment, dry_run, as_job(patch))
-        return await _replaced(request, job, wanted, name)
+        patched = as_job(merged(as_workflow(job_document(job)), patch))
+        job_edit = Edit(patched, if_version or job.version, comment, dry_run, as_job(patch))
+        return await _replaced(request, job, job_edit, name)
 
     return await until_it_holds(edit, key, if_version)
 
@@ -162,7 +170,7 @@ async def _replaced(request: Request, job: Job, edit: Edit, key: str) -> Respons
 )
 @needs("job:trigger")
 async def trigger_workflow(request: Request, ref: str, key: Key) -> Response:
-    """Run a workflow now, with these inputs."""
+    """Run a workflow now, with the inputs given in the request body."""
     services, job = services_of(request), _find(request, ref)
     run = await services.gate.executions.trigger(
         job.id,
@@ -194,7 +202,7 @@ async def list_workflow_runs(
 @router.get("/{ref:jobref}/runs/{run}", responses=documents(200, Envelope[WorkflowRun], 404))
 @needs("execution:read")
 async def read_workflow_run(request: Request, ref: str, run: str) -> Response:
-    """Show a run and where each of its steps stands."""
+    """Show a workflow run and the state of each of its steps."""
     return fetched(request, await _run(services_of(request), _find(request, ref), run))
 
 
@@ -204,10 +212,10 @@ async def read_workflow_run(request: Request, ref: str, run: str) -> Response:
 )
 @needs("execution:cancel")
 async def cancel_workflow_run(request: Request, ref: str, run: str, key: Key) -> Response:
-    """Cancel a run and its steps.
+    """Cancel a workflow run and its steps.
 
     If the workflow has a `cleanup_timeout`, the run stays open until its cleanup steps have ended.
-    Cancelling it again stops those, too.
+    Cancelling the run a second time also stops the cleanup steps.
     """
     services, job = services_of(request), _find(request, ref)
     await _find_run(services, job, run)
@@ -224,20 +232,25 @@ async def cancel_workflow_run(request: Request, ref: str, run: str, key: Key) ->
 )
 @needs("execution:replay")
 async def restart_workflow_run(request: Request, ref: str, run: str, key: Key) -> Response:
-    """Resume a finished run as a new run of the workflow as it is now.
+    """Resume a finished workflow run as a new run of the workflow's current version.
 
     Steps and fan-out entries that succeeded are reused, also inside sub-workflows, unless they were
-    compensated or follow a step in `from`. A second resume of the same run needs `force`.
+    compensated or follow a step listed in `from`. Resuming the same run a second time requires
+    `force`.
     """
     services, job = services_of(request), _find(request, ref)
     body = await read_fields(request, ("from", "inputs", "force"))
     inputs = inputs_of(body)
-    graph, again = graph_of(job), body.get("from") or []
-    if not isinstance(again, list):
-        raise invalid("from", "is not a list", "names of steps")
-    for place, name in enumerate(again):
+    graph, rerun_steps = graph_of(job), body.get("from") or []
+    if not isinstance(rerun_steps, list):
+        raise invalid("from", "is not a list", "send a list of step names")
+    for index, name in enumerate(rerun_steps):
         if name not in graph.nodes:
-            raise invalid(f"from[{place}]", "is no step of it", one_of(str(name), [*graph.nodes]))
+            raise invalid(
+                f"from[{index}]",
+                "is not a step of this workflow",
+                one_of(str(name), [*graph.nodes]),
+            )
     force = body.get("force", False)
     if not isinstance(force, bool):
         raise invalid("force", "is not a boolean", "true or false")
@@ -246,9 +259,11 @@ async def restart_workflow_run(request: Request, ref: str, run: str, key: Key) -
         raise Refused("NOT_FOUND", f"run {run} has not ended, so it cannot be resumed")
     resumes = await _resumes_of(services, job, run)
     # Steps in namespaces that the caller cannot read must not be repeated either.
-    plan = await run_in_threadpool(_planner(node_services(request)).plan, job, ended, again)
-    is_repeated_request = requested_execution_id(job.id, key) in {other["id"] for other in resumes}
-    risks = [f"it was already resumed as {other['id']} ({other['status']})" for other in resumes]
+    plan = await run_in_threadpool(_planner(node_services(request)).plan, job, ended, rerun_steps)
+    is_repeated_request = requested_execution_id(job.id, key) in {
+        resume["id"] for resume in resumes
+    }
+    risks = [f"it was already resumed as {resume['id']} ({resume['status']})" for resume in resumes]
     if (risks := risks or plan.risks) and not (force or is_repeated_request):
         message = f"resuming run {run} may repeat work: {risks[-1]}"
         hint = "set force (--force in chronosctl) to resume it anyway"
@@ -271,7 +286,7 @@ async def restart_workflow_run(request: Request, ref: str, run: str, key: Key) -
 )
 @needs("workflow:approve")
 async def approve_step(request: Request, ref: str, run: str, node: str, key: Key) -> Response:
-    """Have a run go on that waits for somebody's approval."""
+    """Approve a workflow step that is waiting for approval, so that the run continues."""
     return await _answer_step(request, ref, run, node, key, is_approved=True)
 
 
@@ -282,7 +297,7 @@ async def approve_step(request: Request, ref: str, run: str, node: str, key: Key
 )
 @needs("workflow:approve")
 async def reject_step(request: Request, ref: str, run: str, node: str, key: Key) -> Response:
-    """Have a step fail that waits for somebody's approval."""
+    """Reject a workflow step that is waiting for approval, which makes the step fail."""
     return await _answer_step(request, ref, run, node, key, is_approved=False)
 
 
@@ -292,7 +307,7 @@ async def _answer_step(
     services, job = services_of(request), _find(request, ref)
     note = (await read_fields(request, ("note",))).get("note", "")
     if not isinstance(note, str):
-        raise invalid("note", "is not text", "put it in quotes")
+        raise invalid("note", "is not a string", "put it in quotes")
     await _find_run(services, job, run)
     await services.gate.executions.answer_step(
         run, node, is_approved=is_approved, note=note, actor=actor_of(request), request_id=key
@@ -309,13 +324,13 @@ async def read_workflow(request: Request, ref: str) -> Response:
 @router.delete("/{ref:jobref}", responses=documents(200, Envelope[Workflow], 404, 409, 503))
 @needs("workflow:delete")
 async def delete_workflow(request: Request, ref: str, key: Key) -> Response:
-    """Delete a workflow and cancel its runs; their history stays."""
+    """Delete a workflow and cancel its runs. The run history is retained."""
     services, job = services_of(request), _find(request, ref)
     await services.gate.jobs.delete(job.id, actor=actor_of(request), request_id=key)
     return answer(_shown(services, job))
 
 
-# ---- what they have in common -------------------------------------------------------------------
+# ---- shared helpers -----------------------------------------------------------------------------
 
 
 def _find(request: Request, ref: str) -> Job:
@@ -334,14 +349,16 @@ def _place(job: Job, run: str) -> dict[str, str]:
 
 
 async def _run(services: Services, job: Job, identity: str) -> Document:
-    """A run and where its steps stand."""
+    """Return a workflow run with the state of each of its steps."""
     progress = services.view.flow(identity)
     if progress is not None and progress.workflow.id == job.id:
         run = open_run(progress)
         if any(items.is_broadcast for items in progress.items.values()):
-            found = await run_in_threadpool(open_results, services.view, services.history, progress)
-            for node in found.keys() & run["node_states"].keys():
-                run["node_states"][node]["workers"] = found[node]
+            worker_results = await run_in_threadpool(
+                open_results, services.view, services.history, progress
+            )
+            for node in worker_results.keys() & run["node_states"].keys():
+                run["node_states"][node]["workers"] = worker_results[node]
         return run
     run = await _find_run(services, job, identity)
     resumes = await _resumes_of(services, job, identity)
@@ -358,12 +375,12 @@ async def _resumes_of(services: Services, job: Job, run: str) -> list[Document]:
 
 
 async def _find_run(services: Services, job: Job, identity: str) -> Document:
-    """The execution that a run is.
+    """Return the execution record of a workflow run.
 
     Raises:
-        Refusal: NOT_FOUND: there is none, or it is one of another job.
+        Refusal: NOT_FOUND, if the run does not exist or belongs to another job.
     """
     run = await find_execution(services, identity)
     if run["job_id"] != job.id:
-        raise not_found("run", identity, f"one of GET /api/v1/workflows/{job.id}/runs")
+        raise not_found("run", identity, f"use a run ID from GET /api/v1/workflows/{job.id}/runs")
     return run

@@ -1,4 +1,4 @@
-"""Recommendations for one job, and the balance of many."""
+"""API models for job recommendations and for balancing start times across jobs."""
 
 from __future__ import annotations
 
@@ -11,7 +11,10 @@ from app.api.schemas.jobs import Job, RetryPolicy
 
 
 class TimeSlot(Shape):
-    """An hour of the day in the job's zone; `score` is 0 to 1, `load` in starts a minute."""
+    """A job's results for one hour of the day, in the job's time zone.
+
+    `score` ranges from 0 to 1. `load` is in run starts per minute.
+    """
 
     hour: int
     score: float
@@ -25,7 +28,10 @@ class TimeSlot(Shape):
 
 
 class AdviceBackTest(Shape):
-    """How the suggestion did on runs that it was not learned from; gains are shares."""
+    """How a recommendation performed on runs that were not used to derive it.
+
+    The savings are fractions.
+    """
 
     learned: int
     judged: int
@@ -36,7 +42,10 @@ class AdviceBackTest(Shape):
 
 
 class RetrySuggestion(Shape):
-    """Another retry policy, or why none; `cures` counts what each attempt did."""
+    """A recommended retry policy, or the reason why none is recommended.
+
+    `cures` counts, for each attempt number, how often it was tried and how often it succeeded.
+    """
 
     suggested: RetryPolicy | None
     why: str
@@ -44,7 +53,10 @@ class RetrySuggestion(Shape):
 
 
 class Recommendations(Shape):
-    """All that a job's past advises; `confidence` is the share of resamples that agree."""
+    """All recommendations derived from a job's run history.
+
+    `confidence` is the fraction of resamples of the history that agree with the recommendation.
+    """
 
     job_id: str
     version: int
@@ -64,7 +76,10 @@ class Recommendations(Shape):
 
 
 class Outlook(Shape):
-    """What a schedule would have meant; null where nothing is known of its hours."""
+    """The estimated results of a schedule over a past period.
+
+    Estimates are null if there is no data for the hours in which the schedule fires.
+    """
 
     schedule: str
     fires: int
@@ -74,7 +89,10 @@ class Outlook(Shape):
 
 
 class WhatIf(Shape):
-    """The last 30 days with the suggested schedule; `gone` and `added` are fires."""
+    """A simulation of a job's last 30 days with the recommended schedule.
+
+    `gone` and `added` list the fire times that would be removed and added.
+    """
 
     job_id: str
     since: str
@@ -87,7 +105,10 @@ class WhatIf(Shape):
 
 
 class AppliedAdvice(Shape):
-    """The job after the advice; `rolled_back_by` undoes it."""
+    """A job after recommendations were applied to it.
+
+    `rolled_back_by` is the request that undoes the change.
+    """
 
     job: Job
     previous_version: int
@@ -96,7 +117,7 @@ class AppliedAdvice(Shape):
 
 
 class BalancePeak(Shape):
-    """A week minute by minute, told by its fullest minutes."""
+    """The peak load of one week, measured by its busiest minutes."""
 
     starts: int
     load: int
@@ -105,7 +126,7 @@ class BalancePeak(Shape):
 
 
 class BalanceMove(Shape):
-    """A job that would start later within its window, whose end stays."""
+    """A proposal to start a job later within its start window, keeping the window's end."""
 
     job_id: str
     job_name: str
@@ -119,7 +140,7 @@ class BalanceMove(Shape):
 
 
 class BalanceBatch(Shape):
-    """Moves that were applied together."""
+    """A batch of job start time changes that were applied together to spread load."""
 
     batch: str
     at: str
@@ -129,7 +150,11 @@ class BalanceBatch(Shape):
 
 
 class BalancePlan(Shape):
-    """Herds before and after; `per_minute` is the day of today's fullest minute, from 00:00 UTC."""
+    """A plan to spread out jobs that start in the same minute, with peaks before and after.
+
+    `per_minute` covers the day that has the busiest minute under the current schedules, starting at
+    00:00 UTC.
+    """
 
     since: str
     jobs: int
@@ -144,23 +169,27 @@ class BalancePlan(Shape):
 
 
 class BalanceRequest(Shape):
-    """What to apply: all moves, or those of the jobs named, as they were seen."""
+    """A request to apply a balancing plan, for all jobs or for the listed job versions."""
 
     jobs: list[dict[str, Any]] | None = Field(
-        None, description='{"id": ..., "version": ...}; without a version, whatever it is.'
+        None,
+        description=(
+            'Jobs to move, each as {"id": ..., "version": ...}. If the version is omitted, '
+            "any version is accepted."
+        ),
     )
     switched_off: bool = False
     namespace: str | None = None
 
 
 class BalanceUndo(Shape):
-    """Which moves to take back."""
+    """A request to undo a batch of start time changes made by load balancing."""
 
     batch: str
 
 
 class BalanceDone(Shape):
-    """What was changed, and what was left alone, and why."""
+    """The jobs that a balancing request changed, and those that it skipped with reasons."""
 
     batch: str
     changed: list[dict[str, Any]]

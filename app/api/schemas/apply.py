@@ -1,4 +1,4 @@
-"""Many job documents at once."""
+"""API models for applying many job documents in one request."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from app.api.schemas.jobs import EditEffect, Job, JobDocument
 
 
 class ApplyRequest(Shape):
-    """Jobs as they should be, each known by its namespace and name."""
+    """The desired state of several jobs, each identified by namespace and name."""
 
     jobs: list[JobDocument] = Field(min_length=1, max_length=1000)
 
 
 class PlannedCost(Shape):
-    """What a job costs in the next 30 days, in dollars, at what its runs used until now."""
+    """A job's estimated cost in dollars for the next 30 days, based on its past usage."""
 
     before: float
     after: float
@@ -25,7 +25,10 @@ class PlannedCost(Shape):
 
 
 class AppliedJob(Shape):
-    """What came of one document; the rest stands there with `detail`, of a job that changes."""
+    """The result of applying one job document.
+
+    The optional fields are set only for a job that changes, and only if `detail` was requested.
+    """
 
     job: str
     result: Literal["created", "updated", "unchanged"]
@@ -37,6 +40,6 @@ class AppliedJob(Shape):
 
 
 class Applied(Shape):
-    """What came of each document, in order."""
+    """The result of applying each job document, in request order."""
 
     jobs: list[AppliedJob]

@@ -1,4 +1,4 @@
-"""Documents of several kinds at once."""
+"""API models for applying job and resource documents of several kinds in one request."""
 
 from __future__ import annotations
 
@@ -10,15 +10,20 @@ from app.api.schemas.envelope import Shape
 
 
 class DocumentsToApply(Shape):
-    """Things as they should be, each known by its kind, namespace and name."""
+    """The desired state of jobs and resources, each identified by kind, namespace and name."""
 
     documents: list[dict[str, Any]] = Field(
-        min_length=1, max_length=1000, description="Without `kind` it is a job."
+        min_length=1,
+        max_length=1000,
+        description=("The documents to apply. A document without `kind` is a job."),
     )
 
 
 class AppliedDocument(Shape):
-    """What came of one document; the rest stands there with `detail`, of what changes."""
+    """The result of applying one job or resource document.
+
+    `before` and `after` are set only if it changes, and only if `detail` was requested.
+    """
 
     kind: str
     name: str
@@ -28,6 +33,6 @@ class AppliedDocument(Shape):
 
 
 class AppliedDocuments(Shape):
-    """What came of each document, in order."""
+    """The result of applying each job or resource document, in request order."""
 
     documents: list[AppliedDocument]

@@ -1,4 +1,4 @@
-"""The assistant: drafts of what people say in their own words, and plans of jobs."""
+"""API models for the assistant, which turns natural language into job drafts and plans."""
 
 from __future__ import annotations
 
@@ -12,15 +12,19 @@ from app.api.schemas.jobs import EditEffect, Preview
 
 
 class Sentence(BaseModel):
-    """What somebody wants, such as "call https://example.com/run every weekday at 9am"."""
+    """A natural-language request, such as "call https://example.com/run daily at 9am"."""
 
     input: str = Field(min_length=1)
-    timezone: str = Field("UTC", description="By whose clock, where the sentence names none.")
-    namespace: str = Field("default", description="Where a job is whose namespace is not said.")
+    timezone: str = Field(
+        "UTC", description=("Time zone to use if the sentence does not specify one.")
+    )
+    namespace: str = Field(
+        "default", description=("Namespace to use if the sentence does not specify one.")
+    )
 
 
 class JobFieldChange(Shape):
-    """A field of a job that would change; secrets are hidden."""
+    """A job field that a plan would change. Secrets are redacted."""
 
     field: str
     before: Any
@@ -28,55 +32,82 @@ class JobFieldChange(Shape):
 
 
 class JobPlan(Shape):
-    """What writing a job would do. Whoever asked says yes by sending `document`.
+    """A preview of what creating or updating a job would do.
 
-    It goes to `POST /api/v1/jobs`, or, for an update, to `PATCH /api/v1/jobs/{job_id}` with
-    `version` as `If-Match`.
+    To accept the plan, send `document` to `POST /api/v1/jobs`. For an update, send it to
+    `PATCH /api/v1/jobs/{job_id}` with `version` in the `If-Match` header.
     """
 
     action: Literal["create", "update", "none"]
     job: str = Field(description="As namespace/name.")
     job_id: str | None
-    version: int | None = Field(description="Of the job that would change.")
+    version: int | None = Field(description="Current version of the job that would be updated.")
     document: dict[str, Any]
     allowed: bool
-    against: list[Detail] = Field(description="Why it would be refused.")
-    violations: list[Violation] = Field(description="The rules of policies that forbid it.")
-    warnings: list[Violation] = Field(description="The rules that only warn.")
+    against: list[Detail] = Field(description="Reasons why the change would be refused.")
+    violations: list[Violation] = Field(description="Policy rules that forbid the change.")
+    warnings: list[Violation] = Field(
+        description=("Policy rules that warn about the change but allow it.")
+    )
     differences: list[JobFieldChange]
-    preview: Preview | None = Field(description="When it would run; null where it is refused.")
-    effect: EditEffect | None = Field(description="What an update changes in the next day.")
-    cost: PlannedCost | None = Field(description="What an update changes of what its runs cost.")
+    preview: Preview | None = Field(
+        description=("When the job would run. Null if the change would be refused.")
+    )
+    effect: EditEffect | None = Field(
+        description=("How an update would change the job's fire times in the next day.")
+    )
+    cost: PlannedCost | None = Field(
+        description=("How an update would change the cost of the job's runs.")
+    )
 
 
 class ToPlan(BaseModel):
-    """A job's document; with `job`, the fields of that job that would change."""
+    """A job document to plan. If `job` is set, it holds only the fields to change."""
 
     document: dict[str, Any]
-    job: str = Field("", description="Its id, or namespace/name.")
+    job: str = Field("", description="The existing job to update, by ID or as namespace/name.")
 
 
 class Parsed(Shape):
-    """The job that a sentence describes. Nothing is written: whoever asked may carry out `plan`."""
+    """The job that a natural-language sentence describes.
+
+    Nothing is saved. The caller can apply `plan` to make the change.
+    """
 
     about: Literal["job", "past", "failure"] = Field(
-        description="Questions about the past go to /assistant/query, and why a job fails to "
-        "/assistant/suggest-fix."
+        description=(
+            "What the sentence is about. Send questions about the past to /assistant/query, "
+            "and questions about why a job fails to /assistant/suggest-fix."
+        )
     )
-    provider: str = Field(description="`grammar`, or the language model that read it.")
-    confidence: float = Field(description="1 where every word is understood, otherwise 0.")
+    provider: str = Field(
+        description=("What parsed the sentence: `grammar`, or the name of a language model.")
+    )
+    confidence: float = Field(
+        description=("1 if every word of the sentence was understood, otherwise 0.")
+    )
     schedule: str | None
     timezone: str
-    draft: dict[str, Any] = Field(description="A job's document, as far as the sentence says it.")
-    missing: list[str] = Field(description="What a job needs besides: name, schedule, target.")
-    message: str = Field(description="What is unclear; empty where nothing is.")
-    choices: list[str] = Field(description="Phrases that answer it, each at the end of the input.")
-    preview: Preview | None = Field(description="When it would run.")
-    plan: JobPlan | None = Field(description="Of a sentence that says all.")
+    draft: dict[str, Any] = Field(
+        description=("A job document with the fields that the sentence specifies.")
+    )
+    missing: list[str] = Field(
+        description=(
+            "Required parts of the job that the sentence leaves out: name, schedule or target."
+        )
+    )
+    message: str = Field(description="What is unclear in the sentence. Empty if nothing is.")
+    choices: list[str] = Field(
+        description=("Phrases that resolve the ambiguity when appended to the input.")
+    )
+    preview: Preview | None = Field(description="When the described job would run.")
+    plan: JobPlan | None = Field(
+        description=("The plan for saving the job, if the sentence describes it completely.")
+    )
 
 
 class ParseResult(Shape):
-    """A sentence in short."""
+    """A short summary of a parsed natural-language job description."""
 
     schedule: str
     name: str
@@ -87,23 +118,27 @@ class ParseResult(Shape):
 
 
 class Trouble(BaseModel):
-    """What fails: a job, or an error alone."""
+    """A failure to diagnose, given as a job or just as an error."""
 
-    job_id: str = Field("", description="An id, or namespace/name.")
+    job_id: str = Field("", description="The failing job, by ID or as namespace/name.")
     error_type: str = ""
     error_message: str = ""
     status_code: int = 0
 
 
 class Problem(BaseModel):
-    """What fails, in somebody's own words."""
+    """A failure to diagnose, described in natural language."""
 
-    problem: str = Field(description="Such as: orders-backup fails with 503.")
-    context: Any = Field(None, description="More about it, such as lines of a log.")
+    problem: str = Field(
+        description=("Description of the failure, such as: orders-backup fails with 503.")
+    )
+    context: Any = Field(
+        None, description=("Additional details about the failure, such as log lines.")
+    )
 
 
 class Repair(Shape):
-    """Something that would help in `seen` of `of` failures."""
+    """A suggested fix for a failing job, which would help in `seen` out of `of` failures."""
 
     title: str
     description: str
@@ -111,12 +146,14 @@ class Repair(Shape):
     category: str
     seen: int
     of: int
-    change: dict[str, Any] | None = Field(description="A merge patch of the job.")
-    rollback_to: int | None = Field(description="The version of the job to go back to.")
+    change: dict[str, Any] | None = Field(
+        description=("A JSON merge patch that applies the fix to the job.")
+    )
+    rollback_to: int | None = Field(description="The job version to roll back to.")
 
 
 class LatestFailure(Shape):
-    """The run that failed last."""
+    """A job's most recent failed run."""
 
     execution_id: str
     error: str
@@ -125,7 +162,10 @@ class LatestFailure(Shape):
 
 
 class Repairs(Shape):
-    """What would mend a job, what helps most first; from the failures of so many `days`."""
+    """Suggested fixes for a failing job, most helpful first.
+
+    They are based on the job's failures in the last `days` days.
+    """
 
     job_id: str | None
     job: str
@@ -136,14 +176,14 @@ class Repairs(Shape):
 
 
 class Schedule(BaseModel):
-    """A schedule, as a job has it."""
+    """A schedule expression and its time zone, as written in a job."""
 
     schedule: str
     timezone: str = "UTC"
 
 
 class ExplainedSchedule(Shape):
-    """A schedule in words."""
+    """A schedule with a plain-language explanation."""
 
     schedule: str
     explanation: str
@@ -151,7 +191,10 @@ class ExplainedSchedule(Shape):
 
 
 class CheckedSchedule(Shape):
-    """Whether a schedule is one; `explanation` says what it means, or what is wrong."""
+    """The result of validating a schedule.
+
+    `explanation` describes the schedule if it is valid, and the error if it is not.
+    """
 
     schedule: str
     valid: bool
@@ -160,14 +203,19 @@ class CheckedSchedule(Shape):
 
 
 class WorkToSchedule(BaseModel):
-    """What a job does, in somebody's own words."""
+    """A natural-language description of a task that needs a schedule."""
 
-    description: str = Field(description="Such as: nightly backup of the orders database.")
+    description: str = Field(
+        description=("What the job does, such as: nightly backup of the orders database.")
+    )
     timezone: str = "UTC"
 
 
 class Suggestion(Shape):
-    """A schedule; `starts` counts the runs of other jobs at its minutes in the last `days`."""
+    """A suggested schedule.
+
+    `starts` counts the runs of other jobs that started in the same minutes in the last `days` days.
+    """
 
     description: str
     schedule: str
@@ -176,27 +224,40 @@ class Suggestion(Shape):
 
 
 class Suggested(Shape):
-    """Schedules for a kind of work, the usual one first."""
+    """Suggested schedules for a type of task, with the most common one first."""
 
     kind: str
     timezone: str
     days: int
-    fullest_minute: int = Field(description="The starts of the fullest minute of the day.")
+    fullest_minute: int = Field(
+        description=("Number of run starts in the busiest minute of the day.")
+    )
     suggestions: list[Suggestion]
 
 
 class Question(BaseModel):
-    """A question about the past."""
+    """A natural-language question about the run history."""
 
-    input: str = Field(description="Such as: which jobs failed last night?")
-    timezone: str = Field("UTC", description="By whose clock.")
+    input: str = Field(description="The question, such as: which jobs failed last night?")
+    timezone: str = Field(
+        "UTC", description=("Time zone in which to interpret the times in the question.")
+    )
 
 
 class Statement(Shape):
-    """The SQL that answers a question, to be read, changed and run; it was not run."""
+    """SQL generated for a natural-language question.
 
-    provider: str = Field(description="`grammar`, `saved`, or the language model that wrote it.")
+    The SQL has not been run, so the user can review and edit it first.
+    """
+
+    provider: str = Field(
+        description=("Source of the SQL: `grammar`, `saved`, or the name of a language model.")
+    )
     sql: str
-    query: str = Field(description="The saved query that it is; empty for none.")
-    message: str = Field(description="What is unclear; empty where nothing is.")
-    choices: list[str] = Field(description="Phrases that answer it, in place of the unclear words.")
+    query: str = Field(
+        description=("Name of the saved query that the SQL comes from. Empty if there is none.")
+    )
+    message: str = Field(description="What is unclear in the question. Empty if nothing is.")
+    choices: list[str] = Field(
+        description=("Phrases that resolve the ambiguity when substituted for the unclear words.")
+    )

@@ -1,4 +1,4 @@
-"""The audit: who did what, to what, from where; and its proof."""
+"""API models for the audit log (who did what, to what, from where) and its proofs."""
 
 from __future__ import annotations
 
@@ -10,35 +10,43 @@ from app.api.schemas.envelope import Shape
 
 
 class AuditChange(Shape):
-    """A field that a command changed; secrets are hidden."""
+    """A field that an audited command changed. Secrets are redacted."""
 
-    of: str = Field(description="What it belongs to, such as default/backup.")
+    of: str = Field(
+        description=("The job or resource that the field belongs to, such as default/backup.")
+    )
     field: str
     before: Any
     after: Any
 
 
 class AuditRecord(Shape):
-    """Something that was done, refused or read."""
+    """An audit log record of a change, a refused request or a read."""
 
-    id: str = Field(description="Its place in the log.")
+    id: str = Field(description="Position of the record in the log.")
     timestamp: str
-    user_id: str = Field(description="Who; once they are erased, what stands for them.")
-    person: str = Field(description="What stands for them in the proof.")
+    user_id: str = Field(
+        description=("The user who acted, or their pseudonym if their personal data was erased.")
+    )
+    person: str = Field(description="The pseudonym that represents the user in audit proofs.")
     ip_address: str
     action: str
     resource: str
-    resource_name: str = Field(description="Of a job, its latest name.")
-    namespace: str = Field(description="Empty where it was not about one alone.")
+    resource_name: str = Field(
+        description=("Name of the affected resource. For a job, this is its latest name.")
+    )
+    namespace: str = Field(
+        description=("Namespace of the action. Empty if it did not concern exactly one namespace.")
+    )
     success: bool
-    error: str = Field(description="Why it was refused.")
-    times: int = Field(description="How often, where equal ones were counted.")
+    error: str = Field(description="Why the request was refused.")
+    times: int = Field(description="Number of identical events that this record represents.")
     changes: list[AuditChange]
     details: dict[str, Any]
 
 
 class AuditRecords(Shape):
-    """Records, the latest first."""
+    """A page of audit records, newest first."""
 
     records: list[AuditRecord]
     total: int
@@ -46,18 +54,23 @@ class AuditRecords(Shape):
 
 
 class SignedHead(Shape):
-    """The root over the first `size` records, signed by the cluster; all in hexadecimal."""
+    """The Merkle tree root of the first `size` audit records, signed by the cluster.
+
+    Hashes, keys and signatures are hexadecimal.
+    """
 
     size: int
     root: str
     signed_at: str
-    key: str = Field(description="The public Ed25519 key.")
+    key: str = Field(description="The Ed25519 public key that verifies the signature.")
     fingerprint: str
-    signature: str = Field(description="Of a TreeHeadSignature as in RFC 6962.")
+    signature: str = Field(
+        description=("Signature over a TreeHeadSignature structure, as defined in RFC 6962.")
+    )
 
 
 class AuditState(Shape):
-    """How many records this node has, and what was signed of them last."""
+    """The number of audit records on this node, and the latest signed tree head."""
 
     size: int
     root: str
@@ -65,7 +78,10 @@ class AuditState(Shape):
 
 
 class InclusionProof(Shape):
-    """That a record stands in the tree of the first `size`; hashes in hexadecimal."""
+    """Proof that an audit record is in the Merkle tree of the first `size` records.
+
+    Hashes are hexadecimal.
+    """
 
     id: str
     number: int = Field(description="From 0.")
@@ -76,7 +92,7 @@ class InclusionProof(Shape):
 
 
 class ConsistencyProof(Shape):
-    """That the tree of the first `size` records begins with that of the first `before`."""
+    """Proof that the audit tree of `size` records extends the tree of `before` records."""
 
     before: int
     size: int
@@ -86,37 +102,54 @@ class ConsistencyProof(Shape):
 
 
 class ErasePerson(Shape):
-    """Whom to forget."""
+    """A request to erase a person's identity from the audit log."""
 
-    person: str = Field(description="The name, as the audit shows it.")
+    person: str = Field(description="The person's name, as it appears in the audit log.")
 
 
 class PersonErased(Shape):
-    """The result of an erasure."""
+    """The result of erasing a person's identity from the audit log."""
 
-    person: str = Field(description="The pseudonym that replaces the name.")
-    matched_records: int = Field(description="How many audit records had the name or a key's.")
-    matched_keys: list[str] = Field(description="The person's deleted API keys, erased too.")
-    remains: list[str] = Field(description="Where the name may still be found.")
+    person: str = Field(description="The pseudonym that replaces the person's name.")
+    matched_records: int = Field(
+        description=(
+            "Number of audit records that contained the name of the person or of one of their "
+            "API keys."
+        )
+    )
+    matched_keys: list[str] = Field(
+        description=("The person's deleted API keys, whose names were also erased.")
+    )
+    remains: list[str] = Field(description="Locations where the person's name may still appear.")
 
 
 class AuditVerdict(Shape):
-    """Whether the audit log of the whole cluster verifies."""
+    """The result of verifying the audit log across the whole cluster."""
 
-    verified: bool | None = Field(description="Null if that is not known.")
+    verified: bool | None = Field(
+        description=("Whether the audit log passed verification. Null if unknown.")
+    )
     reason: str
-    alarms: list[str] = Field(description="The alarms that nobody has resolved yet.")
+    alarms: list[str] = Field(description="Audit alarms that have not been resolved yet.")
 
 
 class ResolveAuditAlarm(Shape):
-    """Why the alarms are closed."""
+    """A request to resolve the open audit alarms, with the reason."""
 
-    reason: str = Field(description="What happened and what was done; kept in the audit log.")
+    reason: str = Field(
+        description=("What happened and what was done about it. This is recorded in the audit log.")
+    )
     restart_signing: bool = Field(
         default=False,
-        description="Give up the earlier signatures. Only allowed if no node's log matches them.",
+        description=(
+            "Discard the earlier signatures and start signing again. Only allowed if no "
+            "node's audit log matches them."
+        ),
     )
     accept_old_erasures: bool = Field(
         default=False,
-        description="Accept the records that erasures by an earlier release blanked as they are.",
+        description=(
+            "Accept, in their current state, audit records that an erasure in an earlier "
+            "release blanked."
+        ),
     )

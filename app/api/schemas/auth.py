@@ -1,4 +1,4 @@
-"""Who may do what."""
+"""API models for logins, sessions and permissions."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from app.api.schemas.envelope import Shape
 
 
 class Where(Shape):
-    """Where a permission holds: in `namespaces`, or `everywhere` but in some."""
+    """The scope of a permission: the listed `namespaces`, or `everywhere` with exceptions."""
 
     namespaces: list[str] | None = None
     everywhere: bool | None = None
@@ -16,50 +16,55 @@ class Where(Shape):
 
 
 class WhoAmI(Shape):
-    """A caller."""
+    """The authenticated caller and their permissions."""
 
     name: str
     permissions: dict[str, Where]
 
 
 class CanI(Shape):
-    """Whether something is allowed."""
+    """Whether the caller is allowed to perform an action."""
 
     allowed: bool
-    ask: list[str] = Field(description="Some who can grant it.")
+    ask: list[str] = Field(description="Some of the users who can grant the permission.")
 
 
 class WhoCan(Shape):
-    """Who has a permission."""
+    """The users and API keys that have a permission."""
 
     users: list[str]
     keys: list[str]
 
 
 class Credentials(Shape):
-    """Of a local account."""
+    """The user name and password of a local account."""
 
     user: str
     password: str
 
 
 class NewPassword(Shape):
-    """A password of 12 characters or more; `old_password` is needed for one's own."""
+    """A request to set a password, which must have at least 12 characters.
+
+    `old_password` is required when users change their own password.
+    """
 
     password: str
     old_password: str = ""
 
 
 class LoggedIn(Shape):
-    """A session; none where another person got a password."""
+    """A login session. There is no token if the request set another user's password."""
 
     user: str
-    token: str | None = Field(description="Shown as Authorization: Bearer <token>.")
+    token: str | None = Field(
+        description=("Session token. Send it in the header Authorization: Bearer <token>.")
+    )
     expires_at: str | None
 
 
 class LoggedOut(Shape):
-    """Whose session ended, or whose sessions."""
+    """The user who was logged out, and whether all of their sessions ended."""
 
     user: str
     everywhere: bool

@@ -1,4 +1,4 @@
-"""Backfills, and what was missed."""
+"""API models for backfills and missed fire times."""
 
 from __future__ import annotations
 
@@ -10,17 +10,27 @@ from app.api.schemas.envelope import Shape
 
 
 class BackfillRequest(Shape):
-    """Past fire times that are to be run; the job's schedule of today names them."""
+    """A request to run a job for past fire times, computed from its current schedule."""
 
     from_: str = Field(alias="from", description="RFC 3339; included.")
-    until: str | None = Field(None, description="RFC 3339, excluded; now if left out.")
+    until: str | None = Field(
+        None, description=("End of the period (RFC 3339, exclusive). Defaults to now.")
+    )
     which: Literal["undone", "skipped", "failed", "all"] = "undone"
-    parallel: int = Field(1, description="Runs at once; 1 unless the job allows overlap.")
+    parallel: int = Field(
+        1,
+        description=(
+            "Number of runs at the same time. Must be 1 unless the job allows overlapping runs."
+        ),
+    )
     note: str = ""
 
 
 class Backfill(Shape):
-    """A backfill; `next` is the first fire time that was not begun."""
+    """A backfill, which runs a job for past fire times.
+
+    `next` is the first fire time that has not been started.
+    """
 
     id: str
     job_id: str
@@ -43,7 +53,7 @@ class Backfill(Shape):
 
 
 class BackfillPreview(Backfill):
-    """What a backfill would do: its first fire times, and how long it would take."""
+    """A preview of a backfill, with its first fire times and estimated duration."""
 
     first: list[str]
     usual_ms: float | None
@@ -51,14 +61,14 @@ class BackfillPreview(Backfill):
 
 
 class Backfills(Shape):
-    """Backfills, the newest first."""
+    """A list of backfills, newest first."""
 
     backfills: list[Backfill]
     total: int
 
 
 class MissedStretch(Shape):
-    """Fire times that nobody could decide in time, and were not made up for."""
+    """A range of fire times that the cluster missed and did not catch up on."""
 
     execution_id: str
     job_id: str
@@ -72,7 +82,10 @@ class MissedStretch(Shape):
 
 
 class Missed(Shape):
-    """Missed stretches, the newest first; `fires` is how many fire times they hold."""
+    """Ranges of missed fire times, newest first.
+
+    `fires` is the total number of fire times in them.
+    """
 
     missed: list[MissedStretch]
     fires: int

@@ -1,4 +1,4 @@
-"""How far backups are."""
+"""API models for the status of backups."""
 
 from __future__ import annotations
 
@@ -8,21 +8,25 @@ from app.api.schemas.envelope import Shape
 
 
 class BackupStatus(Shape):
-    """How far a backup is."""
+    """The status of a backup, including the period that can be restored from it."""
 
     backup: str
-    state: str = Field(description="kept, failing, new or off.")
-    since: str | None = Field(description="Any moment from here on can be restored,")
-    through: str | None = Field(description="up to this one.")
+    state: str = Field(description="State of the backup: kept (up to date), failing, new or off.")
+    since: str | None = Field(description="Earliest point in time that can be restored.")
+    through: str | None = Field(description="Latest point in time that can be restored.")
     checked_at: str | None = Field(
-        description="When a copy of the state was last restored, and found equal."
+        description=(
+            "When a snapshot was last test-restored and found to match the cluster's state."
+        )
     )
     size_bytes: int
-    fault: str = Field(description="Why nothing was added since.")
+    fault: str = Field(
+        description=("The error that has stopped the backup from progressing, if any.")
+    )
 
 
 class BackupStates(Shape):
-    """All backups."""
+    """The status of all backups."""
 
     backups: list[BackupStatus]
     total: int

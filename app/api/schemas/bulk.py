@@ -1,4 +1,4 @@
-"""One thing done to many jobs."""
+"""API models for bulk operations, which apply one action to many jobs."""
 
 from __future__ import annotations
 
@@ -10,20 +10,30 @@ from app.api.schemas.envelope import Shape
 
 
 class BulkRequest(Shape):
-    """What to do to which jobs."""
+    """A bulk action and the jobs to apply it to."""
 
     do: Literal["change", "run", "enable", "disable", "pause", "delete", "undo"]
-    jobs: list[str] = Field(default=[], description="Ids, or namespace/name; 1,000 at most.")
-    change: dict[str, Any] | None = Field(
-        None, description="A merge patch (RFC 7396) of a job's document: null resets a field."
+    jobs: list[str] = Field(
+        default=[], description=("The jobs, each by ID or as namespace/name. At most 1,000.")
     )
-    pause: dict[str, str] | None = Field(None, description="`for` or `until`, and `note`.")
-    batch: str | None = Field(None, description="What `undo` takes back.")
-    note: str = Field("", description="Kept with each version.")
+    change: dict[str, Any] | None = Field(
+        None,
+        description=(
+            "A JSON merge patch (RFC 7396) to apply to each job. A null value resets a field."
+        ),
+    )
+    pause: dict[str, str] | None = Field(
+        None, description=("Settings for the `pause` action: `for` or `until`, and `note`.")
+    )
+    batch: str | None = Field(None, description="The batch that the `undo` action reverts.")
+    note: str = Field("", description="Comment stored with each new job version.")
 
 
 class BulkChanged(Shape):
-    """A job that was changed, or would be; `differences` are the fields of its document."""
+    """A job that a bulk operation changed, or would change in a dry run.
+
+    `differences` lists the changed fields.
+    """
 
     job_id: str
     job: str
@@ -32,7 +42,7 @@ class BulkChanged(Shape):
 
 
 class BulkSkipped(Shape):
-    """A job that was left alone."""
+    """A job that a bulk operation skipped, with the reason."""
 
     job_id: str
     job: str
@@ -40,7 +50,10 @@ class BulkSkipped(Shape):
 
 
 class BulkDone(Shape):
-    """What came of it; `undo` is the request that takes it back, where there is a way."""
+    """The result of a bulk operation.
+
+    `undo` is the request that reverts the operation, if it can be reverted.
+    """
 
     changed: list[BulkChanged]
     skipped: list[BulkSkipped]
@@ -48,7 +61,10 @@ class BulkDone(Shape):
 
 
 class BulkBatch(Shape):
-    """Jobs that were changed together; `undoable` of them are as that left them."""
+    """A batch of jobs that were changed in one bulk operation.
+
+    `undoable` counts the jobs that have not been edited since.
+    """
 
     batch: str
     at: str
@@ -59,6 +75,6 @@ class BulkBatch(Shape):
 
 
 class BulkBatches(Shape):
-    """Changes that can be taken back, the newest first."""
+    """Bulk operations that can be undone, newest first."""
 
     batches: list[BulkBatch]

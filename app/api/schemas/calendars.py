@@ -1,4 +1,4 @@
-"""Business calendars."""
+"""API models for business calendars, which define when jobs should not run."""
 
 from __future__ import annotations
 
@@ -8,22 +8,38 @@ from app.api.schemas.envelope import Shape
 
 
 class CalendarRequest(Shape):
-    """What a person writes of a calendar."""
+    """The user-editable fields of a business calendar."""
 
     name: str
     description: str = ""
-    weekend: list[str] = Field([], description="Weekdays closed each week, such as SAT.")
-    country: str = Field("", description="Whose public holidays are closed; ISO 3166 alpha-2.")
-    subdivision: str = Field("", description="And those of this part of it.")
-    dates: list[str] = Field([], description="Further closed days, ISO dates.")
-    open_dates: list[str] = Field([], description="Days that are open all the same.")
+    weekend: list[str] = Field(
+        [], description=("Days of the week that are always closed, such as SAT.")
+    )
+    country: str = Field(
+        "",
+        description=("Country whose public holidays are closed days, as an ISO 3166 alpha-2 code."),
+    )
+    subdivision: str = Field(
+        "",
+        description=(
+            "State or province of the country whose public holidays are also closed days."
+        ),
+    )
+    dates: list[str] = Field([], description="Additional closed days, as ISO dates.")
+    open_dates: list[str] = Field(
+        [], description=("Days that are open even if a weekend or holiday would close them.")
+    )
     ics: str = Field(
-        "", description="Events as iCalendar: all-day ones close days, timed ones spans."
+        "",
+        description=(
+            "Closures in iCalendar format. All-day events close whole days, and timed events "
+            "close time ranges."
+        ),
     )
 
 
 class ClosedDay(Shape):
-    """Closed days, first and last included, and what they are called."""
+    """A labeled range of closed days in a calendar, including the first and last day."""
 
     from_: str = Field(alias="from")
     to: str
@@ -31,7 +47,7 @@ class ClosedDay(Shape):
 
 
 class ClosedSpan(Shape):
-    """A closed time, from a moment until another that is open again."""
+    """A closed time range in a calendar. The start is inclusive and the end is exclusive."""
 
     from_: str = Field(alias="from")
     until: str
@@ -39,7 +55,7 @@ class ClosedSpan(Shape):
 
 
 class BusinessCalendar(CalendarRequest):
-    """A calendar, what it closes through a year, and the jobs that observe it."""
+    """A business calendar, with its closures for a year and the jobs that use it."""
 
     closed: list[ClosedDay] = Field([])
     spans: list[ClosedSpan] = Field([])
@@ -51,14 +67,14 @@ class BusinessCalendar(CalendarRequest):
 
 
 class BusinessCalendars(Shape):
-    """Calendars by name, without what they close."""
+    """A list of business calendars sorted by name, without their closures."""
 
     calendars: list[BusinessCalendar]
     total: int
 
 
 class Country(Shape):
-    """A country whose public holidays are known."""
+    """A country whose public holidays are available for business calendars."""
 
     code: str
     name: str
@@ -66,6 +82,6 @@ class Country(Shape):
 
 
 class Countries(Shape):
-    """The countries, by name."""
+    """The countries available for business calendars, sorted by name."""
 
     countries: list[Country]

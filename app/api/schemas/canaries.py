@@ -1,4 +1,4 @@
-"""Canaries: a new version on a share of a job's runs."""
+"""API models for canaries, which try a new job version on a percentage of its runs."""
 
 from __future__ import annotations
 
@@ -11,31 +11,59 @@ from engine.model.canary_document import RUNS_MAX
 
 
 class CanaryRequest(Shape):
-    """What a new version changes, and how it is tried."""
+    """A request to start a canary: the changes to a job and how to roll them out."""
 
-    changes: dict[str, Any] = Field(description="A merge patch (RFC 7396) of the job's document.")
+    changes: dict[str, Any] = Field(
+        description=("A JSON merge patch (RFC 7396) that turns the job into the new version.")
+    )
     steps: list[int] = Field(
-        [10], description="The shares of the fires that it takes in turn, in percent; then all."
+        [10],
+        description=(
+            "Percentage of runs that use the new version at each step. After the last step, "
+            "all runs use it."
+        ),
     )
     after_runs: int = Field(
-        0, ge=0, le=RUNS_MAX, description="Good runs that end a step; 0: not by their number."
+        0,
+        ge=0,
+        le=RUNS_MAX,
+        description=(
+            "Number of successful runs after which the canary advances a step. 0 disables "
+            "this condition."
+        ),
     )
-    after: str = Field("", description='What ends a step, such as "24h"; empty: not by time.')
-    roll_back: bool = Field(True, description="Take it back by itself once it is clearly worse.")
+    after: str = Field(
+        "",
+        description=(
+            'Time after which the canary advances a step, such as "24h". Empty disables this '
+            "condition."
+        ),
+    )
+    roll_back: bool = Field(
+        True,
+        description=(
+            "Roll back automatically once the new version is clearly worse than the old one."
+        ),
+    )
     may_take: float = Field(
-        1.2, ge=0, description="It is worse if it takes more than so many times as long; 0: never."
+        1.2,
+        ge=0,
+        description=(
+            "The new version counts as worse if it takes more than this multiple of the old "
+            "version's duration. 0 disables this check."
+        ),
     )
-    comment: str = Field("", description="Kept with the version.")
+    comment: str = Field("", description="Comment stored with the new job version.")
 
 
 class CanaryMove(Shape):
-    """Why a person raises or ends a canary."""
+    """The user's reason for advancing or ending a canary."""
 
     reason: str = Field("", max_length=500)
 
 
 class Interval(Shape):
-    """What was seen, and between what the truth lies with a certainty of 95 %."""
+    """An observed value with its 95% confidence interval."""
 
     value: float
     low: float
@@ -43,22 +71,24 @@ class Interval(Shape):
 
 
 class CanarySide(Shape):
-    """The runs of one version since the canary began."""
+    """Run statistics for one of the two job versions since the canary started."""
 
     version: int
     runs: int
     failed: int
     success_rate: Interval | None
-    median_ms: Interval | None = Field(description="Of runs that went well; null for fewer than 6.")
+    median_ms: Interval | None = Field(
+        description=("Median duration of successful runs. Null if there are fewer than 6.")
+    )
 
 
 class Canary(Shape):
-    """Two versions of a job in use, and how they compare."""
+    """A canary in progress, comparing the old and new versions of a job."""
 
     job_id: str
     percent: int
     steps: list[int]
-    step: int = Field(description="Which of them it is at, from 1.")
+    step: int = Field(description="The current step of the rollout, counted from 1.")
     started_at: str
     after_runs: int
     after: str
@@ -67,4 +97,4 @@ class Canary(Shape):
     before: CanarySide
     new: CanarySide
     is_worse: bool
-    words: str = Field(description="What is known by now.")
+    words: str = Field(description="A plain-language summary of the comparison so far.")

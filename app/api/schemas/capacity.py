@@ -1,4 +1,4 @@
-"""How many workers are needed when."""
+"""API models for capacity planning, which predicts how many workers are needed and when."""
 
 from __future__ import annotations
 
@@ -8,27 +8,34 @@ from app.api.schemas.envelope import Shape
 
 
 class CapacityPoint(Shape):
-    """A stretch of time; workers are the most of its minutes."""
+    """The predicted need for workers in one interval, taken from its busiest minute."""
 
     at: str
-    workers: int = Field(description="To ask for, within the limits.")
-    mean: float = Field(description="Needed on average, without limits.")
-    low: float = Field(description="Between `low` and `high` the need lies nine times of ten.")
+    workers: int = Field(
+        description=("Number of workers to request, within the configured limits.")
+    )
+    mean: float = Field(description="Average number of workers needed, ignoring the limits.")
+    low: float = Field(
+        description=(
+            "Lower bound of the need for workers, which is between `low` and `high` 90% of the "
+            "time."
+        )
+    )
     high: float
 
 
 class CapacityJob(Shape):
-    """Runs of a job that are due in an hour."""
+    """The runs of one job that are due in one hour of a capacity plan."""
 
     job_id: str
     job_name: str
     namespace: str
     runs: int
-    busy_minutes: float = Field(description="How long they take together, on average.")
+    busy_minutes: float = Field(description="Expected total duration of these runs, in minutes.")
 
 
 class CapacityHour(Shape):
-    """What begins in an hour; the jobs with the most work come first."""
+    """The runs that start in one hour of a capacity plan, with the heaviest jobs first."""
 
     at: str
     workers: int
@@ -37,7 +44,7 @@ class CapacityHour(Shape):
 
 
 class CapacityPlan(Shape):
-    """The workers of the next day."""
+    """A plan of how many workers are needed over the next day."""
 
     scaler: str | None
     strategy: str
@@ -45,26 +52,35 @@ class CapacityPlan(Shape):
     step_minutes: int
     jobs: int
     runs: int
-    unlearned: int = Field(description="Jobs that never ran: they count as others on the whole.")
+    unlearned: int = Field(
+        description=(
+            "Number of jobs that have never run. They are assumed to behave like the other jobs "
+            "overall."
+        )
+    )
     most: int
     worker_hours: float
-    cost: float | None = Field(description="By the scaler's `price`, if it has one.")
+    cost: float | None = Field(
+        description=("Cost of the plan at the autoscaler's `price`. Null if it has no price.")
+    )
     points: list[CapacityPoint]
     hours: list[CapacityHour]
 
 
 class CapacityResult(Shape):
-    """What came of a rule on the runs of the past."""
+    """How a scaling strategy would have performed on past runs."""
 
     worker_hours: float
     wait_mean_s: float
-    wait_p95_s: float = Field(description="The mean of the days' 95th percentiles.")
-    late: float = Field(description="The share of runs that waited for longer than they may.")
-    changes: int = Field(description="How often the number of workers changed.")
+    wait_p95_s: float = Field(
+        description=("Mean of the daily 95th percentiles of waiting time, in seconds.")
+    )
+    late: float = Field(description="Fraction of runs that waited longer than allowed.")
+    changes: int = Field(description="Number of times that the worker count changed.")
 
 
 class CapacityDay(Shape):
-    """A day of the past, by both rules."""
+    """One past day, simulated with both reactive and planned scaling."""
 
     day: str
     runs: int
@@ -73,7 +89,10 @@ class CapacityDay(Shape):
 
 
 class CapacityBacktest(Shape):
-    """The cluster's own past, played through by the plan and by what runs and waits."""
+    """A simulation of the cluster's past runs with planned and with reactive scaling.
+
+    Reactive scaling follows only the runs that are currently running or waiting.
+    """
 
     scaler: str | None
     strategy: str
@@ -85,21 +104,32 @@ class CapacityBacktest(Shape):
 
 
 class ScalerStatus(Shape):
-    """How many workers a scaler asks for."""
+    """The status of an autoscaler, including the number of workers that it requests."""
 
     scaler: str
-    state: str = Field(description="asked, told, failing or off.")
+    state: str = Field(
+        description=(
+            "One of asked (the count is only published here), told (Chronos applies the count), "
+            "failing or off."
+        )
+    )
     strategy: str
-    workers: int = Field(description="Asked for now.")
+    workers: int = Field(description="Number of workers that the autoscaler currently requests.")
     planned: int
-    needed: int = Field(description="By the runs that are open.")
-    told: int | None = Field(description="What arrived last where it is sent, if it is.")
+    needed: int = Field(
+        description=("Number of workers needed for the runs that are currently running or waiting.")
+    )
+    told: int | None = Field(
+        description=(
+            "The last worker count that was applied to the scaled system. Null if none was sent."
+        )
+    )
     told_at: str | None
     fault: str
 
 
 class ScalerStates(Shape):
-    """All scalers."""
+    """The status of all autoscalers."""
 
     scalers: list[ScalerStatus]
     total: int

@@ -1,4 +1,4 @@
-"""What came to bins, and what is asked of it."""
+"""API models for requests captured by request bins, and for operations on them."""
 
 from __future__ import annotations
 
@@ -11,68 +11,98 @@ from engine.model.hooks import SenderName
 
 
 class CaptureSummary(Shape):
-    """A request that came to a bin, as a list shows it."""
+    """A summary of a request captured by a request bin, as shown in lists."""
 
     id: str
     at: str
-    node_id: str = Field(description="The node that received it, and keeps it.")
+    node_id: str = Field(description="The node that received and stores the captured request.")
     bin: str = Field(description="As namespace/name.")
     method: str
-    path: str = Field(description="What followed the bin's address.")
+    path: str = Field(description="The part of the URL that followed the request bin's address.")
     content_type: str
-    size: int = Field(description="Bytes of its body.")
-    client: str = Field(description="Who sent it, as an address.")
-    status: int | None = Field(description="What was answered; null where nothing was.")
-    signed: bool | None = Field(description="Whether it is; null where the bin has no secret.")
+    size: int = Field(description="Size of the request body, in bytes.")
+    client: str = Field(description="IP address of the client that sent the request.")
+    status: int | None = Field(
+        description=("HTTP status that the request bin returned. Null if it sent no response.")
+    )
+    signed: bool | None = Field(
+        description=(
+            "Whether the request has a valid signature. Null if the request bin has no secret."
+        )
+    )
 
 
 class Captures(Shape):
-    """Requests that came to a bin."""
+    """A list of requests captured by a request bin."""
 
     captures: list[CaptureSummary]
-    missing: list[str] = Field(description="Nodes that did not answer; they may have more.")
+    missing: list[str] = Field(
+        description=("Nodes that did not respond and may hold more captured requests.")
+    )
 
 
 class CaptureDocument(CaptureSummary):
-    """A request that came to a bin; credentials read `***` unless `revealed` is asked for."""
+    """A request captured by a request bin.
 
-    http: str = Field(description="The version of HTTP.")
-    headers: list[tuple[str, str]] = Field(description="In their order, repeated ones too.")
-    body: str | None = Field(description="null where it is no text.")
-    body_base64: str | None = Field(description="Where it is no text.")
-    cut: bool = Field(description="Whether the body is longer; its bytes are under /raw.")
+    Credentials are shown as `***` unless `revealed` is set.
+    """
+
+    http: str = Field(description="HTTP version of the request.")
+    headers: list[tuple[str, str]] = Field(
+        description=("Request headers in their original order, including repeated ones.")
+    )
+    body: str | None = Field(description="The request body. Null if it is not text.")
+    body_base64: str | None = Field(description="The request body in Base64, if it is not text.")
+    cut: bool = Field(
+        description=("Whether the body was truncated here. The raw bytes are available under /raw.")
+    )
 
 
 class SendRequest(Shape):
-    """Where a capture is sent, and what differs from it."""
+    """A request to resend a captured request to a URL, with optional changes."""
 
     url: str
     method: str | None = None
-    headers: dict[str, str | None] = Field({}, description="Others stay; null leaves one out.")
-    body: str | None = Field(None, description="Another body; else the bytes that came.")
-    sign: SenderName | None = Field(None, description="Sign it anew as this sender does.")
-    secret: str | None = Field(None, description="By which; else by the secret of the bin.")
+    headers: dict[str, str | None] = Field(
+        {},
+        description=(
+            "Headers to override. Other headers are unchanged, and null removes a header."
+        ),
+    )
+    body: str | None = Field(
+        None, description=("Replacement body. By default, the captured bytes are sent.")
+    )
+    sign: SenderName | None = Field(
+        None, description=("Sign the request again, using this webhook sender's signature scheme.")
+    )
+    secret: str | None = Field(
+        None, description=("Secret to sign the request with. Defaults to the request bin's secret.")
+    )
 
 
 class TestRequest(Shape):
-    """A request to try."""
+    """An HTTP request to send as a test."""
 
     url: str
-    namespace: str = Field("default", description="What its jobs may call, may be called.")
+    namespace: str = Field(
+        "default", description=("The test may only call URLs that jobs in this namespace may call.")
+    )
     method: str = "GET"
     headers: dict[str, str] = Field({})
     body: str = ""
-    timeout: int = Field(30_000_000_000, description="In nanoseconds, up to 5 minutes.")
+    timeout: int = Field(30_000_000_000, description="Timeout in nanoseconds, at most 5 minutes.")
     follow_redirects: bool = False
 
 
 class TestResponse(Shape):
-    """What a request came to; times are in nanoseconds."""
+    """The result of a test HTTP request. Durations are in nanoseconds."""
 
     id: str
-    status_code: int = Field(description="0 where nothing was answered.")
+    status_code: int = Field(
+        description=("HTTP status of the response, or 0 if there was no response.")
+    )
     headers: dict[str, str]
-    body: str = Field(description="Its first 4 KiB.")
+    body: str = Field(description="The first 4 KiB of the response body.")
     body_size: int
     content_type: str
     duration: int
@@ -83,20 +113,37 @@ class TestResponse(Shape):
     success: bool
     error: str
     timestamp: str
-    request_echo: dict[str, Any] = Field(description="What was sent, credentials hidden.")
+    request_echo: dict[str, Any] = Field(
+        description=("The request that was sent, with credentials redacted.")
+    )
 
 
 class DiagnosisRequest(Shape):
-    """Who should have signed a capture, and how."""
+    """The sender and secret against which to check a captured request's signature."""
 
-    sender: SenderName | None = Field(None, description="Else the bin's, or who the headers name.")
-    secret: str | None = Field(None, description="Else that of the bin, or of the trigger.")
-    trigger: str | None = Field(None, description="Check it as this trigger does: namespace/name.")
-    computed: str | None = Field(None, description="The signature that your own program made.")
+    sender: SenderName | None = Field(
+        None,
+        description=(
+            "Expected webhook sender. Defaults to the request bin's sender, or the one that the "
+            "headers indicate."
+        ),
+    )
+    secret: str | None = Field(
+        None, description=("Signing secret. Defaults to the secret of the request bin or trigger.")
+    )
+    trigger: str | None = Field(
+        None,
+        description=(
+            "Check the signature with the settings of this trigger, given as namespace/name."
+        ),
+    )
+    computed: str | None = Field(
+        None, description=("The signature that your own program computed, for comparison.")
+    )
 
 
 class DiagnosisReason(Shape):
-    """A thing that is wrong with a signature."""
+    """One problem with a webhook signature, and how to fix it."""
 
     cause: Literal["header", "clock", "secret", "body", "program"]
     what: str
@@ -104,18 +151,22 @@ class DiagnosisReason(Shape):
 
 
 class SignatureDiagnosis(Shape):
-    """Whether a capture is signed, as it was checked when it came, and else why not."""
+    """Whether a captured request's signature was valid on arrival and, if not, why."""
 
     sender: str
     title: str
     signed: bool
     reasons: list[DiagnosisReason]
-    expected: str | None = Field(description="Its right signature, where you gave the secret.")
-    age_s: int | None = Field(description="How old its signature was when it came.")
+    expected: str | None = Field(
+        description=("The correct signature for the request, if you supplied the secret.")
+    )
+    age_s: int | None = Field(
+        description=("Age of the signature when the request arrived, in seconds.")
+    )
 
 
 class CaptureDifference(Shape):
-    """A field of which two captures say other things; null where one lacks it."""
+    """A field that differs between two captured requests. A missing value is null."""
 
     field: str
     left: Any
@@ -123,7 +174,7 @@ class CaptureDifference(Shape):
 
 
 class CaptureDifferences(Shape):
-    """Where two captures differ."""
+    """The differences between two captured requests."""
 
     left: CaptureSummary
     right: CaptureSummary
@@ -131,14 +182,20 @@ class CaptureDifferences(Shape):
 
 
 class TurnedCapture(Shape):
-    """What a capture became."""
+    """A captured request converted to another form, such as a job document."""
 
     text: str
-    document: dict[str, Any] | None = Field(description="Where it is one, as applied.")
-    left_out: list[str] = Field(description="Headers with credentials, which are to be added.")
+    document: dict[str, Any] | None = Field(
+        description=(
+            "The result as a document that can be applied, if the requested form is a document."
+        )
+    )
+    left_out: list[str] = Field(
+        description=("Headers that were omitted because they hold credentials. Add them yourself.")
+    )
 
 
 class JobToAsk(Shape):
-    """Whose request a bin gets."""
+    """The job whose request is sent to a request bin."""
 
-    job: str = Field(description="Its id, or namespace/name.")
+    job: str = Field(description="The job, by ID or as namespace/name.")

@@ -1,4 +1,4 @@
-"""Nodes, leadership and health."""
+"""API models for cluster nodes, leadership and health."""
 
 from __future__ import annotations
 
@@ -10,30 +10,53 @@ from app.api.schemas.envelope import Shape
 
 
 class DispatchStatus(Shape):
-    """Attempts in the hands of this node."""
+    """Counts of the attempts that this node is currently dispatching."""
 
-    in_flight: int = Field(description="At their targets.")
-    in_flight_max: int = Field(description="What waits beyond it waits, soonest fire time first.")
-    queued: int = Field(description="Wait for a place: the node's, their job's or their target's.")
-    longest_wait_s: float = Field(description="Of those that wait, seconds.")
-    unrecorded: int = Field(description="Ended, with the result on its way into the log.")
+    in_flight: int = Field(
+        description=("Number of attempts that their targets are currently processing.")
+    )
+    in_flight_max: int = Field(
+        description=(
+            "Maximum number of attempts in flight. Further attempts queue, earliest fire time "
+            "first."
+        )
+    )
+    queued: int = Field(
+        description=(
+            "Number of attempts waiting for a concurrency slot of the node, their job or their "
+            "target."
+        )
+    )
+    longest_wait_s: float = Field(
+        description=("Longest wait among the queued attempts, in seconds.")
+    )
+    unrecorded: int = Field(
+        description=("Number of finished attempts whose results are not yet in the Raft log.")
+    )
 
 
 class HistoryStatus(Shape):
-    """The history of a node: the log entry up to which it has rows, and how many it lacks."""
+    """The status of a node's run history database.
+
+    `watermark` is the last Raft log entry written to it, and `lag_entries` is how far it is behind.
+    """
 
     watermark: int
     lag_entries: int
     rows: int
-    bytes: int = Field(0, description="What its files take on the disk.")
-    oldest: str | None = Field(None, description="When the oldest execution was recorded.")
-    retention: list[str] = Field([], description="How long which executions are kept, in words.")
+    bytes: int = Field(0, description="Size of the history files on disk, in bytes.")
+    oldest: str | None = Field(
+        None, description=("When the oldest run in the history was recorded.")
+    )
+    retention: list[str] = Field(
+        [], description=("The retention rules for runs, described in words.")
+    )
     backfilling: bool
     fault: str | None
 
 
 class TracesStatus(Shape):
-    """Where traces go, and of how many attempts since the node started."""
+    """The trace export destination, and the attempts sent or dropped since node start."""
 
     to: str
     sent: int
@@ -41,95 +64,135 @@ class TracesStatus(Shape):
 
 
 class ClusterStatus(Shape):
-    """This node, its peers and the log."""
+    """The status of this node, its peers and the Raft log."""
 
     is_leader: bool
     jobs_total: int
     running: int
-    pending: int = Field(0, description="Executions that wait for their next attempt.")
+    pending: int = Field(0, description="Number of runs that are waiting for their next attempt.")
     next_runs: list[dict[str, Any]]
     node_id: str
     leader: str | None
     term: int
     nodes: list[dict[str, Any]] = Field(
-        description="This node first. `clock_offset_us`: how far a node's clock is ahead of the "
-        "cluster's time, where this node knows it; `clock_agrees`: whether that is near enough "
-        "to lead. `version`: the version that the node reported when it last started; null if it "
-        "has never joined."
-        " `failing_tasks`: its failing background tasks, each with `name`, `state`, "
-        "`restarts`, `error` and `failing_items`; null if the node is unreachable or runs an older "
-        "release."
+        description=(
+            "The cluster's nodes, this node first. `clock_offset_us` is how far a node's "
+            "clock is ahead of the cluster's time, if this node knows. `clock_agrees` is "
+            "whether that offset is small enough for the node to lead. `version` is the "
+            "version that the node reported when it last started, or null if it has never "
+            "joined. `failing_tasks` lists its failing background tasks, each with `name`, "
+            "`state`, `restarts`, `error` and `failing_items`, and is null if the node is "
+            "unreachable or runs an older release."
+        )
     )
-    history: HistoryStatus = Field(description="How far the history follows the log.")
+    history: HistoryStatus = Field(
+        description=("How up to date this node's run history is with the Raft log.")
+    )
     uptime_s: float = 0.0
     version: str = ""
-    epoch: int = Field(0, description="The log's index at which the present leader began.")
-    leader_silence_s: float = Field(0.0, description="Since the leader was heard; 0 at itself.")
+    epoch: int = Field(0, description="Raft log index at which the current leader took over.")
+    leader_silence_s: float = Field(
+        0.0,
+        description=("Seconds since this node last heard from the leader. 0 on the leader itself."),
+    )
     commit_index: int = 0
     applied_index: int = 0
     log_entries: int = 0
-    lease_valid: bool = Field(False, description="Whether this node may lead at this moment.")
-    level: int = Field(0, description="Up to where this node understands the log.")
-    cluster_level: int = Field(0, description="The least of its members'.")
-    dispatch: DispatchStatus | None = Field(None, description="What a leading node sends.")
-    healthy: bool = Field(True, description="Whether this node can serve; as /health says it.")
-    held: bool = Field(False, description="Whether this node runs no job until it is released.")
+    lease_valid: bool = Field(
+        False, description=("Whether this node currently holds a valid leader lease.")
+    )
+    level: int = Field(0, description="Highest log format level that this node understands.")
+    cluster_level: int = Field(
+        0, description=("Lowest log format level among the cluster's nodes.")
+    )
+    dispatch: DispatchStatus | None = Field(
+        None, description=("The attempts that this node is dispatching as leader.")
+    )
+    healthy: bool = Field(
+        True, description=("Whether this node can serve requests, as reported by /health.")
+    )
+    held: bool = Field(
+        False,
+        description=("Whether this node is on standby, and so runs no jobs until it is released."),
+    )
     alarms: list[str] = Field(
-        [], description="What of this node somebody should look at, a sentence each."
+        [],
+        description=("Problems on this node that need an operator's attention, one sentence each."),
     )
     traces: TracesStatus | None = Field(
-        None, description="What this node exported of runs; null where it exports none."
+        None,
+        description=(
+            "Statistics of the run traces that this node exported. Null if trace export is off."
+        ),
     )
     planning_faults: list[dict[str, str]] = Field(
-        [], description="Jobs that the leader cannot plan: a fault of ours; the others go on."
+        [],
+        description=(
+            "Jobs that the leader cannot schedule because of a bug in Chronos. Other jobs "
+            "are unaffected."
+        ),
     )
     clock_steps: list[dict[str, Any]] = Field(
-        [], description="When the time was set while this node led, and by how many seconds."
+        [],
+        description=(
+            "Clock jumps that occurred while this node was leader, with their time and size "
+            "in seconds."
+        ),
     )
 
 
 class Transfer(Shape):
-    """Who should lead next; null lets the cluster choose."""
+    """A request to transfer leadership to a node. If `to` is null, the cluster chooses."""
 
     to: str | None = None
 
 
 class Release(Shape):
-    """How a held node begins to run jobs."""
+    """Options for releasing a standby node so that it starts running jobs."""
 
     from_now: bool = Field(
         False,
-        description="Skip the fire times that came due while it was held or away, and cancel the "
-        "runs that were open; else each job's policy decides, as after an outage.",
+        description=(
+            "Skip the fire times that came due while the node was on standby or down, and "
+            "cancel unfinished runs. Otherwise each job's missed-run policy applies, as "
+            "after an outage."
+        ),
     )
 
 
 class Released(Shape):
-    """A node that runs jobs."""
+    """The result of releasing a node from standby."""
 
     held: bool
-    cancelled: int = Field(description="Runs that were open and are not made up for.")
+    cancelled: int = Field(
+        description=("Number of unfinished runs that were cancelled and will not be run again.")
+    )
 
 
 class Transferred(Shape):
-    """A transfer that was asked for; the cluster status tells when it is done."""
+    """An accepted leadership transfer. The cluster status shows when it has completed."""
 
     requested: str | None
     leader: str | None
 
 
 class SetBack(Shape):
-    """A time that was set back."""
+    """The result of setting the cluster's time back."""
 
-    seconds: float = Field(description="By how much the log's time was ahead.")
+    seconds: float = Field(description="Seconds by which the Raft log's time was ahead.")
 
 
 class Health(Shape):
-    """A node that can serve; `alarms` describe what needs attention all the same."""
+    """The health of a node that can serve requests.
+
+    `alarms` lists problems that need attention even though the node is healthy.
+    """
 
     status: Literal["healthy"]
     degraded: bool = Field(False, description="Whether a background task of this node is failing.")
-    failing_tasks: list[str] = Field([], description="The names of those tasks.")
+    failing_tasks: list[str] = Field(
+        [], description=("Names of the background tasks that are failing.")
+    )
     timestamp: str
     leader: str | None
     node_id: str
@@ -137,7 +200,7 @@ class Health(Shape):
 
 
 class Alive(Shape):
-    """A process that answers."""
+    """The response to a liveness check, which shows that the process is running."""
 
     status: Literal["alive"]
     timestamp: str

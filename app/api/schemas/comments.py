@@ -1,4 +1,4 @@
-"""What people say of a job, a run or a finding."""
+"""API models for comments on jobs, runs and anomalies."""
 
 from __future__ import annotations
 
@@ -8,14 +8,19 @@ from app.api.schemas.envelope import Shape
 
 
 class NewComment(Shape):
-    """What somebody says."""
+    """A comment to add to a job, run or anomaly."""
 
     about: str = Field(description="job/ID, run/ID or finding/ID.")
-    text: str = Field(description="Plain text. @NAME calls the channel or rota of that name.")
+    text: str = Field(
+        description=(
+            "The comment, as plain text. @NAME notifies the channel or on-call schedule with "
+            "that name."
+        )
+    )
 
 
 class Comment(Shape):
-    """What somebody said."""
+    """A comment on a job, run or anomaly."""
 
     id: str
     by: str
@@ -24,7 +29,7 @@ class Comment(Shape):
 
 
 class Comments(Shape):
-    """Comments on one thing, the oldest first."""
+    """The comments on one job, run or anomaly, oldest first."""
 
     about: str
     comments: list[Comment]
@@ -32,6 +37,10 @@ class Comments(Shape):
 
 
 class Said(Comments):
-    """The same, after one was added."""
+    """The comments on a job, run or anomaly after a new one was added."""
 
-    not_reached: list[str] = Field(description="Who was mentioned and has no channel.")
+    not_reached: list[str] = Field(
+        description=(
+            "Mentioned names that were not notified because they have no notification channel."
+        )
+    )

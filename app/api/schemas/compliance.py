@@ -1,4 +1,4 @@
-"""Compliance frameworks and the status of their controls."""
+"""API models for compliance frameworks and the status of their controls."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from app.api.schemas.envelope import Shape
 
 
 class FrameworkSummary(Shape):
-    """A framework, and the number of its controls in each status."""
+    """A compliance framework, with the number of its controls in each status."""
 
     framework: str
     title: str
@@ -22,19 +22,22 @@ class FrameworkSummary(Shape):
 
 
 class Frameworks(Shape):
-    """All frameworks."""
+    """A summary of all compliance frameworks."""
 
     frameworks: list[FrameworkSummary]
 
 
 class ControlResult(Shape):
-    """The current status of a control."""
+    """The current status of one control of a compliance framework."""
 
     control_id: str
     control_name: str
     status: Literal["passed", "failed", "unknown"]
     needs_manual_evidence: bool = Field(
-        False, description="The status is unknown only because Chronos cannot observe something."
+        False,
+        description=(
+            "Whether the status is unknown only because Chronos cannot collect the evidence itself."
+        ),
     )
     evidence: str
     remediation: str = Field(description="How to fix a failed control.")
@@ -43,6 +46,6 @@ class ControlResult(Shape):
 
 
 class FrameworkReport(FrameworkSummary):
-    """A framework with all of its controls."""
+    """A compliance framework with the status of all of its controls."""
 
     controls: list[ControlResult]

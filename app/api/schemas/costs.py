@@ -1,4 +1,4 @@
-"""What runs cost."""
+"""API models for the costs of runs, budgets and savings."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from app.api.schemas.envelope import Shape
 
 
 class CostSpan(Shape):
-    """A span of time: of a period under way, what has passed of it."""
+    """The period that a cost report covers. A current period covers only its elapsed part."""
 
     period: str
     timezone: str
@@ -18,25 +18,29 @@ class CostSpan(Shape):
 
 
 class CostBreakdown(Shape):
-    """What a cost is made of; the parts sum to it."""
+    """The components of a cost, which add up to its total."""
 
-    compute: float = Field(0, description="The attempts that counted.")
+    compute: float = Field(0, description="Compute cost of each run's final attempt.")
     invocations: float = 0
     egress: float = 0
-    retries: float = Field(0, description="All that the attempts before cost.")
-    waiting: float = Field(0, description="For their turn, or another attempt.")
-    idle: float = Field(0, description="Machines that are paid and had no work.")
+    retries: float = Field(
+        0, description=("Total cost of the attempts before each run's final attempt.")
+    )
+    waiting: float = Field(
+        0, description=("Cost of the time that runs spent queued or waiting for a retry.")
+    )
+    idle: float = Field(0, description="Cost of machines that were paid for but had no work.")
 
 
 class CostOfDay(Shape):
-    """What a day cost."""
+    """The total cost of one day."""
 
     date: str
     cost: float
 
 
 class CostTrend(Shape):
-    """Beside as long a part of the period before."""
+    """A period's cost compared with an equally long part of the previous period."""
 
     previous_period: str
     previous_cost: float
@@ -46,7 +50,10 @@ class CostTrend(Shape):
 
 
 class CostSummary(CostSpan):
-    """What a period cost; to the cent, or to a millionth where it is less than a dollar."""
+    """The total cost of a period.
+
+    Amounts are rounded to the cent, or to a millionth of a dollar if they are below one dollar.
+    """
 
     total_cost: float
     compute_cost: float
@@ -56,24 +63,33 @@ class CostSummary(CostSpan):
     avg_cost_per_execution: float
     breakdown: CostBreakdown
     trend: CostTrend
-    unpriced_jobs: int = Field(description="Jobs that ran and that no rate covers,")
-    unpriced_executions: int = Field(description="and how often they ran.")
+    unpriced_jobs: int = Field(
+        description=("Number of jobs that ran but have no price (`rate`) defined.")
+    )
+    unpriced_executions: int = Field(
+        description=("Number of runs of jobs that have no price (`rate`) defined.")
+    )
 
 
 class ExecutionCost(Shape):
-    """What one execution cost; a share of machines is what it would be if it ran alone that day."""
+    """The cost of one run.
+
+    Its share of machine costs is calculated as if it were the only run on that day.
+    """
 
     execution_id: str
     job_id: str
     job_name: str
     currency: str
-    total_cost: float | None = Field(description="None where no rate covers its job.")
+    total_cost: float | None = Field(
+        description=("Total cost of the run. Null if no price (`rate`) applies to its job.")
+    )
     rate: str
     breakdown: CostBreakdown
 
 
 class JobCost(CostSpan):
-    """What a job cost in a period."""
+    """The cost of one job in a period."""
 
     job_id: str
     job_name: str
@@ -85,15 +101,17 @@ class JobCost(CostSpan):
 
 
 class CostCause(Shape):
-    """What changed about a job."""
+    """One cause of a change in a job's cost."""
 
-    kind: str = Field(description="runs, duration, retries, waiting, price, new, gone or idle.")
+    kind: str = Field(
+        description=("Type of cause: runs, duration, retries, waiting, price, new, gone or idle.")
+    )
     change: float
     words: str
 
 
 class CostReason(Shape):
-    """What a job adds to the difference; its causes sum to that."""
+    """One job's contribution to a change in total cost, broken down into causes."""
 
     job_id: str
     job_name: str
@@ -106,14 +124,14 @@ class CostReason(Shape):
 
 
 class OtherReasons(Shape):
-    """The reasons that are not listed."""
+    """The number and combined cost change of the jobs that are not listed individually."""
 
     count: int
     change: float
 
 
 class CostReasons(CostSpan):
-    """Why a period is dearer or cheaper than as long a part of the one before."""
+    """Why a period cost more or less than an equally long part of the previous period."""
 
     previous_period: str
     previous_cost: float
@@ -124,7 +142,7 @@ class CostReasons(CostSpan):
 
 
 class ChargebackEntry(Shape):
-    """What a group cost."""
+    """The cost of one group of jobs in a chargeback report."""
 
     name: str
     cost: float
@@ -134,7 +152,7 @@ class ChargebackEntry(Shape):
 
 
 class ChargebackReport(CostSpan):
-    """A period by group; the entries sum to the whole."""
+    """A period's cost broken down by group of jobs. The entries add up to the total."""
 
     group_by: str
     total_cost: float
@@ -142,33 +160,36 @@ class ChargebackReport(CostSpan):
 
 
 class PublishedPrice(Shape):
-    """What a cloud takes for a unit."""
+    """A cloud provider's published price for one unit, in US dollars."""
 
     usd: float
     source: str
-    read: str = Field(description="The day on which it was read there.")
+    read: str = Field(description="The date on which the price was read from its source.")
 
 
 class PricedService(Shape):
-    """A service of a price book; rates name it."""
+    """A cloud service in the built-in price list, which `rate` resources can refer to."""
 
     name: str
     title: str
     since: str
     prices: dict[str, PublishedPrice] = Field(
-        description="call, cpu_second, gib_second and gb_out, as far as it takes them."
+        description=(
+            "Prices for call, cpu_second, gib_second and gb_out, where the service charges "
+            "for them."
+        )
     )
 
 
 class PriceBooks(Shape):
-    """All services."""
+    """All cloud services in the built-in price list."""
 
     services: list[PricedService]
     total: int
 
 
 class AttributionFilters(Shape):
-    """Which jobs count; all without any."""
+    """Filters that select the jobs of a budget. Without filters, all jobs count."""
 
     job_ids: list[str]
     namespaces: list[str]
@@ -177,7 +198,7 @@ class AttributionFilters(Shape):
 
 
 class BudgetState(Shape):
-    """A budget in the period that is under way."""
+    """The state of a budget in its current period."""
 
     id: str
     name: str
@@ -188,34 +209,44 @@ class BudgetState(Shape):
     end_date: str
     current_spend: float
     percent_used: float
-    forecast_spend: float = Field(description="What will be spent at the end of the period.")
-    exceeded_on: str | None = Field(description="The day on which it is, or will be, exceeded.")
-    state: str = Field(description="kept, nearly spent, will be exceeded or exceeded.")
+    forecast_spend: float = Field(description="Predicted spending at the end of the period.")
+    exceeded_on: str | None = Field(
+        description=("The day on which the budget was, or is predicted to be, exceeded.")
+    )
+    state: str = Field(
+        description=("One of kept (within budget), nearly spent, will be exceeded or exceeded.")
+    )
     words: str
     filters: AttributionFilters
 
 
 class BudgetStates(Shape):
-    """All budgets."""
+    """The state of all budgets."""
 
     budgets: list[BudgetState]
     total: int
 
 
 class Saving(Shape):
-    """Advice about a job."""
+    """A recommendation for reducing a job's cost."""
 
-    kind: str = Field(description="retries, slot, size or needless.")
+    kind: str = Field(description="Type of saving: retries, slot, size or needless.")
     job_id: str
     job_name: str
     namespace: str
-    saves: float = Field(description="What it would have saved in the days that were looked at.")
+    saves: float = Field(
+        description=("The amount that the recommendation would have saved in the analyzed days.")
+    )
     words: str
-    tested: str = Field(description="How it did on a part of the past that it was not learned of.")
+    tested: str = Field(
+        description=(
+            "How the recommendation performed on past runs that were not used to derive it."
+        )
+    )
 
 
 class Savings(Shape):
-    """Advice, by what it saves."""
+    """Cost-saving recommendations, sorted by the amount saved."""
 
     currency: str
     days: int
@@ -224,7 +255,7 @@ class Savings(Shape):
 
 
 class AttributionAlert(Shape):
-    """What was reported of a budget; `id` is that of the incident."""
+    """An alert about a budget. `id` is the ID of the corresponding incident."""
 
     id: str
     budget_id: str
@@ -239,24 +270,31 @@ class AttributionAlert(Shape):
 
 
 class CostAlerts(Shape):
-    """Those that last, the latest first."""
+    """The active budget alerts, newest first."""
 
     alerts: list[AttributionAlert]
     total: int
 
 
 class Calibration(Shape):
-    """A bill beside what the runs of a rate cost by it."""
+    """A comparison of an actual bill with the cost that Chronos computed from a price."""
 
     rate: str
     start_date: str
     end_date: str
     currency: str
     billed_cost: float
-    computed_cost: float = Field(description="Without what waiting cost.")
+    computed_cost: float = Field(
+        description=("The cost that Chronos computed, excluding the cost of waiting.")
+    )
     execution_count: int
-    discount: float = Field(description="Of the rate, in percent.")
+    discount: float = Field(
+        description=("The discount currently set on the price (`rate`), in percent.")
+    )
     suggested_discount: float | None = Field(
-        description="By which both are the same; None where they are, or a discount is not enough."
+        description=(
+            "The discount that would make the computed cost match the bill. Null if they "
+            "already match or no discount would be enough."
+        )
     )
     words: str

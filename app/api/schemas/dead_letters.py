@@ -1,4 +1,4 @@
-"""Runs that failed for good, and redrives."""
+"""API models for dead letters (permanently failed runs) and redrives that rerun them."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ from app.api.schemas.envelope import Shape
 
 
 class DeadLetter(Shape):
-    """A run that failed for good and was not run again; `recovered`: its job does well since."""
+    """A run that failed permanently and has not been run again.
+
+    `recovered` is true if its job has been succeeding since then.
+    """
 
     execution_id: str
     job_id: str
@@ -28,7 +31,7 @@ class DeadLetter(Shape):
 
 
 class DeadTarget(Shape):
-    """The dead letters of one target; `error` is that of the latest."""
+    """A summary of one target's dead letters. `error` comes from the most recent one."""
 
     target: str
     runs: int
@@ -39,7 +42,11 @@ class DeadTarget(Shape):
 
 
 class DeadLetters(Shape):
-    """By target, the most first, and each, since when; `more`: others could not be looked at."""
+    """Dead letters since a given time, listed individually and grouped by target.
+
+    Targets with the most dead letters come first. `more` is true if there are further dead letters
+    that could not be examined.
+    """
 
     targets: list[DeadTarget]
     dead_letters: list[DeadLetter]
@@ -49,21 +56,35 @@ class DeadLetters(Shape):
 
 
 class RedriveRequest(Shape):
-    """Which dead letters are sent again: some, or all that the other fields say."""
+    """The dead letters to run again: those in `executions`, or all that match the filters."""
 
     executions: list[str] | None = None
     target: str = ""
     namespace: str = ""
-    job: str = Field("", description="An id, or namespace/name.")
-    since: str | None = Field(None, description="RFC 3339; a week ago if left out.")
+    job: str = Field(
+        "", description=("Only dead letters of this job, given by ID or as namespace/name.")
+    )
+    since: str | None = Field(
+        None, description=("Start of the period (RFC 3339). Defaults to one week ago.")
+    )
     until: str | None = None
-    recovered: bool | None = Field(None, description="Whether their jobs have gone well since.")
-    per_minute: int = Field(60, description="So many are sent a minute, at most.")
+    recovered: bool | None = Field(
+        None,
+        description=(
+            "Filter by whether the dead letter's job has been succeeding since it failed."
+        ),
+    )
+    per_minute: int = Field(
+        60, description=("Maximum number of dead letters to run again per minute.")
+    )
     note: str = ""
 
 
 class Redrive(Shape):
-    """A redrive; `left` are those that are still to be sent, which `lasts` so long."""
+    """A redrive, which runs dead letters again at a limited rate.
+
+    `left` counts the runs that are still to be sent, and `lasts` is how long that will take.
+    """
 
     id: str
     total: int
@@ -80,7 +101,7 @@ class Redrive(Shape):
 
 
 class Redrives(Shape):
-    """Redrives, the newest first."""
+    """A list of redrives of dead letters, newest first."""
 
     redrives: list[Redrive]
     total: int

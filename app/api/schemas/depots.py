@@ -1,4 +1,4 @@
-"""What depots have."""
+"""API models for the status of cold storage, where old attempts are archived."""
 
 from __future__ import annotations
 
@@ -8,20 +8,28 @@ from app.api.schemas.envelope import Shape
 
 
 class DepotStatus(Shape):
-    """What a depot has, as the node that answers knows it."""
+    """The contents of a cold storage location (`depot`), as known to the responding node."""
 
     depot: str
-    state: str = Field(description="kept, empty, failing or off.")
-    first_day: str | None = Field(description="The oldest day (UTC) of which it has the attempts,")
-    last_day: str | None = Field(description="and the latest one.")
+    state: str = Field(
+        description=("State of the cold storage: kept (working), empty, failing or off.")
+    )
+    first_day: str | None = Field(
+        description=("The oldest day (UTC) whose attempts are in cold storage.")
+    )
+    last_day: str | None = Field(
+        description=("The latest day (UTC) whose attempts are in cold storage.")
+    )
     days: int
     attempts: int
     size_bytes: int
-    fault: str = Field(description="Why nothing moves there.")
+    fault: str = Field(
+        description=("The error that prevents attempts from being archived, if any.")
+    )
 
 
 class DepotStates(Shape):
-    """All depots."""
+    """The status of all cold storage locations."""
 
     depots: list[DepotStatus]
     total: int

@@ -1,8 +1,7 @@
-"""The frame of every answer, and how a route announces its own shape.
+"""The envelope around every API response, and helpers that document routes in OpenAPI.
 
-The shapes of this package are for `/openapi.json`: they describe and check nothing. What is
-checked, and how it is answered, stands in `engine/model/document.py` for jobs and beside each
-route for the rest.
+The models in this package only generate `/openapi.json`; they do not validate requests. Jobs are
+validated by the engine's job parser, and everything else by each route.
 """
 
 from __future__ import annotations
@@ -14,19 +13,19 @@ from pydantic import BaseModel, ConfigDict
 D = TypeVar("D")
 
 TAKEN: Final[dict[str, type[BaseModel]]] = {}
-"""The bodies of `takes`, by name; the generator of the OpenAPI document must be told of them."""
+"""Request body models registered by `takes`, which the OpenAPI generator must include."""
 PATCH: Final = "Patch"
-"""What the name of a document ends in where it stands for a part of it."""
+"""Suffix of the OpenAPI schema name for a merge patch of a document."""
 
 
 class Shape(BaseModel):
-    """A public document; later versions may add keys."""
+    """Base class of public API models. Later versions of Chronos may add fields."""
 
     model_config = ConfigDict(extra="allow", defer_build=True)
 
 
 class Detail(Shape):
-    """One fault: where, what, and what would be right."""
+    """One validation error: the field, what is wrong with it, and how to fix it."""
 
     field: str
     reason: str
@@ -34,7 +33,7 @@ class Detail(Shape):
 
 
 class Violation(Shape):
-    """A rule of a policy that does not hold."""
+    """A policy rule that a job or resource violates."""
 
     policy_id: str
     policy_name: str
@@ -46,7 +45,10 @@ class Violation(Shape):
 
 
 class Error(Shape):
-    """Why a request was refused; `violations` are of POLICY_VIOLATION alone."""
+    """The reason why a request was refused.
+
+    `violations` is only set if the code is POLICY_VIOLATION.
+    """
 
     code: str
     message: str
@@ -55,7 +57,7 @@ class Error(Shape):
 
 
 class Envelope(Shape, Generic[D]):
-    """The frame of every success."""
+    """The envelope around every successful API response."""
 
     success: Literal[True]
     data: D
@@ -63,7 +65,7 @@ class Envelope(Shape, Generic[D]):
 
 
 class Failure(Shape):
-    """The frame of every refusal."""
+    """The envelope around every API error response."""
 
     success: Literal[False]
     data: None
@@ -71,51 +73,54 @@ class Failure(Shape):
 
 
 _MEANINGS = {
-    400: "The request is at fault; `details` names each field.",
-    401: "A key is needed.",
-    403: "The caller may not do this.",
-    404: "There is no such thing.",
-    409: "The state of the thing forbids it.",
-    413: "It is larger than what is taken.",
-    415: "The body is of a type that is not read here.",
-    422: "The `Idempotency-Key` stands for another request.",
-    429: "Too many at once: try again after `Retry-After`; or more than a quota allows.",
-    503: "No leader is known; try again after `Retry-After`.",
+    400: "The request is invalid. `details` lists each field that has an error.",
+    401: "The request needs a valid API key or token.",
+    403: "The caller does not have permission for this request.",
+    404: "The requested object does not exist.",
+    409: "The request conflicts with the object's current state.",
+    413: "The request exceeds the size limit.",
+    415: "The content type of the request body is not supported.",
+    422: "The `Idempotency-Key` was already used for a different request.",
+    429: "Too many requests (retry after `Retry-After`), or a quota is exceeded.",
+    503: "The cluster has no known leader. Retry after `Retry-After`.",
 }
 
 
 def documents(
     status: int, model: Any, *failures: int, dry_run: Any = None
 ) -> dict[int | str, dict[str, Any]]:
-    """The `responses` of a route: its success, and the refusals it is known for.
+    """Build a route's OpenAPI `responses` from its success model and specific error codes.
 
-    What any route may answer is added in `app/api/openapi.py`; `dry_run` is the model of a 200
-    that says what would be done.
+    Errors that any route can return are added when the OpenAPI document is generated. `dry_run` is
+    the model of the 200 response to a dry run.
     """
     responses: dict[int | str, dict[str, Any]] = {status: {"model": model, "description": "Done."}}
     if dry_run is not None:
-        responses[200] = {"model": dry_run, "description": "What would be done."}
+        responses[200] = {
+            "model": dry_run,
+            "description": ("Dry run: the changes that the request would make."),
+        }
     for code in failures:
         responses[code] = {"model": Failure, "description": _MEANINGS[code]}
     return responses
 
 
 def takes_part(model: type[BaseModel]) -> dict[str, Any]:
-    """The same of a route that takes a merge patch of the document."""
+    """Return the `openapi_extra` of a route whose body is a merge patch of a model."""
     schema = {"$ref": f"#/components/schemas/{model.__name__}{PATCH}"}
     content = {"application/merge-patch+json": {"schema": schema}}
     return {"requestBody": {"required": True, "content": content}}
 
 
 def may_take(model: type[BaseModel]) -> dict[str, Any]:
-    """The same of a route that needs no body."""
+    """Return the `openapi_extra` of a route whose JSON body is optional."""
     extra = takes(model)
     extra["requestBody"]["required"] = False
     return extra
 
 
 def takes(model: type[BaseModel]) -> dict[str, Any]:
-    """The `openapi_extra` of a route that reads a JSON body by itself."""
+    """Return the `openapi_extra` of a route that parses its own JSON body."""
     TAKEN[model.__name__] = model
     schema = {"$ref": f"#/components/schemas/{model.__name__}"}
     return {"requestBody": {"required": True, "content": {"application/json": {"schema": schema}}}}

@@ -1,4 +1,4 @@
-"""Executions, attempts and steps."""
+"""API models for runs (executions), their attempts and recorded steps."""
 
 from __future__ import annotations
 
@@ -13,19 +13,19 @@ Status = Literal["pending", "running", "success", "failed", "skipped", "cancelle
 
 
 class CalledRequest(Shape):
-    """The request that an execution made, secrets hidden."""
+    """The request that a run sent to its target, with secrets redacted."""
 
     url: str
     method: str
     headers: dict[str, str] = Field({})
     body: str = ""
     options: dict[str, Any] | None = Field(
-        None, description="What else another protocol than HTTP was told."
+        None, description="Additional options of the request, for protocols other than HTTP."
     )
 
 
 class Step(Shape):
-    """A recorded moment of an attempt."""
+    """One recorded step of an attempt, such as connecting or receiving the response."""
 
     kind: str
     at: str
@@ -34,17 +34,19 @@ class Step(Shape):
 
 
 class Injected(Shape):
-    """What a chaos experiment did to a run or an attempt. A target cannot set this."""
+    """The effect of a chaos experiment on a run or attempt. Targets cannot set this."""
 
     experiment: str = Field(description="As namespace/name.")
     effect: Literal["failure", "delay"] = Field(
-        description="`failure` if only the experiment kept it from succeeding. `delay` if its "
-        "outcome is its own, but its duration is not."
+        description=(
+            "`failure` if it failed only because of the experiment. `delay` if the "
+            "experiment changed its duration but not its outcome."
+        )
     )
 
 
 class AttemptDetail(Shape):
-    """One try of an execution."""
+    """One attempt of a run, with its outcome and recorded steps."""
 
     attempt: int
     node_id: str
@@ -59,9 +61,11 @@ class AttemptDetail(Shape):
 
 
 class RunInputs(Shape):
-    """What a run is given."""
+    """Input values for a run."""
 
-    inputs: dict[str, Any] = Field({}, description="Taken as `${{ inputs.NAME }}`.")
+    inputs: dict[str, Any] = Field(
+        {}, description=("Input values by name. The job refers to them as `${{ inputs.NAME }}`.")
+    )
 
 
 class Execution(Shape):
@@ -71,11 +75,18 @@ class Execution(Shape):
     job_id: str
     job_name: str
     namespace: str
-    timezone: str = Field("", description="Of the job as it ran; empty if imported.")
-    job_version: int = Field(0, description="That was run; 0 if imported.")
+    timezone: str = Field(
+        "", description=("The job's time zone at the time of the run. Empty for imported runs.")
+    )
+    job_version: int = Field(0, description="The job version that was run. 0 for imported runs.")
     scheduled_time: str
-    scheduled_until: str | None = Field(None, description="Last fire time of a skipped stretch.")
-    fires: int = Field(1, description="How many fire times it stands for.")
+    scheduled_until: str | None = Field(
+        None,
+        description=(
+            "Last fire time covered, if this record represents a range of skipped fire times."
+        ),
+    )
+    fires: int = Field(1, description="Number of fire times that this record represents.")
     lateness_ms: float | None = None
     started_at: str | None
     completed_at: str | None
@@ -90,61 +101,83 @@ class Execution(Shape):
     trigger: Literal["schedule", "manual", "replay", "event", "workflow", "backfill"]
     request: CalledRequest | None
     replay_of: str
-    change: ChangeDocument | None = Field(None, description="Of a replay with a change.")
+    change: ChangeDocument | None = Field(
+        None, description=("The changes to the request, if this run is a modified replay.")
+    )
     replay_count: int
     injected: Injected | None = None
 
 
 class CancelledExecution(Execution):
-    """An execution that was ended, with its attempts where the history has them already."""
+    """A cancelled run, with its attempts if they are already in the history."""
 
     attempts_detail: list[AttemptDetail] = Field([])
 
 
 class StepOf(Shape):
-    """The run of a workflow, and which of its steps."""
+    """The workflow run and step that a run belongs to."""
 
     run_id: str
     step: str
 
 
 class Progress(Shape):
-    """How far a run is, by its last report."""
+    """The progress of a run, as last reported by its target."""
 
     done: float
     total: float
     share: float = Field(description="0 to 1")
     note: str
     ends_at: str | None = Field(
-        description="When it will probably end, by its pace and by how long the job usually takes."
+        description=(
+            "Estimated end time, based on the run's progress so far and the job's typical duration."
+        )
     )
 
 
 class ExecutionDetail(Execution):
-    """An execution with its attempts and their steps."""
+    """A run with its attempts and their recorded steps."""
 
     attempts_detail: list[AttemptDetail]
-    attempts_missing: str = Field("", description="Why some attempts cannot be read.")
-    differences: list[FieldChanged] = Field([], description="Of a changed replay to its original.")
-    replays: list[ReplayLink] = Field([], description="Its replays, oldest first, at most 50.")
-    trace_url: str = Field("", description="Where its trace is seen; empty where it has none.")
-    step_of: StepOf | None = Field(None, description="Of which run of a workflow it is a step.")
-    progress: Progress | None = Field(None, description="Of an open run that reports it.")
+    attempts_missing: str = Field(
+        "", description=("The reason why some of the run's attempts cannot be read, if any.")
+    )
+    differences: list[FieldChanged] = Field(
+        [], description=("For a modified replay, how its request differs from the original run's.")
+    )
+    replays: list[ReplayLink] = Field(
+        [], description=("Up to 50 replays of this run, oldest first.")
+    )
+    trace_url: str = Field(
+        "", description=("URL at which the run's trace can be viewed. Empty if it has no trace.")
+    )
+    step_of: StepOf | None = Field(
+        None, description=("The workflow run that this run is a step of, if any.")
+    )
+    progress: Progress | None = Field(
+        None, description=("Progress of the run, if it is still running and reports progress.")
+    )
 
 
 class Output(Shape):
-    """What a command has written while it runs, on the node that runs it."""
+    """Live output of a running command, available on the node that runs it."""
 
-    attempt: int = Field(description="Which one wrote it; 0 where nothing is known here.")
+    attempt: int = Field(
+        description=(
+            "The attempt that wrote this output. 0 if this node has no output for the run."
+        )
+    )
     text: str
-    next: str = Field(description="Send it as `after` to get what follows.")
-    missed: bool = Field(description="Whether older text than this is gone.")
+    next: str = Field(description="Cursor to send as `after` to get the output that follows.")
+    missed: bool = Field(description="Whether some earlier output has already been discarded.")
     status: Status
-    node_id: str = Field(description="That runs it, or did: ask there.")
+    node_id: str = Field(
+        description=("The node that runs or ran the command. Request the output from that node.")
+    )
 
 
 class Executions(Shape):
-    """A page of executions, newest first."""
+    """A page of runs, newest first."""
 
     executions: list[Execution]
     total: int
@@ -152,10 +185,12 @@ class Executions(Shape):
 
 
 class Replayed(Shape):
-    """The new execution of an old one; of a dry run there is none."""
+    """The result of replaying a run. A dry run creates no new run."""
 
     replay_execution_id: str
     original_execution_id: str
     message: str
     differences: list[FieldChanged] = Field([])
-    request: CalledRequest | None = Field(None, description="Of a dry run: what would be sent.")
+    request: CalledRequest | None = Field(
+        None, description=("For a dry run, the request that would be sent.")
+    )

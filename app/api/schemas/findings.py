@@ -1,4 +1,4 @@
-"""What is unusual about runs."""
+"""API models for anomalies detected in a job's runs."""
 
 from __future__ import annotations
 
@@ -10,14 +10,16 @@ from app.api.schemas.envelope import Shape
 
 
 class Finding(Shape):
-    """An episode of unusual runs, as one detector sees it."""
+    """An anomaly: an episode of unusual runs of a job, found by one detector."""
 
     id: str
     job_id: str
     job_name: str
     namespace: str
     imported: bool
-    timezone: str = Field("", description="Of the job; empty where it is gone.")
+    timezone: str = Field(
+        "", description=("The job's time zone. Empty if the job no longer exists.")
+    )
     detector: str
     title: str
     explanation: str
@@ -38,7 +40,7 @@ class Finding(Shape):
 
 
 class Findings(Shape):
-    """Findings, the latest first."""
+    """A page of anomalies, newest first."""
 
     findings: list[Finding]
     total: int
@@ -46,21 +48,26 @@ class Findings(Shape):
 
 
 class Verdict(Shape):
-    """What the band says of a job's runs at a glance."""
+    """A summary of how many of a job's runs were outside the expected range."""
 
-    unusual: int = Field(description="Runs that left the band.")
-    latest: int = Field(description="How many of them were the latest, one after the other.")
+    unusual: int = Field(description="Number of runs outside the expected range.")
+    latest: int = Field(
+        description=("Number of consecutive most recent runs that were outside the expected range.")
+    )
     words: str
 
 
 class Anomalies(Shape):
-    """A job's latest runs as a detector judges them; `score` 1 is the edge of the band."""
+    """A job's latest runs, as scored by an anomaly detector.
+
+    A `score` of 1 is the edge of the expected range.
+    """
 
     job_id: str
     job_name: str
     namespace: str
     imported: bool
-    timezone: str = Field("", description="Of the job; empty of an imported one.")
+    timezone: str = Field("", description="The job's time zone. Empty for an imported job.")
     detector: str
     unit: str
     least: int

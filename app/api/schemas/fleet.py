@@ -1,4 +1,4 @@
-"""The fleet: other clusters that this one looks after."""
+"""API models for the fleet: the other clusters that this cluster monitors and manages."""
 
 from __future__ import annotations
 
@@ -10,68 +10,91 @@ from app.api.schemas.envelope import Shape
 
 
 class FleetCluster(Shape):
-    """A cluster of the fleet; what it said last stays while it is unreachable."""
+    """The status of a cluster in the fleet.
+
+    While the cluster is unreachable, its last reported values are shown.
+    """
 
     cluster: str
     state: Literal["unreachable", "ailing", "new", "healthy"]
-    why: list[str] = Field(description="What is wrong.")
-    since: str | None = Field(description="When its state began.")
-    seen_at: str | None = Field(description="When it answered last.")
-    well_since: str | None = Field(description="Since when it does well on its version.")
+    why: list[str] = Field(description="The problems that the cluster has.")
+    since: str | None = Field(description="When the cluster entered its current state.")
+    seen_at: str | None = Field(description="When the cluster last responded.")
+    well_since: str | None = Field(
+        description=("Since when the cluster has been healthy on its current version.")
+    )
     labels: dict[str, str]
     wave: int
-    proof: str = Field(description="How long it must do so before the next wave is upgraded.")
-    console: str = Field(description="The URL of its console; empty where nobody wrote it.")
+    proof: str = Field(
+        description=(
+            "How long the cluster must stay healthy on a new version before the next wave is "
+            "upgraded."
+        )
+    )
+    console: str = Field(
+        description=("URL of the cluster's web console. Empty if it is not configured.")
+    )
     version: str | None = Field(
-        description="That of its oldest node. Null, like all below, until it first responds."
+        description=(
+            "Version of the cluster's oldest node. This and the following fields are null "
+            "until the cluster first responds."
+        )
     )
     nodes: int | None
     nodes_up: int | None
     jobs: int | None
     running: int | None
-    failed: int | None = Field(description="Runs that failed in the last 24 hours.")
-    success_rate: float | None = Field(description="Of those 24 hours.")
-    failing: list[str] = Field(description="Jobs that fail there, the worst first.")
+    failed: int | None = Field(description="Number of runs that failed in the last 24 hours.")
+    success_rate: float | None = Field(
+        description=("Success rate of the cluster's runs in the last 24 hours.")
+    )
+    failing: list[str] = Field(description="Jobs that are failing on the cluster, worst first.")
 
 
 class Fleet(Shape):
-    """All of them, first what is wrong."""
+    """All clusters in the fleet, with the unhealthy ones first."""
 
     clusters: list[FleetCluster]
     total: int
 
 
 class ClusterPart(Shape):
-    """The part of a cluster in an upgrade."""
+    """The state of one cluster in a fleet upgrade."""
 
     cluster: str
     wave: int
     version: str | None
     state: Literal["done", "proving", "next", "waits"] = Field(
-        description="next: it may be upgraded now. proving: it has the version, and must do well "
-        "for a while."
+        description=(
+            "`next` means that the cluster can be upgraded now. `proving` means that it has "
+            "the new version and must stay healthy for a while."
+        )
     )
     why: str
 
 
 class UpgradeOrder(Shape):
-    """Which clusters may be upgraded now, and what the others wait for."""
+    """Which clusters of the fleet can be upgraded now, and what the others are waiting for."""
 
     version: str
     next: list[str]
-    done: bool = Field(description="Whether all have the version, and have proven themselves.")
+    done: bool = Field(
+        description=(
+            "Whether all clusters have the new version and have stayed healthy for long enough."
+        )
+    )
     clusters: list[ClusterPart]
 
 
 class Change(Shape):
-    """What becomes of a thing."""
+    """The change that a baseline would make to one job or resource."""
 
     thing: str = Field(description="As kind/namespace/name.")
     result: Literal["created", "updated", "deleted"]
 
 
 class ClusterPlan(Shape):
-    """What a baseline changes in one cluster."""
+    """The changes that pushing a baseline would make in one cluster."""
 
     cluster: str
     changes: list[Change]
@@ -80,20 +103,29 @@ class ClusterPlan(Shape):
 
 
 class BaselinePlan(Shape):
-    """What pushing a baseline changes, cluster by cluster."""
+    """The changes that pushing a baseline would make, for each cluster."""
 
     baseline: str
-    version: int = Field(description="Of the baseline; send it with the push.")
-    plan_id: str = Field(description="Identifies the baseline's content and its clusters.")
+    version: int = Field(description="Version of the baseline. Send it with the push request.")
+    plan_id: str = Field(
+        description=("An ID that identifies the baseline's content and its selected clusters.")
+    )
     clusters: list[ClusterPlan]
 
 
 class Push(Shape):
-    """What is pushed."""
+    """Preconditions for pushing a baseline to the clusters of the fleet."""
 
-    version: int | None = Field(None, description="The push fails if the baseline has another.")
+    version: int | None = Field(
+        None,
+        description=("Expected version of the baseline. The push fails if the version differs."),
+    )
     plan_id: str | None = Field(
-        None, description="The push fails if the baseline or its clusters changed after this plan."
+        None,
+        description=(
+            "ID of the reviewed plan. The push fails if the baseline or its clusters have "
+            "changed since."
+        ),
     )
 
 
@@ -102,20 +134,28 @@ class ClusterKeeps(Shape):
 
     cluster: str
     state: Literal["synced", "drifted", "failing", "waiting", "unpushed", "unknown"] = Field(
-        description="waiting: it has not received the push yet. unpushed: a push is needed. "
-        "unknown: it could not be checked."
+        description=(
+            "`waiting` means that the cluster has not received the push yet, `unpushed` that "
+            "a push is needed, and `unknown` that the cluster could not be checked."
+        )
     )
     why: str
-    drifted: list[str] = Field(description="The documents that differ on the cluster.")
-    checked_at: str | None = Field(description="When the leader last checked it.")
+    drifted: list[str] = Field(
+        description=("The documents that differ from the baseline on the cluster.")
+    )
+    checked_at: str | None = Field(
+        description=("When the leader last compared the cluster with the baseline.")
+    )
 
 
 class BaselineStatus(Shape):
-    """The status of a baseline on the clusters of its last push, and on those it selects now."""
+    """The status of a baseline on each cluster that it was last pushed to or now selects."""
 
     baseline: str
     is_pushed: bool = Field(
-        description="Whether the last push has its current content and clusters."
+        description="Whether the last push matches the baseline's current content and clusters."
     )
-    pushed_version: int | None = Field(description="The version that is enforced.")
+    pushed_version: int | None = Field(
+        description=("The version of the baseline that is being enforced.")
+    )
     clusters: list[ClusterKeeps]

@@ -1,4 +1,4 @@
-"""What is to come, as models see it, and their cards."""
+"""API models for forecasts of load, duration and risk, and for their model cards."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ from app.api.schemas.envelope import Shape
 
 
 class ModelCard(Shape):
-    """One training of one model: how it was tested, and whether it is shown."""
+    """A model card: one training of a forecast model, its test results and its verdict.
+
+    The verdict determines whether the model's forecasts are shown.
+    """
 
     id: str
     kind: Literal["load_runs", "load_busy", "duration", "fails", "slow"]
@@ -29,14 +32,14 @@ class ModelCard(Shape):
 
 
 class ModelDetail(ModelCard):
-    """A card with its numbers and the versions of its kind and job, newest first."""
+    """A model card with its detailed numbers and all versions of that model, newest first."""
 
     numbers: dict[str, list[float]]
     versions: list[ModelCard]
 
 
 class Models(Shape):
-    """The latest cards, and the trainings that wait."""
+    """The latest model cards, and the training requests that are waiting."""
 
     models: list[ModelCard]
     total: int
@@ -45,7 +48,7 @@ class Models(Shape):
 
 
 class ForecastPoint(Shape):
-    """A value at a time, with the interval that should hold it nine times of ten."""
+    """A forecast value at one point in time, with its 90% prediction interval."""
 
     at: str
     mean: float
@@ -54,7 +57,7 @@ class ForecastPoint(Shape):
 
 
 class Load(Shape):
-    """Hours that were and hours to come; `card` is null before the first training."""
+    """Past and forecast hourly load. `card` is null until the model is first trained."""
 
     kind: str
     unit: str
@@ -64,7 +67,10 @@ class Load(Shape):
 
 
 class LoadForecast(Shape):
-    """The load of the jobs that have run for two weeks; `young` have not."""
+    """A load forecast for the jobs that have at least two weeks of history.
+
+    `young` counts the jobs that have less.
+    """
 
     horizon: str
     jobs: int
@@ -73,7 +79,7 @@ class LoadForecast(Shape):
 
 
 class JobForecast(Shape):
-    """The load and the durations to come of one job."""
+    """The forecast load and run durations of one job."""
 
     job_id: str
     job_name: str
@@ -87,14 +93,20 @@ class JobForecast(Shape):
 
 
 class RiskReason(Shape):
-    """What speaks for (above 0) or against, on the log-odds."""
+    """A factor in a risk prediction.
+
+    `weight` is in log-odds: positive values raise the risk and negative values lower it.
+    """
 
     text: str
     weight: float
 
 
 class JobRisk(Shape):
-    """How likely something happens to a job's next run; null where nothing is claimed."""
+    """The probability that a job's next run fails or is slow.
+
+    The probability is null if the model makes no prediction.
+    """
 
     outcome: Literal["fails", "slow"]
     job_id: str
@@ -111,14 +123,17 @@ class JobRisk(Shape):
 
 
 class JobRisks(Shape):
-    """Both risks of a job's next run."""
+    """The risks that a job's next run fails and that it is slow."""
 
     job_id: str
     risks: list[JobRisk]
 
 
 class Risks(Shape):
-    """The next runs, the riskiest first; `silent` models claim nothing."""
+    """The risks of upcoming runs, highest first.
+
+    `silent` counts the models that make no prediction.
+    """
 
     risks: list[JobRisk]
     total: int
@@ -127,7 +142,10 @@ class Risks(Shape):
 
 
 class BatchJobEnd(Shape):
-    """A job's part of the batch: over by `p50` in half of the nights, by `p90` in nine of ten."""
+    """The forecast end of one job in a batch of jobs.
+
+    The job finishes by `p50` on half of all nights, and by `p90` on nine nights out of ten.
+    """
 
     job_id: str
     job_name: str
@@ -139,7 +157,10 @@ class BatchJobEnd(Shape):
 
 
 class BatchForecast(Shape):
-    """When the batch is over; times are null where no job of it has both fires and runs."""
+    """A forecast of when a batch of jobs will finish.
+
+    The times are null if no job in the batch has both upcoming fire times and past runs.
+    """
 
     since: str
     until: str
@@ -152,19 +173,25 @@ class BatchForecast(Shape):
     switched_off: int
     deciders: list[dict[str, Any]]
     unknown: list[dict[str, Any]]
-    ends: list[BatchJobEnd] = Field(description="Each job of it, the earliest to begin first.")
-    all_day: list[dict[str, Any]] = Field(description="Left out: they run all day long.")
+    ends: list[BatchJobEnd] = Field(
+        description=("The forecast for each job in the batch, ordered by start time.")
+    )
+    all_day: list[dict[str, Any]] = Field(
+        description=("Jobs that are excluded from the batch because they run throughout the day.")
+    )
     why: str
 
 
 class Training(Shape):
-    """What to train: a job's models, or all."""
+    """A request to train the forecast models of one job or of all jobs."""
 
-    job: str | None = Field(None, description="Id, or namespace/name; leave out for all.")
+    job: str | None = Field(
+        None, description=("The job, by ID or as namespace/name. Omit it to train all models.")
+    )
 
 
 class TrainingAsked(Shape):
-    """A training that waits for the leader."""
+    """A request to train forecast models that is waiting for the leader to process it."""
 
     job_id: str
     requested_at: str

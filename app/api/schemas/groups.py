@@ -1,4 +1,4 @@
-"""How jobs are grouped."""
+"""API models for the namespaces and tags by which jobs are grouped."""
 
 from __future__ import annotations
 
@@ -6,14 +6,14 @@ from app.api.schemas.envelope import Shape
 
 
 class Group(Shape):
-    """Jobs that have something in common: `name` is a namespace, or a tag as `key:value`."""
+    """A group of jobs. `name` is a namespace, or a tag written as `key:value`."""
 
     name: str
     jobs: int
 
 
 class Groups(Shape):
-    """The namespaces and the tags that jobs have, the largest groups first."""
+    """The namespaces and tags in use by jobs, largest group first."""
 
     namespaces: list[Group]
     tags: list[Group]

@@ -1,4 +1,4 @@
-"""Executions of the past: imports and the demo."""
+"""API models for importing past runs and loading demo data."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ from app.api.schemas.envelope import Shape
 
 
 class FinishedExecution(Shape):
-    """An execution that ended elsewhere; the job is named by `job_id` or by name and namespace."""
+    """A run that finished in another system, to be imported into the history.
+
+    Identify its job by `job_id`, or by name and namespace.
+    """
 
     job_id: str = ""
     job_name: str = ""
@@ -23,11 +26,13 @@ class FinishedExecution(Shape):
     status_code: int = 0
     error: str = ""
     trigger: Literal["schedule", "manual", "replay", "event", "workflow"] = "schedule"
-    run_id: str = Field("", max_length=500, description="Tells runs of one job and time apart.")
+    run_id: str = Field(
+        "", max_length=500, description=("Distinguishes runs of the same job at the same time.")
+    )
 
 
 class HistoryImport(Shape):
-    """A batch of executions of the past; with `dry_run` only what would come of it."""
+    """A batch of past runs to import. With `dry_run`, the batch is only validated."""
 
     label: str
     executions: list[FinishedExecution] = Field(min_length=1, max_length=5000)
@@ -35,7 +40,7 @@ class HistoryImport(Shape):
 
 
 class RefusedRow(Shape):
-    """One fault of one execution of a batch; `row` counts from 0."""
+    """A validation error in one run of an imported batch. `row` counts from 0."""
 
     row: int
     field: str
@@ -44,7 +49,7 @@ class RefusedRow(Shape):
 
 
 class HistoryImported(Shape):
-    """What came of a batch; `duplicate_rows` count from 0."""
+    """The result of importing a batch of past runs. `duplicate_rows` count from 0."""
 
     label: str
     imported: int
@@ -56,7 +61,7 @@ class HistoryImported(Shape):
 
 
 class DemoHistory(Shape):
-    """The synthetic history under `label`, and how much of it came with this call."""
+    """The synthetic demo history stored under `label`, and how much this request added."""
 
     label: str
     days: int
@@ -65,7 +70,7 @@ class DemoHistory(Shape):
 
 
 class DemoLoaded(Shape):
-    """How many demo jobs were created now; `history` where it was asked for."""
+    """The number of demo jobs created, and the demo history if it was requested."""
 
     created: int
     namespace: str
@@ -73,7 +78,7 @@ class DemoLoaded(Shape):
 
 
 class DemoCleared(Shape):
-    """How many demo jobs were deleted; the history of all of them stays."""
+    """The number of demo jobs deleted. Their run history is retained."""
 
     deleted: int
     history: Literal["stays"]

@@ -1,4 +1,4 @@
-"""What is wrong, who was told, and who answered."""
+"""API models for incidents, their notifications and their acknowledgements."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from engine.model.incident import AlertKind
 
 
 class SentMessage(Shape):
-    """What a channel was sent of an incident."""
+    """A notification about an incident that was sent to a channel."""
 
     id: str
     channel: str = Field(description="As namespace/name.")
@@ -20,20 +20,20 @@ class SentMessage(Shape):
     made_at: str
     delivered_at: str | None
     attempts: int
-    error: str = Field(description="Why the last attempt failed.")
+    error: str = Field(description="Why the last delivery attempt failed.")
 
 
 class Incident(Shape):
-    """Something that is wrong, with all jobs that it concerns."""
+    """An incident: one problem, together with all of the jobs that it affects."""
 
     id: str
     kind: AlertKind
     state: Literal["open", "acknowledged", "resolved"]
     title: str
     cause: str
-    jobs: list[str] = Field(description="The first of them, as namespace/name.")
+    jobs: list[str] = Field(description="The first of the affected jobs, each as namespace/name.")
     jobs_total: int
-    recovered: list[str] = Field([], description="Those of `jobs` that have recovered.")
+    recovered: list[str] = Field([], description="The entries of `jobs` that have recovered.")
     execution_id: str
     opened_at: str
     last_at: str
@@ -45,14 +45,14 @@ class Incident(Shape):
 
 
 class Incidents(Shape):
-    """Incidents, the latest first."""
+    """A list of incidents, newest first."""
 
     incidents: list[Incident]
     total: int
 
 
 class Sent(Shape):
-    """That a channel took a message."""
+    """Confirmation that a notification channel accepted a message."""
 
     channel: str
     delivered: bool

@@ -1,4 +1,4 @@
-"""Jobs, their versions and their fire times."""
+"""API models for jobs, their versions and their fire times."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ from engine.model.targets import PROTOCOLS, words_of
 
 
 class WebhookAuth(Shape):
-    """Credentials; secrets read as "***", and writing "***" keeps the stored value."""
+    """Credentials for a job's HTTP request.
+
+    Secrets are returned as "***". Writing "***" keeps the stored value.
+    """
 
     type: Literal["basic", "bearer", "api_key"]
     username: str = ""
@@ -27,14 +30,18 @@ class WebhookAuth(Shape):
 
 
 class Acceptance(Shape):
-    """How long a target may work on that answered 202: in all, and without a word ("0s": any)."""
+    """Time limits for a target that responded with 202 and continues in the background.
+
+    `timeout` limits the total time. `silence` limits the time between the target's reports, and
+    "0s" means no limit.
+    """
 
     timeout: str = "1h"
     silence: str = "0s"
 
 
 class Webhook(Shape):
-    """The HTTP call that a job makes."""
+    """The HTTP request that a job sends."""
 
     url: str
     method: Literal["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"] = "GET"
@@ -42,31 +49,50 @@ class Webhook(Shape):
     body: str = Field("", max_length=BODY_BYTES_MAX)
     auth: WebhookAuth | None = None
     success_codes: list[int | str] = Field(
-        [], description='Codes and ranges such as "200-204"; none stands for "200-299".'
+        [],
+        description=(
+            'Status codes and ranges that count as success, such as "200-204". Defaults to '
+            '"200-299".'
+        ),
     )
     status_url: str = Field(
-        "", description="Answers whether the target has seen {execution_id}; 404 if not."
+        "",
+        description=(
+            "URL that reports whether the target has seen {execution_id}. It must return 404 "
+            "if not."
+        ),
     )
     cloudevent: dict[str, str] | None = Field(None, description=CLOUDEVENT)
     connection: str = Field(
         "",
-        description="Says where the server is, and how to log in; url is then a path there.",
+        description=(
+            "Connection that provides the server address and credentials. If set, url is a "
+            "path on that server."
+        ),
         json_schema_extra=names("connection"),
     )
     retry_codes: list[int | str] = Field(
-        [], description="Answers worth another try; if none is named, those that may pass."
+        [],
+        description=(
+            "Status codes that cause a retry. By default, codes that indicate a temporary error do."
+        ),
     )
-    follow_redirects: bool | None = Field(None, description="null leaves it to the node.")
+    follow_redirects: bool | None = Field(
+        None, description=("Whether to follow HTTP redirects. Null uses the node's setting.")
+    )
     signing_keys: list[str] = Field(
-        [], description="Secrets that sign each request (Standard Webhooks), as ${secret:NAME}."
+        [],
+        description=(
+            "Secrets used to sign each request (Standard Webhooks), each as ${secret:NAME}."
+        ),
     )
     accepted: Acceptance | None = Field(
-        None, description="Where it is set, 202 means that the target is not done yet."
+        None, description="If set, a 202 response means that the target has not finished yet."
     )
 
 
 class RetryPolicy(Shape):
-    """How a failed attempt is tried again; intervals are durations such as "1s"."""
+    """How a job retries failed attempts. Intervals are durations such as "1s"."""
 
     max_attempts: int = 3
     initial_interval: str = "1s"
@@ -75,14 +101,18 @@ class RetryPolicy(Shape):
 
 
 class ReportToWrite(Shape):
-    """A report that the job writes, about the time before its fire."""
+    """A report that a job generates, covering the period before its fire time."""
 
-    kind: str = Field(description="Such as weekly; GET /api/v1/reports lists them.")
-    span: str = Field("7d", description="How far back it looks.")
-    namespace: str = Field("", description="Only jobs of this one.")
-    job: str = Field("", description="Only this job, as namespace/name.")
-    tags: dict[str, str] = Field({}, description="Only jobs that have all of these.")
-    slo: float = Field(0.99, description="The share of runs that should succeed.")
+    kind: str = Field(
+        description=("Type of report, such as weekly. GET /api/v1/reports lists the types.")
+    )
+    span: str = Field("7d", description="Length of the period that the report covers.")
+    namespace: str = Field("", description="Report only on jobs in this namespace.")
+    job: str = Field("", description="Report only on this job, given as namespace/name.")
+    tags: dict[str, str] = Field(
+        {}, description=("Report only on jobs that have all of these tags.")
+    )
+    slo: float = Field(0.99, description="Target fraction of successful runs.")
 
 
 _OPTIONS: Final[dict[str, Any]] = {
@@ -93,100 +123,144 @@ _OPTIONS: Final[dict[str, Any]] = {
 Dispatch = create_model(
     "Dispatch",
     __base__=Shape,
-    __doc__="`type` names a protocol, and the field of that name has its options.",
+    __doc__=(
+        "How a job reaches its target. `type` selects a protocol, and the field with that "
+        "name holds its options."
+    ),
     type=(cast(Any, Literal)[TYPES], ...),
-    http=(Webhook | None, Field(None, description="The same as `webhook`.")),
-    report=(ReportToWrite | None, Field(None, description="A report that the job writes.")),
+    http=(
+        Webhook | None,
+        Field(
+            None, description=("The HTTP request to send. Equivalent to the job's `webhook` field.")
+        ),
+    ),
+    report=(ReportToWrite | None, Field(None, description="The report that the job generates.")),
     **_OPTIONS,
 )
 
 
 class Dependencies(Shape):
-    """The jobs that a job waits for."""
+    """The other jobs that a job's runs wait for."""
 
-    depends_on: list[str] = Field(description="Names, or namespace/name.")
+    depends_on: list[str] = Field(
+        description=("The jobs to wait for, each by name or as namespace/name.")
+    )
     condition: Literal["all_success", "all_complete", "any_success", "any_complete"] = "all_success"
-    timeout: str = Field("24h", description="A run that waited for so long is skipped.")
+    timeout: str = Field(
+        "24h", description=("A run is skipped after waiting this long for its dependencies.")
+    )
 
 
 class RegionConfig(Shape):
-    """In which regions a job may run; what it leaves open, its placement says."""
+    """The regions in which a job may run. Unset fields come from the job's placement."""
 
     data_residency: list[str] = Field(
-        [], description="Only in these countries, such as DE, and in those of its placement."
+        [],
+        description=(
+            "Run only in these countries, such as DE. The countries of the job's placement "
+            "also apply."
+        ),
     )
     routing: Literal["nearest", "priority", "round_robin", "least_loaded", "fixed"] | None = Field(
-        None, description="How one is chosen."
+        None, description="Strategy for choosing the region in which the job runs."
     )
-    regions: list[str] = Field([], description="Only these of its placement, in this order.")
-    latitude: float | None = Field(None, description="Where its data or callers are.")
+    regions: list[str] = Field(
+        [], description=("Use only these regions of the job's placement, in this order.")
+    )
+    latitude: float | None = Field(None, description="Latitude of the job's data or callers.")
     longitude: float | None = None
 
 
 class JobDocument(Shape):
-    """What a person writes of a job. A job has `webhook`, or `dispatch`."""
+    """The user-editable fields of a job. Set either `webhook` or `dispatch`."""
 
     name: str
     namespace: str = "default"
     description: str = ""
     schedule: str = Field(
-        description="cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>; "
-        "several cron expressions are separated by semicolons"
+        description=(
+            "A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, or "
+            "@at <time>. Separate multiple cron expressions with semicolons."
+        )
     )
     timezone: str = "UTC"
     dialect: Literal["debian", "quartz", "robfig", "kubernetes", "aws"] = "debian"
     dst: Literal["debian", "skip", "shift", "both"] = Field(
-        "debian", description="What becomes of fires where the clocks of the zone change."
+        "debian",
+        description=("How to handle fire times affected by a daylight saving time change."),
     )
-    starts_at: str | None = Field(None, description="Nothing fires before it; RFC 3339.")
-    ends_at: str | None = Field(None, description="Nothing fires at it or after; RFC 3339.")
-    calendar: str = Field("", description="The calendar that it observes, by name.")
+    starts_at: str | None = Field(
+        None, description=("The job does not fire before this time (RFC 3339).")
+    )
+    ends_at: str | None = Field(
+        None, description=("The job does not fire at or after this time (RFC 3339).")
+    )
+    calendar: str = Field("", description="Name of the business calendar that the job follows.")
     on_closed: Literal["skip", "next", "previous"] = Field(
-        "skip", description="What becomes of a fire time that falls into a closure of it."
+        "skip", description="How to handle a fire time at which the job's calendar is closed."
     )
     webhook: Webhook | None = None
-    dispatch: Dispatch | None = None  # type: ignore[valid-type]  # it is made of what there is
+    # the model is built at run time from the protocols
+    dispatch: Dispatch | None = None  # type: ignore[valid-type]
     retry_policy: RetryPolicy = RetryPolicy()
     timeout: str = "5m"
     concurrency: Literal["allow", "forbid", "replace", "queue"] = "forbid"
     guarantee: Literal["at_least_once", "at_most_once", "effect_once"] = Field(
         "at_least_once",
-        description="What is done where nobody knows whether an attempt had its effect.",
+        description=(
+            "Delivery guarantee, which decides what happens if it is unknown whether an "
+            "attempt took effect."
+        ),
     )
     missed_run_policy: Literal["ignore", "execute_one", "execute_all"] = "execute_one"
     catch_up_window: str | None = Field(
-        None, description="What was missed longer ago is not made up for; no bound if left out."
+        None,
+        description=(
+            "Missed fire times older than this duration are not caught up. Unlimited by default."
+        ),
     )
     tags: dict[str, str] = Field({})
     semaphores: list[str] = Field(
-        [], description="Each run takes a permit of these; names, or namespace/name."
+        [],
+        description=(
+            "Semaphores from which each run takes a permit, each by name or as namespace/name."
+        ),
     )
     on_full: Literal["wait", "skip"] = Field(
         "wait",
-        description="What a fire time does for which a semaphore or a quota leaves no room.",
+        description="Whether a run waits or is skipped if a semaphore or quota has no free slot.",
     )
     after_last_run: Literal["keep", "delete"] = Field(
-        "keep", description="What becomes of it once it will not fire again and nothing is open."
+        "keep",
+        description=(
+            "Whether to keep or delete the job once it has no future fire times or unfinished runs."
+        ),
     )
     dependencies: Dependencies | None = Field(
         None,
-        description="A run waits for those of these jobs that belong to its fire time; the names "
-        "alone will do.",
+        description=(
+            "Jobs whose runs for the corresponding fire time must finish first. A plain list "
+            "of names is also accepted."
+        ),
     )
     region_config: RegionConfig | None = Field(
-        None, description="In which regions it may run, where several clusters share jobs."
+        None, description="The regions in which the job may run, if several clusters share jobs."
     )
-    window: str = Field("0s", description="The job may start up to so long after its fire time.")
+    window: str = Field(
+        "0s", description=("Start window: the job may start up to this long after its fire time.")
+    )
     window_start: Literal["drawn", "fixed"] = Field(
         "drawn",
-        description="Where in the window it starts: at a moment drawn for each fire time, or at "
-        "the fire time, unless the balancer moves it.",
+        description=(
+            "When in its window the job starts: at a random moment for each fire time "
+            "(drawn), or at the fire time unless the load balancer moves it (fixed)."
+        ),
     )
     enabled: bool = False
 
 
 class Trial(Shape):
-    """A new version that takes a share of the fires; the one `before` takes the rest."""
+    """A job's canary: `version` takes `percent` of the runs, and `before` takes the rest."""
 
     version: int
     before: int
@@ -194,7 +268,7 @@ class Trial(Shape):
 
 
 class Job(JobDocument):
-    """A job that the cluster knows; times are RFC 3339, UTC."""
+    """A job stored in the cluster. Times are in RFC 3339 format, in UTC."""
 
     id: str
     version: int
@@ -207,14 +281,18 @@ class Job(JobDocument):
     paused: Pause | None = None
     canary: Trial | None = None
     ping: str | None = Field(
-        None, description="The ping URL of a heartbeat job; null unless you may run or edit it."
+        None,
+        description=("The ping URL of a heartbeat job. Null unless you may run or edit the job."),
     )
-    waited_for_by: list[str] = Field([], description="The jobs that wait for it.")
-    suspended_reason: str = Field("", description="Present while its owner lacks a permission.")
+    waited_for_by: list[str] = Field([], description="The jobs that depend on this job.")
+    suspended_reason: str = Field(
+        "",
+        description=("Why the job is suspended. Set while its owner lacks a required permission."),
+    )
 
 
 class RecentRun(Shape):
-    """One of a job's latest runs."""
+    """A summary of one of a job's latest runs."""
 
     execution_id: str
     scheduled_time: str
@@ -223,10 +301,13 @@ class RecentRun(Shape):
 
 
 class ListedJob(Job):
-    """A job in a list; with `recent` also its schedule in words, and its latest runs."""
+    """A job as shown in a list.
+
+    With `recent`, it also includes a description of its schedule and its latest runs.
+    """
 
     words: str | None = None
-    recent_runs: list[RecentRun] = Field([], description="Oldest first.")
+    recent_runs: list[RecentRun] = Field([], description="The job's latest runs, oldest first.")
 
 
 class Jobs(Shape):
@@ -238,20 +319,20 @@ class Jobs(Shape):
 
 
 class Batch(Shape):
-    """Up to 10,000 jobs, created all or none."""
+    """Up to 10,000 jobs to create atomically: either all are created or none."""
 
     jobs: list[JobDocument]
 
 
 class Created(Shape):
-    """What a batch created, in its order."""
+    """The jobs that a batch request created, in request order."""
 
     created: int
     ids: list[str]
 
 
 class JobVersion(Shape):
-    """A job as it was."""
+    """One version of a job's configuration."""
 
     job_id: str
     version: int
@@ -269,7 +350,7 @@ class JobVersions(Shape):
 
 
 class RolledBack(Shape):
-    """A job after a rollback, which is a new version."""
+    """A job after a rollback. The rollback creates a new version."""
 
     job: Job
     rolled_back_from: int
@@ -277,21 +358,22 @@ class RolledBack(Shape):
 
 
 class Fire(Shape):
-    """A coming fire time, in UTC and on the clock of the job's zone.
+    """An upcoming fire time, in UTC and in the job's time zone.
 
-    `start` is when the run begins: later, where the job draws it in a window.
+    `start` is when the run begins, which is later if the job starts at a random moment in a window.
     """
 
     utc: str
     local: str
     start: str | None
-    held: str = Field("", description="The pause or policy by which it will not run then.")
+    held: str = Field("", description="The pause or policy that will prevent this run, if any.")
 
 
 class ClockChange(Shape):
-    """The next change of a zone's offset (seconds east of UTC), and what it does to a job.
+    """The next daylight saving time change in a job's time zone, and its effect on the job.
 
-    `times` of the job are skipped or come twice, the first of them being `examples`.
+    Offsets are in seconds east of UTC. `times` counts the job's fire times that are skipped or
+    occur twice, and `examples` lists the first of them.
     """
 
     at: str
@@ -305,7 +387,7 @@ class ClockChange(Shape):
 
 
 class Timing(Shape):
-    """What the timing of a job means."""
+    """A job's schedule settings, with a description in words and the next fire times."""
 
     schedule: str
     timezone: str
@@ -319,7 +401,10 @@ class Timing(Shape):
 
 
 class EditEffect(Shape):
-    """The fires that an edit removes and adds in the coming span; the first twenty are listed."""
+    """The fire times that an edit removes and adds in the upcoming `span`.
+
+    Only the first twenty are listed.
+    """
 
     span: str
     removed: int
@@ -330,16 +415,21 @@ class EditEffect(Shape):
 
 
 class EditedJob(Job):
-    """A job after a write; of a dry run what it would be, with its timing and what that changes."""
+    """A job after a write.
 
-    words: str | None = Field(None, description="Its schedule in words; of a dry run.")
+    For a dry run, this is the job as it would be, with its fire times and how they would change.
+    """
+
+    words: str | None = Field(
+        None, description=("The job's schedule described in words. Only set for a dry run.")
+    )
     next: list[Fire] | None = None
     clock_change: ClockChange | None = None
     effect: EditEffect | None = None
 
 
 class NextFires(Timing):
-    """The coming fire times of a job, and the latest that passed, the newest first."""
+    """A job's upcoming fire times, and its most recent past ones, newest first."""
 
     job_id: str
     enabled: bool
@@ -347,13 +437,13 @@ class NextFires(Timing):
 
 
 class Preview(Timing):
-    """What a schedule means, and what it would change for a job."""
+    """A schedule's description and fire times, and how it would change an existing job."""
 
     effect: EditEffect | None = None
 
 
 class JobStats(Shape):
-    """How a job went in a window."""
+    """Statistics of a job's runs in a time window."""
 
     runs: int
     success: int
@@ -365,14 +455,17 @@ class JobStats(Shape):
 
 
 class WhyFact(Shape):
-    """Something recorded, and when."""
+    """A recorded event, with its time, that helps explain why a job did or did not run."""
 
     at: str
     words: str
 
 
 class Why(Shape):
-    """Why a job ran at a moment or did not; `before` and `after` are the fire times around it."""
+    """An explanation of why a job did or did not run at a given time.
+
+    `before` and `after` are the fire times on either side of that time.
+    """
 
     job_id: str
     at: str
@@ -399,7 +492,7 @@ class Why(Shape):
 
 
 class HeartbeatPinged(Shape):
-    """A ping that was recorded."""
+    """Confirmation that a heartbeat ping was recorded."""
 
     job_id: str
     created: bool = Field(description="Whether this ping created the job.")

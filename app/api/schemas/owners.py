@@ -1,4 +1,4 @@
-"""Owners of jobs and resources."""
+"""API models for the owners of jobs and resources, and for transferring ownership."""
 
 from __future__ import annotations
 
@@ -10,10 +10,25 @@ from app.api.schemas.envelope import Shape
 class OwnedResource(Shape):
     """A job or resource that acts with its owner's permissions."""
 
-    resource: str = Field(description="KIND/NAMESPACE/NAME, or KIND/NAME outside of namespaces.")
-    owner: str = Field(description="Empty if an earlier release stored it and nobody has it yet.")
-    permissions: list[str] = Field(description="What the owner must be allowed to do, and where.")
-    suspended_reason: str = Field(description="Empty unless the owner lacks one of them.")
+    resource: str = Field(
+        description=(
+            "The job or resource, as KIND/NAMESPACE/NAME, or KIND/NAME if it has no namespace."
+        )
+    )
+    owner: str = Field(
+        description=(
+            "The owner. Empty if an earlier release stored the resource and no owner has been "
+            "assigned yet."
+        )
+    )
+    permissions: list[str] = Field(
+        description=("The permissions that the owner needs, and in which namespaces.")
+    )
+    suspended_reason: str = Field(
+        description=(
+            "Why the resource is suspended. Empty unless the owner lacks a required permission."
+        )
+    )
 
 
 class OwnedResources(Shape):
@@ -24,8 +39,17 @@ class OwnedResources(Shape):
 
 
 class TransferRequest(Shape):
-    """Which jobs and resources get a new owner. Give either `resources` or `from`."""
+    """A request to give jobs and resources a new owner. Set either `resources` or `from`."""
 
-    to: str = Field(description="A user, key:NAME or client:NAME.")
-    resources: list[str] = Field([], description="Such as job/web/deploy or trigger/web/push.")
-    from_: str = Field("", alias="from", description="Everything that this owner has.")
+    to: str = Field(description="The new owner: a user, key:NAME or client:NAME.")
+    resources: list[str] = Field(
+        [],
+        description=(
+            "The jobs and resources to transfer, such as job/web/deploy or trigger/web/push."
+        ),
+    )
+    from_: str = Field(
+        "",
+        alias="from",
+        description=("Transfer all jobs and resources that this owner currently has."),
+    )

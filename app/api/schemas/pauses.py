@@ -1,4 +1,4 @@
-"""Pauses of jobs."""
+"""API models for pauses, which temporarily stop jobs from running."""
 
 from __future__ import annotations
 
@@ -10,17 +10,23 @@ from app.api.schemas.envelope import Shape
 
 
 class PauseRequest(Shape):
-    """What a person writes of a pause; `until` or `for` end it, or nothing does."""
+    """A request to pause jobs. Without `until` or `for`, the pause lasts indefinitely."""
 
-    scope: str = Field(description="job:NAMESPACE/NAME, tag:KEY:VALUE, namespace:NAME or all")
+    scope: str = Field(
+        description=("The jobs to pause: job:NAMESPACE/NAME, tag:KEY:VALUE, namespace:NAME or all.")
+    )
     note: str = ""
-    from_: str | None = Field(None, alias="from", description="RFC 3339; now if left out.")
+    from_: str | None = Field(
+        None, alias="from", description=("Start of the pause (RFC 3339). Defaults to now.")
+    )
     until: str | None = Field(None, description="RFC 3339.")
-    for_: str | None = Field(None, alias="for", description='A duration such as "2h".')
+    for_: str | None = Field(
+        None, alias="for", description=('Duration of the pause, such as "2h".')
+    )
 
 
 class Pause(Shape):
-    """Fire times in [from, until) are decided as not run."""
+    """A pause of jobs. Their fire times in the range [from, until) are skipped."""
 
     id: str
     scope: str
@@ -33,7 +39,7 @@ class Pause(Shape):
 
 
 class Pauses(Shape):
-    """Pauses, the latest first."""
+    """A list of pauses, newest first."""
 
     pauses: list[Pause]
     total: int

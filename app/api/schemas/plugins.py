@@ -1,4 +1,4 @@
-"""Modules of plugins, and how plugins do."""
+"""API models for plugin modules and plugin status."""
 
 from __future__ import annotations
 
@@ -8,15 +8,24 @@ from app.api.schemas.envelope import Shape
 
 
 class PluginModule(Shape):
-    """A module that was sent."""
+    """A WebAssembly plugin module that was uploaded."""
 
-    module: str = Field(description="Its SHA-256, by which a plugin names it.")
+    module: str = Field(
+        description=("SHA-256 digest of the module, which plugins use to refer to it.")
+    )
     size: int
-    hooks: list[str] = Field(description="validate, before, request, answer, after.")
+    hooks: list[str] = Field(
+        description=(
+            "The hooks that the module implements: validate, before, request, answer or after."
+        )
+    )
 
 
 class PluginCalls(Shape):
-    """The calls of a hook since the nodes started; times of the latest thousand on each."""
+    """Call statistics of one plugin hook since the nodes started.
+
+    Timings cover the latest 1,000 calls on each node.
+    """
 
     calls: int
     faults: int
@@ -28,39 +37,43 @@ class PluginCalls(Shape):
 
 
 class PluginState(Shape):
-    """How a plugin does on all nodes that answer."""
+    """The status of a plugin across all nodes that responded."""
 
     name: str
-    state: str = Field(description="on, off, not ready, or resting after faults.")
+    state: str = Field(
+        description=(
+            "State of the plugin: on, off, not ready, or resting (suspended after errors)."
+        )
+    )
     version: int
     hooks: list[str]
     module: str
     size: int
     ready_on: list[str]
     calls: dict[str, PluginCalls]
-    counts: dict[str, float] = Field(description="What it counts.")
-    gauges: dict[str, float] = Field(description="What it measures.")
-    memory: int = Field(description="The most bytes that an instance had.")
+    counts: dict[str, float] = Field(description="Counter metrics that the plugin reports.")
+    gauges: dict[str, float] = Field(description="Gauge metrics that the plugin reports.")
+    memory: int = Field(description="Peak memory use of any instance of the plugin, in bytes.")
     fault: str
     fault_at: str | None
     rests_until: str | None
 
 
 class InstalledExtension(Shape):
-    """What a Python package adds."""
+    """An extension provided by an installed Python package."""
 
     name: str
     adds: str
     package: str
     version: str
-    nodes: list[str] = Field(description="Where it can be used.")
-    problem: str = Field(description="Why it cannot be used on another node, or on any.")
+    nodes: list[str] = Field(description="The nodes on which the extension is available.")
+    problem: str = Field(description="Why the extension is unavailable on some or all nodes.")
 
 
 class PluginStates(Shape):
-    """All plugins, and what was installed with Python."""
+    """The status of all plugins, and the extensions installed as Python packages."""
 
     plugins: list[PluginState]
     total: int
-    lacking: str = Field(description="Why no plugin runs on this node; empty where they do.")
+    lacking: str = Field(description="Why plugins cannot run on this node. Empty if they can.")
     installed: list[InstalledExtension]

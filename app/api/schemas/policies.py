@@ -1,4 +1,4 @@
-"""What a policy would do, and the policies that come with this build."""
+"""API models for policy previews and the policies bundled with Chronos."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from app.api.schemas.envelope import Detail, Shape, Violation
 
 
 class BrokenThing(Shape):
-    """Something that exists and breaks a rule."""
+    """An existing job or resource that violates a policy."""
 
     name: str
     excepted_until: str | None
@@ -18,47 +18,54 @@ class BrokenThing(Shape):
 
 
 class RuleCount(Shape):
-    """How many things break a rule."""
+    """The number of jobs or resources that violate one policy rule."""
 
     rule: str
     denied: int
 
 
 class RuleAdvice(Shape):
-    """What is odd about a rule: whatever a document says, it holds never, or always."""
+    """A warning that a policy rule never passes, always passes, or contradicts another."""
 
     rule: str
     says: Literal["never", "always", "contradicts"]
-    other: str = Field(description="The rule that it contradicts.")
+    other: str = Field(description="The other rule that this rule contradicts.")
 
 
 class UnknownField(Shape):
-    """A field that nothing of the policy's type has."""
+    """A field that a policy refers to, but that no object of the policy's type has."""
 
     field: str
     hint: str
 
 
 class PolicyPreview(Shape):
-    """What a policy would do to what exists."""
+    """The effect that a policy would have on existing jobs or resources."""
 
     policy: str
     type: str
-    words: str = Field(description='Such as "denies 14 of 3,102 jobs".')
+    words: str = Field(description='A summary, such as "denies 14 of 3,102 jobs".')
     total: int
     denied: int
     excepted: int
     rules: list[RuleCount]
     first: list[BrokenThing] = Field(
-        description="The first that break a rule, excepted ones included."
+        description=(
+            "The first jobs or resources that violate a rule, including those with a policy "
+            "exception."
+        )
     )
     advice: list[RuleAdvice]
     unknown_fields: list[UnknownField]
-    tests: list[Detail] = Field(description="Its own tests that fail; it is not saved with any.")
+    tests: list[Detail] = Field(
+        description=(
+            "The policy's own tests that fail. A policy with failing tests cannot be saved."
+        )
+    )
 
 
 class PolicyShelf(Shape):
-    """Policies as documents, ready to be saved."""
+    """The policies bundled with Chronos, as documents that are ready to save."""
 
     policies: list[dict[str, Any]]
     total: int

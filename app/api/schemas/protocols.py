@@ -1,4 +1,4 @@
-"""Protocols that jobs can name, and the connections that they use."""
+"""API models for the protocols and connections that jobs use to reach their targets."""
 
 from __future__ import annotations
 
@@ -10,25 +10,35 @@ from app.api.schemas.envelope import Shape
 
 
 class ProtocolOfJobs(Shape):
-    """What a job's document names as `dispatch.type`."""
+    """A protocol that a job can select with `dispatch.type`."""
 
     name: str
     title: str
     about: str
-    method: str = Field(description="Stands for the HTTP method in the history.")
-    schemes: list[str] = Field(description="Of the URLs and connections that it takes.")
-    lacks: str = Field(description="Which library is missing on this node, and what brings it.")
-    schema_: dict[str, Any] = Field(alias="schema", description="JSON Schema of its options.")
+    method: str = Field(
+        description=("The value that the run history shows in place of an HTTP method.")
+    )
+    schemes: list[str] = Field(
+        description=("URL schemes that the protocol accepts in URLs and connections.")
+    )
+    lacks: str = Field(
+        description=(
+            "The library that this node is missing for the protocol, and how to install it."
+        )
+    )
+    schema_: dict[str, Any] = Field(
+        alias="schema", description=("JSON Schema of the protocol's options.")
+    )
 
 
 class Protocols(Shape):
-    """The protocols that this node knows, beside HTTP and reports."""
+    """The protocols that this node supports in addition to HTTP and reports."""
 
     protocols: list[ProtocolOfJobs]
 
 
 class WorkingConnection(Shape):
-    """That a node could connect to a server and log in there."""
+    """Confirmation that a node connected and logged in to a connection's server."""
 
     connection: str
     node: str

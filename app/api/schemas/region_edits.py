@@ -1,4 +1,4 @@
-"""What regions tell each other of what was edited in them."""
+"""API models for replicating edits between regions and resolving their conflicts."""
 
 from __future__ import annotations
 
@@ -10,17 +10,22 @@ from app.api.schemas.envelope import Shape
 
 
 class RegionEdits(Shape):
-    """What was noted in this region after an entry of its log."""
+    """The edits that this region recorded after a given entry of its Raft log."""
 
-    now_us: int = Field(description="The time here, in microseconds since 1970.")
-    upto: int = Field(description="Ask for what comes after this next.")
-    more: bool = Field(description="Whether there is more already.")
-    edits: list[list[Any]] = Field(description="A thing, the edits it consists of, a generation.")
+    now_us: int = Field(description="This region's current time, in microseconds since 1970.")
+    upto: int = Field(description="Cursor to send as `after` in the next request.")
+    more: bool = Field(description="Whether more edits are already available.")
+    edits: list[list[Any]] = Field(
+        description=(
+            "One entry per job or resource: its key, the edits that it consists of, and a "
+            "generation number."
+        )
+    )
     conflicts: list[dict[str, Any]]
 
 
 class DifferingField(Shape):
-    """A field of a document, as it is here and as an edit had it."""
+    """A document field whose current value differs from its value in a conflicting edit."""
 
     field: str
     present: Any
@@ -28,49 +33,75 @@ class DifferingField(Shape):
 
 
 class RegionConflict(Shape):
-    """An edit that another one overruled, by somebody who did not know it."""
+    """An edit that was overruled by a concurrent edit made in another region."""
 
     conflict: str
-    thing: str = Field(description="Such as job/default/backup.")
-    state: str = Field(description="open: somebody has to decide. settled, or decided.")
-    region: str = Field(description="Where the edit was made.")
+    thing: str = Field(
+        description=("Key of the affected job or resource, such as job/default/backup.")
+    )
+    state: str = Field(
+        description=("State of the conflict: open (a user must resolve it), settled or decided.")
+    )
+    region: str = Field(description="The region in which the overruled edit was made.")
     edited_at: str | None
-    edit: dict[str, Any] | None = Field(description="As that edit had it; null: it was deleted.")
-    present: dict[str, Any] | None = Field(description="As it is here now.")
-    fields: list[DifferingField] = Field(description="Where both are there.")
+    edit: dict[str, Any] | None = Field(
+        description=("The document according to the overruled edit. Null if that edit deleted it.")
+    )
+    present: dict[str, Any] | None = Field(
+        description=("The document as it currently is in this region.")
+    )
+    fields: list[DifferingField] = Field(
+        description=("The fields that differ, if both versions of the document exist.")
+    )
 
 
 class RegionConflicts(Shape):
-    """Conflicts, those first that wait for somebody, and what is not the same in all regions."""
+    """Edit conflicts between regions, unresolved ones first, and replication errors."""
 
     conflicts: list[RegionConflict]
     total: int
     open: int
-    faults: dict[str, str] = Field(description="Why, by thing; at most 1,000.")
+    faults: dict[str, str] = Field(
+        description=(
+            "Why a job or resource is not the same in all regions, by key. At most 1,000 entries."
+        )
+    )
 
 
 class Decision(Shape):
-    """What becomes of a conflict."""
+    """A user's resolution of an edit conflict between regions."""
 
     conflict: str
-    take: Literal["present", "edit"] = Field(description="What holds from now on, everywhere.")
+    take: Literal["present", "edit"] = Field(
+        description=(
+            "Which version to use in all regions: the current one (present) or the overruled one "
+            "(edit)."
+        )
+    )
 
 
 class DecidedConflict(Shape):
-    """A conflict that waits for nobody any more."""
+    """An edit conflict between regions that has been resolved."""
 
     conflict: str
     state: str
 
 
 class Things(Shape):
-    """Which documents are wanted."""
+    """The shared jobs and resources that another region requests."""
 
-    things: list[str] = Field(description="Such as job/default/backup; at most 500.")
+    things: list[str] = Field(description="Up to 500 keys, such as job/default/backup.")
 
 
 class SharedDocuments(Shape):
-    """Documents as they are in this region."""
+    """The current documents of shared jobs and resources in this region."""
 
-    documents: list[list[Any]] = Field(description="A thing, its edits and document, a generation.")
-    unknown: list[str] = Field(description="What this region does not share right now.")
+    documents: list[list[Any]] = Field(
+        description=(
+            "One entry per job or resource: its key, its edits and document, and a generation "
+            "number."
+        )
+    )
+    unknown: list[str] = Field(
+        description=("Requested keys that this region does not currently share.")
+    )

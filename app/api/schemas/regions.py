@@ -1,4 +1,4 @@
-"""Regions: clusters that run the same jobs."""
+"""API models for regions, which are clusters that share the same jobs."""
 
 from __future__ import annotations
 
@@ -10,55 +10,69 @@ from app.api.schemas.envelope import Shape
 
 
 class RegionStatus(Shape):
-    """One region, as the others agreed on it."""
+    """The status of one region, as agreed between the regions."""
 
     region: str
-    is_own: bool = Field(description="Whether it is the cluster that answers.")
+    is_own: bool = Field(description="Whether this region is the cluster that is responding.")
     state: Literal["active", "returned", "away", "new"] = Field(
-        description="away: nobody hears of it, and others run its jobs. returned: it is back, and "
-        "gets its jobs again after a while. new: the others have not agreed on it yet."
+        description=(
+            "`away` means that the region is unreachable and others run its jobs. `returned` "
+            "means that it is back and will get its jobs again after a delay. `new` means "
+            "that the other regions have not agreed on it yet."
+        )
     )
     is_responding: bool | None = Field(
-        description="Whether it was heard from in the last 5 seconds. Without a majority, a region "
-        "that does not respond stays active. Null if that is not known yet."
+        description=(
+            "Whether the region responded in the last 5 seconds, or null if that is not "
+            "known yet. Without a majority of regions, an unresponsive region stays active."
+        )
     )
     country: str
     latitude: float | None
     longitude: float | None
     capacity: int | None
     priority: int | None
-    load: int | None = Field(description="How busy it is, in percent.")
-    jobs: int = Field(description="Enabled jobs that it runs, of those that regions share.")
+    load: int | None = Field(description="Load of the region, in percent.")
+    jobs: int = Field(description="Number of enabled shared jobs that the region runs.")
     elsewhere: dict[str, int] = Field(
-        description="Jobs that are its own and run in other regions now: how many in which."
+        description=("Number of this region's jobs that currently run in other regions, by region.")
     )
     heard_at: str | None
-    why: str = Field(description="Why this cluster does not reach it; empty where it does.")
+    why: str = Field(description="Why this cluster cannot reach the region. Empty if it can.")
 
 
 class RegionStates(Shape):
-    """All regions; `runs_jobs` is false while this one may run none that they share."""
+    """The status of all regions.
 
-    region: str = Field(description="The one that answers; empty where it is none.")
+    `runs_jobs` is false while this region is not allowed to run any shared jobs.
+    """
+
+    region: str = Field(
+        description=("Name of the responding region. Empty if this cluster is not a region.")
+    )
     runs_jobs: bool
     shared_jobs: int
-    unplaced_jobs: int = Field(description="Those of them that no region may run.")
+    unplaced_jobs: int = Field(
+        description=("Number of shared jobs that no region is allowed to run.")
+    )
     regions: list[RegionStatus]
 
 
 class PlacedJob(Shape):
-    """Where a job runs, and why there."""
+    """The regions in which a job runs, and the reason."""
 
     job: str
     enabled: bool
-    placement: str = Field(description="What says so.")
-    owner: str = Field(description="Whose it is, also while that region is away.")
-    regions: list[str] = Field(description="Which run it now.")
+    placement: str = Field(description="The placement that determines where the job runs.")
+    owner: str = Field(
+        description=("The region that owns the job, even while that region is unreachable.")
+    )
+    regions: list[str] = Field(description="The regions that currently run the job.")
     why: str
 
 
 class PlacedJobs(Shape):
-    """Some jobs, by their names."""
+    """A page of jobs with their regions, sorted by name."""
 
     jobs: list[PlacedJob]
     total: int

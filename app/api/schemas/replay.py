@@ -1,4 +1,4 @@
-"""Walks over recorded steps, and executions compared."""
+"""API models for stepping through a recorded run and for comparing two runs."""
 
 from __future__ import annotations
 
@@ -11,16 +11,21 @@ from app.api.schemas.executions import Step
 
 
 class ReplayStep(Step):
-    """A step in the line of all attempts; `state` is what the steps up to it add up to."""
+    """One recorded step of a run, numbered across all of its attempts.
+
+    `state` is the run's accumulated state after this step.
+    """
 
     number: int
     attempt: int
     elapsed_ms: float
-    state: dict[str, Any] = Field(description="`request`, `response` are numbers of steps.")
+    state: dict[str, Any] = Field(
+        description=("The run's state after this step. `request` and `response` hold step numbers.")
+    )
 
 
 class ReplayRecording(Shape):
-    """An execution as one line of steps, secrets hidden."""
+    """A run as one sequence of recorded steps, with secrets redacted."""
 
     execution: dict[str, Any]
     attempts: list[dict[str, Any]]
@@ -29,17 +34,19 @@ class ReplayRecording(Shape):
 
 
 class ReplayStepShort(Shape):
-    """A step as a timeline shows it."""
+    """A summary of a recorded step, as shown in a timeline."""
 
     number: int
     attempt: int
     kind: str
     offset_ms: float
-    failed: bool = Field(description="It tells of an error, or of an answer from 400 on.")
+    failed: bool = Field(
+        description=("Whether the step records an error or a response with status 400 or higher.")
+    )
 
 
 class ReplayChange(Shape):
-    """A field of the state that the latest step changed; time and kind of step are left out."""
+    """A state field that the latest replay step changed, other than time and step type."""
 
     name: str
     before: Any
@@ -47,28 +54,46 @@ class ReplayChange(Shape):
 
 
 class ReplayQuestion(Shape):
-    """Where a walk stands and how it goes on; one of the first three says in what."""
+    """The position of a replay session and the move to make from there.
+
+    Identify the recording with exactly one of `execution_id`, `session` and `recording`.
+    """
 
     execution_id: str | None = None
-    session: dict[str, Any] | None = Field(None, description="An exported session.")
-    recording: str | None = Field(
-        None, description="The name that the answer gave to a session that was sent before."
+    session: dict[str, Any] | None = Field(
+        None, description=("A replay session that was exported earlier.")
     )
-    cursor: int = Field(0, description="How many steps were taken; 0 is before the first.")
-    breakpoints: list[str] = Field([], description="`5`, `kind response`, `error`, or a condition.")
+    recording: str | None = Field(
+        None,
+        description=("The recording name that the server returned for a session sent earlier."),
+    )
+    cursor: int = Field(
+        0, description=("Number of steps taken so far. 0 is the position before the first step.")
+    )
+    breakpoints: list[str] = Field(
+        [],
+        description=(
+            "Breakpoints, each a step number such as `5`, `kind response`, `error`, or a condition."
+        ),
+    )
     watches: list[str] = Field([])
     move: Literal["forward", "back", "goto", "continue", "restart"] | None = None
     to: int | None = Field(
-        None, description="Where `goto` goes, and how far `continue` does at most."
+        None,
+        description=("The target step of `goto`, or the furthest step that `continue` may reach."),
     )
-    around: int = Field(0, description="How many steps around the place to list, at most 200.")
+    around: int = Field(0, description="Number of steps to list around the cursor, at most 200.")
 
 
 class ReplayPlace(Shape):
-    """All that is to be seen at the cursor of a walk."""
+    """The full state of a replay session at its cursor."""
 
     execution: dict[str, Any]
-    recording: str | None = Field(description="Ask by it next, rather than send a session again.")
+    recording: str | None = Field(
+        description=(
+            "Recording name to use in later requests instead of sending the session again."
+        )
+    )
     cursor: int
     total: int
     status: Literal["initialized", "running", "paused", "at_breakpoint", "completed"]
@@ -82,7 +107,10 @@ class ReplayPlace(Shape):
 
 
 class ExecutionsCompared(Shape):
-    """Two executions side by side; `first_difference` is null where they did the same."""
+    """A side-by-side comparison of two runs.
+
+    `first_difference` is null if both runs behaved the same.
+    """
 
     left: dict[str, Any]
     right: dict[str, Any]

@@ -1,4 +1,4 @@
-"""How the cluster keeps to Git repositories."""
+"""API models for GitOps, which keeps the cluster in sync with Git repositories."""
 
 from __future__ import annotations
 
@@ -10,57 +10,75 @@ from app.api.schemas.envelope import Shape
 
 
 class DriftedField(Shape):
-    """A field that somebody set since."""
+    """A field that was changed in the cluster after it was synced from Git."""
 
     field: str
-    git: Any = Field(description="What Git says.")
+    git: Any = Field(description="The field's value in Git.")
     here: Any
-    by: str = Field(description="Who set it: all others are the repository's.")
+    by: str = Field(
+        description=(
+            "Who changed the field. Fields that are not listed still come from the repository."
+        )
+    )
 
 
 class Drifted(Shape):
-    """A thing that somebody changed since a repository brought it."""
+    """A job or resource that was changed in the cluster after it was synced from Git."""
 
     thing: str = Field(description="As kind/namespace/name.")
-    by: str = Field(description="Who changed it last; empty if it is gone.")
-    fields: list[DriftedField] = Field([], description="Of one repository only.")
+    by: str = Field(description="Who last changed the job or resource. Empty if it was deleted.")
+    fields: list[DriftedField] = Field(
+        [], description=("The changed fields. Only included in the status of a single repository.")
+    )
 
 
 class RepositoryStatus(Shape):
-    """How far the cluster is."""
+    """The sync status of a Git repository."""
 
     repository: str
-    state: str = Field(description="synced, failing, asking, new or off.")
-    commit: str = Field(description="The commit that the cluster has.")
+    state: str = Field(
+        description=("One of synced, failing, asking (deletions await confirmation), new or off.")
+    )
+    commit: str = Field(description="The commit that the cluster is synced to.")
     synced_at: str | None
-    tried: str = Field(description="The latest commit.")
-    fault: str = Field(description="Why the cluster does not have that.")
-    things: int = Field(description="How many it brought that are here.")
-    removing: list[str] = Field(description="What the latest commit removes, if a person is asked.")
+    tried: str = Field(description="The latest commit that the cluster tried to sync.")
+    fault: str = Field(description="Why the latest commit could not be synced.")
+    things: int = Field(
+        description=("Number of jobs and resources in the cluster that came from this repository.")
+    )
+    removing: list[str] = Field(
+        description=(
+            "Jobs and resources that the latest commit deletes, if a user must confirm this."
+        )
+    )
     ignored: list[str] = Field([], description="The first 100 skipped files, as `path: reason`.")
-    drifted: list[Drifted] = Field(description="The first of them.")
+    drifted: list[Drifted] = Field(
+        description=("The first jobs and resources that have drifted from the repository.")
+    )
 
 
 class RepositoryStates(Shape):
-    """All repositories."""
+    """The sync status of all Git repositories."""
 
     repositories: list[RepositoryStatus]
     total: int
 
 
 class PlannedChange(Shape):
-    """What becomes of a thing."""
+    """The change that a commit would make to one job or resource."""
 
     thing: str = Field(description="As kind/namespace/name.")
     result: Literal["created", "updated", "removed"]
-    path: str = Field(description="Its file.")
-    fields: list[str] = Field(description="Those that differ.")
-    effect: str = Field(description="What becomes of its fires in the next day.")
-    cost: str = Field("", description="What a job costs in 30 days, where that is known.")
+    path: str = Field(
+        description=("Path of the file in the repository that defines the job or resource.")
+    )
+    fields: list[str] = Field(description="The fields that would change.")
+    effect: str = Field(description="How the job's fire times would change in the next day.")
+    cost: str = Field("", description="The job's estimated cost for 30 days, if known.")
 
 
 class RepositoryPlan(Shape):
-    """What a commit would do."""
+    """The changes that syncing a Git commit would make."""
 
     repository: str
     commit: str
@@ -68,37 +86,45 @@ class RepositoryPlan(Shape):
     created: int
     updated: int
     removed: int
-    fires_before: int = Field(description="Of all that changes, in the next day.")
+    fires_before: int = Field(
+        description=("Current number of fire times in the next day, across all affected jobs.")
+    )
     fires_after: int
-    asks: bool = Field(description="Whether a person has to agree to the removals.")
-    faults: list[str] = Field(description="Why it would not be taken.")
-    warnings: list[str] = Field(description="What policies warn of.")
+    asks: bool = Field(description="Whether a user must confirm the deletions.")
+    faults: list[str] = Field(
+        description=("Errors that would prevent the commit from being synced.")
+    )
+    warnings: list[str] = Field(description="Warnings from policies.")
     ignored: list[str] = Field([], description="The first 100 skipped files, as `path: reason`.")
-    changes: list[PlannedChange] = Field(description="The first 1,000.")
+    changes: list[PlannedChange] = Field(description="The first 1,000 planned changes.")
 
 
 class Promote(Shape):
-    """What is brought to the branch of a repository."""
+    """A request to promote another branch into a repository's synced branch."""
 
-    branch: str = Field(min_length=1, max_length=1_000, description="Such as staging.")
-    merge: bool = Field(False, description="At once, and not as a pull request.")
+    branch: str = Field(
+        min_length=1, max_length=1_000, description=("The branch to promote, such as staging.")
+    )
+    merge: bool = Field(False, description="Merge immediately instead of opening a pull request.")
 
 
 class Promotion(Shape):
-    """What came of it: a pull request, or a commit."""
+    """The result of promoting a branch: a pull request or a merge commit."""
 
     plan: RepositoryPlan
-    url: str = Field(description="Of the pull request.")
-    commit: str = Field(description="The latest of the repository's branch, once it was merged.")
+    url: str = Field(description="URL of the pull request.")
+    commit: str = Field(
+        description=("The latest commit of the repository's branch, if the promotion was merged.")
+    )
 
 
 class Sync(Shape):
-    """What is asked of a repository."""
+    """A request to sync a Git repository now."""
 
-    agreed: str = Field("", description="The commit whose removals somebody has agreed to.")
+    agreed: str = Field("", description="The commit whose deletions the user confirms.")
 
 
 class Restore(Shape):
-    """What is brought back."""
+    """A request to restore a job that a Git sync deleted."""
 
-    job: str = Field(description="A job that a repository removed, as namespace/name.")
+    job: str = Field(description="The job that a Git sync deleted, as namespace/name.")

@@ -1,4 +1,4 @@
-"""What a search finds."""
+"""API models for search results and manual pages."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from app.api.schemas.envelope import Shape
 
 
 class SearchResult(Shape):
-    """One thing that can be opened: `page` of the console with `params`."""
+    """One search result, which opens the console page `page` with `params`."""
 
     kind: Literal["job", "workflow", "execution", "finding", "template", "manual", "page", "action"]
     title: str
@@ -21,25 +21,29 @@ class SearchResult(Shape):
 
 
 class SearchFilter(Shape):
-    """What the question was taken to ask for."""
+    """A filter that was recognized in the search query."""
 
     key: Literal["kind", "state", "rhythm", "namespace", "team", "tag", "target", "since"]
     value: str
-    text: str = Field(description="As people read it.")
-    without: str = Field(description="The question without it.")
+    text: str = Field(description="The filter in human-readable form.")
+    without: str = Field(description="The search query with this filter removed.")
 
 
 class Found(Shape):
-    """The best results, best first."""
+    """The best search results, best first."""
 
     results: list[SearchResult]
     total: int
     filters: list[SearchFilter]
-    note: str = Field(description="What did not count, and why: the meaning, or some jobs.")
+    note: str = Field(
+        description=(
+            "Why part of the search was skipped, such as semantic matching or some of the jobs."
+        )
+    )
 
 
 class ManualPage(Shape):
-    """A page of the manual; `text` is Markdown."""
+    """A page of the manual, with its `text` in Markdown."""
 
     name: str
     text: str

@@ -1,4 +1,4 @@
-"""Quotas and semaphores as they are used."""
+"""API models for the current usage of namespace quotas and semaphores."""
 
 from __future__ import annotations
 
@@ -8,32 +8,46 @@ from app.api.schemas.envelope import Shape
 
 
 class NamespaceUse(Shape):
-    """What a namespace uses of its quotas; those that are not named have no bound."""
+    """A namespace's usage of its quotas. Quotas that are not listed are unlimited."""
 
     name: str
     title: str
     owner: str
-    is_described: bool = Field(description="Else it exists because jobs live in it.")
+    is_described: bool = Field(
+        description=(
+            "Whether the namespace is explicitly defined, instead of existing only because it "
+            "has jobs."
+        )
+    )
     weight: float
     quotas: dict[str, int]
     jobs: int
-    running: int = Field(description="Runs that have begun and are not over, retries included.")
-    waiting: int = Field(description="Runs that wait for a quota or a semaphore.")
-    begun_this_minute: int = Field(description="Counted where there is a quota of it.")
+    running: int = Field(
+        description=(
+            "Number of runs that have started and not finished, including those being retried."
+        )
+    )
+    waiting: int = Field(description="Number of runs waiting for a quota or a semaphore.")
+    begun_this_minute: int = Field(
+        description=("Number of runs started in this minute. Only counted if a quota limits it.")
+    )
     history_bytes: int | None = Field(
-        description="In this node's history, measured each hour where there is a quota of it."
+        description=(
+            "Size of the namespace's history on this node. Measured hourly, and only if a "
+            "quota limits it."
+        )
     )
 
 
 class NamespacesUse(Shape):
-    """All namespaces, by name."""
+    """The quota usage of all namespaces, sorted by name."""
 
     namespaces: list[NamespaceUse]
     total: int
 
 
 class PlacedRun(Shape):
-    """A run that has a permit, or waits for one."""
+    """A run that holds a semaphore permit or is waiting for one."""
 
     execution_id: str
     job: str
@@ -42,7 +56,10 @@ class PlacedRun(Shape):
 
 
 class SemaphoreUse(Shape):
-    """A semaphore; `holders` and `line` have the first few that the caller may see."""
+    """The current usage of a semaphore.
+
+    `holders` and `line` (the queue) list the first few runs that the caller may see.
+    """
 
     namespace: str
     name: str
@@ -55,7 +72,7 @@ class SemaphoreUse(Shape):
 
 
 class SemaphoresUse(Shape):
-    """All semaphores, by namespace and name."""
+    """The usage of all semaphores, sorted by namespace and name."""
 
     semaphores: list[SemaphoreUse]
     total: int

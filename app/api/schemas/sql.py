@@ -1,4 +1,4 @@
-"""Ad hoc SQL, and saved queries."""
+"""API models for ad hoc SQL and saved queries."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ from app.api.schemas.envelope import Shape
 
 
 class SqlQuestion(Shape):
-    """Read-only SQL; `limit` rows at most. `parameters` gives each `$name` a value."""
+    """A read-only SQL query that returns at most `limit` rows.
+
+    `parameters` provides a value for each `$name` in the SQL.
+    """
 
     sql: str
     limit: int = 1000
@@ -21,7 +24,7 @@ class SqlQuestion(Shape):
 
 
 class SqlRows(Shape):
-    """The rows of an answer, as of `as_of`; or the plan, where that was asked."""
+    """The rows of an SQL query as of the time `as_of`, or its plan if that was requested."""
 
     id: str
     columns: list[dict[str, str]]
@@ -34,27 +37,27 @@ class SqlRows(Shape):
 
 
 class SqlSchema(Shape):
-    """The tables that SQL can rely on; with `facts` also what stands in them."""
+    """The stable tables available to SQL, with content statistics if `facts` was set."""
 
     tables: list[dict[str, Any]]
 
 
 class SqlRunning(Shape):
-    """The queries that a node is answering."""
+    """The SQL queries that are running on a node."""
 
     queries: list[dict[str, Any]]
     total: int
 
 
 class SqlCancelled(Shape):
-    """A query whose process was killed."""
+    """An SQL query that was cancelled by killing its process."""
 
     id: str
     cancelled: bool
 
 
 class QueryParameter(Shape):
-    """What may stand for a `$name`; without a default it must be given."""
+    """A `$name` parameter of a saved query. It is required unless it has a default."""
 
     name: str
     type: Literal["text", "integer", "double", "boolean", "timestamp", "date"]
@@ -63,7 +66,7 @@ class QueryParameter(Shape):
 
 
 class QueryChart(Shape):
-    """How an answer is drawn, columns by name."""
+    """How to chart a query's result. `x`, `y` and `color` are column names."""
 
     kind: Literal["", "line", "bar", "point", "area"] = ""
     x: str = ""
@@ -72,7 +75,7 @@ class QueryChart(Shape):
 
 
 class QueryRequest(Shape):
-    """A query to keep."""
+    """An SQL query to save."""
 
     name: str
     sql: str
@@ -84,7 +87,7 @@ class QueryRequest(Shape):
 
 
 class Query(QueryRequest):
-    """A saved query; `version` counts its edits from 1 and is 0 of a built-in one."""
+    """A saved SQL query. `version` counts edits from 1, and is 0 for built-in queries."""
 
     owner: str
     version: int
@@ -94,14 +97,14 @@ class Query(QueryRequest):
 
 
 class Queries(Shape):
-    """Saved queries: the cluster's own, then the built-in ones."""
+    """A list of saved queries, with user-defined queries before the built-in ones."""
 
     queries: list[Query]
     total: int
 
 
 class QueryRun(Shape):
-    """How to run a saved query."""
+    """Options for running a saved query."""
 
     limit: int = 1000
     parameters: dict[str, Any] = Field({})
@@ -111,7 +114,7 @@ class QueryRun(Shape):
 
 
 class QueryDeleted(Shape):
-    """A saved query that is gone."""
+    """Confirmation that a saved query was deleted."""
 
     name: str
     deleted: bool

@@ -1,4 +1,4 @@
-"""Statistics of one job: its whole past, its week, and where it is going."""
+"""API models for a job's statistics: overall, by hour of the week, and trend."""
 
 from __future__ import annotations
 
@@ -6,7 +6,10 @@ from app.api.schemas.envelope import Shape
 
 
 class Summary(Shape):
-    """Milliseconds over all scheduled runs that began; quantiles are exact."""
+    """Timing statistics in milliseconds over all of a job's scheduled runs that started.
+
+    The quantiles are exact.
+    """
 
     count: int
     mean: float | None
@@ -19,7 +22,10 @@ class Summary(Shape):
 
 
 class WeekHour(Shape):
-    """The runs due in one hour of the job's week, on its clock; weekday 0 is Monday."""
+    """Statistics of a job's runs that were due in one hour of the week.
+
+    Hours are in the job's time zone, and weekday 0 is Monday.
+    """
 
     weekday: int
     hour: int
@@ -34,14 +40,17 @@ class WeekHour(Shape):
 
 
 class RatePoint(Shape):
-    """The share that failed of the twenty runs up to a fire time."""
+    """The failure rate of the twenty runs up to a fire time."""
 
     scheduled_time: str
     failure_rate: float
 
 
 class Drift(Shape):
-    """The trend of the durations of the latest successful runs; a 95 % interval."""
+    """The trend in duration of a job's latest successful runs.
+
+    `low` and `high` bound the 95% confidence interval.
+    """
 
     ms_per_day: float
     low: float
@@ -51,7 +60,7 @@ class Drift(Shape):
 
 
 class JobStatistics(Shape):
-    """What the scheduled runs of a job came to; `drift` is null when they are too few."""
+    """Statistics of a job's scheduled runs. `drift` is null if there are too few runs."""
 
     job_id: str
     timezone: str

@@ -1,4 +1,4 @@
-"""How subscriptions do, and what is asked of them."""
+"""API models for the delivery status of event subscriptions, and for redelivery."""
 
 from __future__ import annotations
 
@@ -10,45 +10,57 @@ from app.api.schemas.envelope import Shape
 
 
 class GivenUp(Shape):
-    """An event that was refused too often."""
+    """An event whose delivery was abandoned because the subscriber rejected it too often."""
 
     at: str
     id: str
     source: str
     type: str
     attempts: int
-    status_code: int = Field(description="HTTP status of the last answer; 0 if there was none.")
+    status_code: int = Field(
+        description=("HTTP status of the last response, or 0 if there was none.")
+    )
     error: str
     event: dict[str, Any]
 
 
 class SubscriptionState(Shape):
-    """How far events were delivered."""
+    """The delivery status of an event subscription."""
 
     subscription: str = Field(description="As namespace/name.")
-    state: str = Field(description="delivered, behind, failing or off.")
-    waits_since: str | None = Field(description="When the oldest event happened that waits.")
-    lag_s: float = Field(description="How long ago that was.")
-    fault: str = Field(description="Why nothing can be delivered now.")
-    again: bool = Field(description="Whether events that were given up are being sent again.")
+    state: str = Field(
+        description=("State of the subscription: delivered, behind, failing or off.")
+    )
+    waits_since: str | None = Field(
+        description=("Time of the oldest event that is waiting to be delivered.")
+    )
+    lag_s: float = Field(description="Age of the oldest waiting event, in seconds.")
+    fault: str = Field(description="Why events cannot currently be delivered.")
+    again: bool = Field(
+        description=("Whether events whose delivery was abandoned are being redelivered.")
+    )
 
 
 class SubscriptionStates(Shape):
-    """How far events were delivered to each."""
+    """The delivery status of all event subscriptions."""
 
     subscriptions: list[SubscriptionState]
     total: int
 
 
 class SubscriptionStatus(SubscriptionState):
-    """The same, and the events that were given up, the newest first."""
+    """A subscription's delivery status, with its undeliverable events, newest first."""
 
     undelivered: list[GivenUp]
 
 
 class Resend(Shape):
-    """Which events are delivered once more."""
+    """A request to redeliver a subscription's events."""
 
     since: str = Field(
-        "", description="All since then, RFC 3339; without it those that were given up."
+        "",
+        description=(
+            "Redeliver all events since this time (RFC 3339). By default, only undeliverable "
+            "events are sent again."
+        ),
     )

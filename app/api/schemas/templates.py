@@ -1,4 +1,4 @@
-"""The marketplace."""
+"""API models for the marketplace of job templates."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from engine.model.template import CATEGORIES
 
 
 class TemplateCard(Shape):
-    """A template as a list shows it; `namespace` is null of a built-in one."""
+    """A job template as shown in a list. `namespace` is null for built-in templates."""
 
     category: str
     name: str
@@ -26,7 +26,7 @@ class TemplateCard(Shape):
 
 
 class Templates(Shape):
-    """Templates, and how many of the search each category has."""
+    """The templates that match a search, and the number of matches in each category."""
 
     templates: list[TemplateCard]
     total: int
@@ -34,48 +34,67 @@ class Templates(Shape):
 
 
 _Type = Literal["string", "integer", "boolean", "enum", "url", "cron", "duration", "secret"]
-_BOUND: Final = "Of an integer or a duration; of other texts, of their length."
+_BOUND: Final = "Limit on the value of an integer or duration, or on the length of other text."
 
 
 class TemplateVariable(Shape):
-    """A gap in a template's job, and what may stand in it."""
+    """A variable in a job template, and the values that it accepts."""
 
     type: _Type = Field(
         "string",
-        description="A string has at most 4,096 characters, a url loses a slash at its end, "
-        "a secret is one line and shown nowhere.",
+        description=(
+            "Type of the variable. A string has at most 4,096 characters. A url has its "
+            "trailing slash removed. A secret is a single line and is never displayed."
+        ),
     )
     title: str = ""
     description: str = ""
     required: bool = False
     default: Any = Field(
-        None, description="Without one, what is not required is empty, 0 or false."
+        None, description=("Default value. Without one, an optional variable is empty, 0 or false.")
     )
     example: Any = None
-    pattern: str = Field("", description="A regular expression for the whole text.")
+    pattern: str = Field("", description="A regular expression that the whole value must match.")
     min: int | str | None = Field(None, description=_BOUND)
     max: int | str | None = Field(None, description=_BOUND)
-    choices: list[str | int] = Field([], description="The only values; an enum needs them.")
+    choices: list[str | int] = Field([], description="The allowed values. Required for an enum.")
 
 
 class TemplateDocument(Shape):
-    """What a person writes of a template; `job` is a job's document with `{{variable}}` in it."""
+    """The user-editable fields of a job template.
+
+    `job` is a job document that contains `{{variable}}` placeholders.
+    """
 
     category: str = Field(description=f"One of {', '.join(CATEGORIES)}.")
-    name: str = Field(description="Small letters, digits and -; also the job's default name.")
-    version: str = Field(description="Three numbers, quoted; what is published never changes.")
+    name: str = Field(
+        description=(
+            "Name of the template, in lowercase letters, digits and hyphens. Also the default "
+            "name of its jobs."
+        )
+    )
+    version: str = Field(
+        description=(
+            'Version with three numbers, such as "1.0.0", in quotes. A published version cannot '
+            "be changed."
+        )
+    )
     title: str
     description: str = ""
-    icon: str = Field("extension", description="The name of a Material symbol.")
+    icon: str = Field("extension", description="Name of the template's icon in Material Symbols.")
     tags: list[str] = Field([])
-    changes: str = Field("", description="What this version brings.")
-    documentation: str = Field("", description="An https:// address.")
-    variables: dict[str, TemplateVariable] = Field({}, description="The gaps, at most 40.")
-    job: dict[str, Any] = Field(description="A job's document with {{variable}} in its texts.")
+    changes: str = Field("", description="Release notes for this version of the template.")
+    documentation: str = Field("", description="An https:// URL of the template's documentation.")
+    variables: dict[str, TemplateVariable] = Field(
+        {}, description=("The template's variables by name, at most 40.")
+    )
+    job: dict[str, Any] = Field(
+        description=("A job document whose strings can contain {{variable}} placeholders.")
+    )
 
 
 class TemplateVersion(Shape):
-    """A version of a template, and what is new in it."""
+    """One version of a template, with its release notes."""
 
     version: str
     changes: str
@@ -84,7 +103,7 @@ class TemplateVersion(Shape):
 
 
 class TemplateDetail(TemplateDocument):
-    """A template with all its versions, newest first."""
+    """A job template with all of its versions, newest first."""
 
     namespace: str | None
     built_in: bool
@@ -92,7 +111,7 @@ class TemplateDetail(TemplateDocument):
 
 
 class TemplateRequest(Shape):
-    """Values for a template's variables, and where the job shall be."""
+    """Values for a template's variables, and the name and namespace of the job to create."""
 
     values: dict[str, Any] = Field({})
     name: str = ""
@@ -102,7 +121,7 @@ class TemplateRequest(Shape):
 
 
 class TemplatePreview(Shape):
-    """The job that values would make, secrets hidden, and when it would run."""
+    """The job that a template would create, with secrets redacted, and its next fire times."""
 
     job: dict[str, Any]
     words: str
@@ -111,7 +130,7 @@ class TemplatePreview(Shape):
 
 
 class TemplateInstance(Shape):
-    """A job that was made from a template."""
+    """A job that was created from a template."""
 
     job_id: str
     job_name: str
@@ -126,7 +145,7 @@ class TemplateInstance(Shape):
 
 
 class TemplateInstances(Shape):
-    """All jobs that were made from templates."""
+    """All jobs that were created from templates."""
 
     instances: list[TemplateInstance]
     total: int
@@ -134,7 +153,10 @@ class TemplateInstances(Shape):
 
 
 class UpgradeRequest(Shape):
-    """Which version, values that change or are asked for, and who wins a conflict (`*`: all)."""
+    """A request to upgrade a job to another template version or to other values.
+
+    `resolve` decides which side wins each conflicting field. The key `*` applies to all fields.
+    """
 
     version: str = ""
     values: dict[str, Any] = Field({})
@@ -143,7 +165,10 @@ class UpgradeRequest(Shape):
 
 
 class TemplateChange(Shape):
-    """A field that the job or the template changed since the job was made; secrets hidden."""
+    """A field changed in the job or its template since the job was created.
+
+    Secrets are redacted.
+    """
 
     field: str
     base: Any
@@ -154,7 +179,7 @@ class TemplateChange(Shape):
 
 
 class TemplateUpgrade(Shape):
-    """What an upgrade does: the three-way difference, open conflicts, and values it needs."""
+    """A template upgrade's three-way diff, unresolved conflicts and missing values."""
 
     job: Job
     template: str
@@ -167,7 +192,7 @@ class TemplateUpgrade(Shape):
 
 
 class TemplateWithdrawn(Shape):
-    """A template that is gone, or one version of it."""
+    """Confirmation that a template, or one version of it, was withdrawn."""
 
     template: str
     namespace: str

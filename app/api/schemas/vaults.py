@@ -1,4 +1,4 @@
-"""Vaults as a node meets them."""
+"""API models for the results of testing a node's access to secret vaults."""
 
 from __future__ import annotations
 
@@ -8,15 +8,17 @@ from app.api.schemas.envelope import Shape
 
 
 class VaultAnswer(Shape):
-    """What came of asking a vault."""
+    """The result of testing one node's access to a secret vault."""
 
     vault: str
     node: str
     took_ms: float
-    fault: str = Field(description="Why it is of no use to the node; empty where it lets it in.")
+    fault: str = Field(
+        description=("Why the node cannot use the vault. Empty if the login succeeded.")
+    )
 
 
 class VaultAnswers(Shape):
-    """All that the caller may see, by their names."""
+    """The test results of all vaults that the caller may see, sorted by name."""
 
     vaults: list[VaultAnswer]

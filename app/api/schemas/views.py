@@ -1,4 +1,4 @@
-"""The cluster at a glance: overview, timeline, calendar, events."""
+"""API models for the cluster overview, timeline, calendar heatmap and event feed."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from app.api.schemas.envelope import Shape
 
 
 class Overview(Shape):
-    """The cluster at a glance."""
+    """A summary of the cluster's jobs and runs in a time window."""
 
     window: str
     counts: dict[str, int]
@@ -28,7 +28,10 @@ class Overview(Shape):
 
 
 class Mark(Shape):
-    """What is drawn in a lane: an ended run or several merged ones, an open one, a coming fire."""
+    """A bar in a timeline lane: finished runs, a run in progress, or an upcoming fire time.
+
+    Several finished runs may be merged into one mark.
+    """
 
     kind: Literal["run", "open", "planned"]
     runs: int
@@ -44,7 +47,10 @@ class Mark(Shape):
 
 
 class Lane(Shape):
-    """A row of the timeline; `cell_s` is the stretch that a merged mark stands for, or 0."""
+    """A row of the timeline.
+
+    `cell_s` is the number of seconds that a merged mark covers, or 0 if marks are not merged.
+    """
 
     key: str
     label: str
@@ -56,7 +62,7 @@ class Lane(Shape):
 
 
 class Timeline(Shape):
-    """A window in lanes of marks."""
+    """The runs in a time window, arranged in lanes for a Gantt chart."""
 
     since: str
     until: str
@@ -68,7 +74,10 @@ class Timeline(Shape):
 
 
 class Calendar(Shape):
-    """A year by day, and by hour of the week (0 is Monday), on the clock of a zone."""
+    """A year's run counts by day and by hour of the week, in a given time zone.
+
+    The week starts at 0 on Monday.
+    """
 
     year: int
     zone: str
@@ -80,7 +89,7 @@ class Calendar(Shape):
 
 
 class EventDocument(Shape):
-    """One fact of the log; its id is its place there, the same on every node."""
+    """One event from the Raft log. Its ID is its log position, the same on every node."""
 
     id: str
     at: str
@@ -97,7 +106,10 @@ class EventDocument(Shape):
 
 
 class Events(Shape):
-    """The newest events, newest first; `missed` says that some after `after` are gone."""
+    """The latest cluster events, newest first.
+
+    `missed` is true if some events after the `after` cursor are no longer available.
+    """
 
     events: list[EventDocument]
     newest: str

@@ -1,4 +1,4 @@
-"""Workers, and what is reported of attempts that go on outside of the nodes."""
+"""API models for workers, and for reports on attempts that run outside the nodes."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from app.api.schemas.envelope import Shape
 
 
 class WorkerRun(Shape):
-    """A run that a worker has in its hands."""
+    """A run that a worker is currently executing."""
 
     execution_id: str
     job_id: str
@@ -20,23 +20,32 @@ class WorkerRun(Shape):
 
 
 class Worker(Shape):
-    """A machine that runs commands for the cluster."""
+    """A worker: a machine that runs commands for the cluster."""
 
     name: str
     labels: dict[str, str]
     state: Literal["ready", "silent"] = Field(
-        description="silent: it was not heard of for 30 s, and what it ran is lost."
+        description=(
+            "`silent` means that the worker has not been heard from for 30 seconds, and its "
+            "attempts are considered lost."
+        )
     )
     version: str
-    places: int = Field(description="How many commands it runs at once.")
-    running: int = Field(description="How many it runs now, those of others included.")
-    runs: list[WorkerRun] = Field(description="The first of them, as far as you may see them.")
+    places: int = Field(description="Number of commands that the worker can run concurrently.")
+    running: int = Field(
+        description=(
+            "Number of commands that the worker is running, including those you may not see."
+        )
+    )
+    runs: list[WorkerRun] = Field(
+        description=("The first of the worker's current runs that you are allowed to see.")
+    )
     since: str | None
     last_heard: str | None
 
 
 class MissingWorker(Shape):
-    """Runs that wait for a worker that is not there."""
+    """Runs that are waiting because no worker has the labels that they need."""
 
     labels: str
     runs: int
@@ -44,14 +53,14 @@ class MissingWorker(Shape):
 
 
 class Workers(Shape):
-    """All workers, by name, and what waits for others."""
+    """All workers sorted by name, and the runs that no available worker can take."""
 
     workers: list[Worker]
     missing: list[MissingWorker]
 
 
 class WorkerDocument(Shape):
-    """What a worker says of itself; `session` is random text of its process."""
+    """A worker's registration. `session` is a random string that identifies its process."""
 
     session: str
     labels: dict[str, str]
@@ -60,72 +69,94 @@ class WorkerDocument(Shape):
 
 
 class Registered(Shape):
-    """A process that is a worker now."""
+    """Confirmation that a process is registered as a worker."""
 
     name: str
-    silence_s: float = Field(description="Unheard of for longer, it loses what it runs.")
+    silence_s: float = Field(
+        description=("Seconds without contact after which the worker loses its runs.")
+    )
 
 
 class ClaimDocument(Shape):
-    """What a worker asks for; see `chronos worker`."""
+    """A worker's request to claim runs, as sent by `chronos worker`."""
 
     session: str
-    turn: int = Field(description="Numbers the claims; a lost answer is asked for by its number.")
+    turn: int = Field(
+        description=(
+            "Sequence number of the claim. If a response is lost, repeat the claim with the same "
+            "number."
+        )
+    )
     most: int = 1
     wait_s: float = 0.0
     index: int = 0
-    holds: list[list[Any]] = Field([], description="Pairs of an execution's id and its attempt.")
+    holds: list[list[Any]] = Field(
+        [],
+        description=(
+            "The attempts that the worker is running, as pairs of execution ID and attempt number."
+        ),
+    )
 
 
 class HandedOver(Shape):
-    """What a worker is to run, and what it is to end."""
+    """The response to a worker's claim: which commands to start and which to stop."""
 
     index: int
-    turn: int = Field(description="The number of the next claim.")
+    turn: int = Field(description="Sequence number to use for the next claim.")
     orders: list[dict[str, Any]]
     stop: list[list[Any]]
     fenced: list[list[Any]] = Field(
-        description="The attempts that another worker could repeat: of `orders`, or of `holds` if "
-        "`most` and `wait_s` are 0. Terminate them before their lease expires."
+        description=(
+            "Attempts that another worker could repeat, which must be terminated before "
+            "their lease expires. They are taken from `orders`, or from `holds` if `most` "
+            "and `wait_s` are 0."
+        )
     )
-    lease_s: float = Field(description="Seconds from the request until that lease expires.")
+    lease_s: float = Field(
+        description=("Seconds from the request until the lease of the `fenced` attempts expires.")
+    )
 
 
 class WorkerReport(Shape):
-    """What became of a worker's commands."""
+    """A worker's report of finished commands and of new output."""
 
     ended: list[dict[str, Any]] = Field([])
     wrote: list[dict[str, Any]] = Field([])
 
 
 class ReportTaken(Shape):
-    """How much of a report came too late to count."""
+    """The number of entries in a worker's report that arrived too late to count."""
 
     late: int
 
 
 class Dismissed(Shape):
-    """A worker that is none any more."""
+    """Confirmation that a worker was deregistered."""
 
     name: str
 
 
 class Completion(Shape):
-    """How an attempt ended whose target worked on after its answer."""
+    """The final result of an attempt whose target continued working after responding."""
 
     status: Literal["success", "failed"] = "success"
-    error: str = Field("", description="Why it failed.")
-    output: str = Field("", description="Kept with the execution, the end of it.")
+    error: str = Field("", description="Why the attempt failed.")
+    output: str = Field(
+        "", description=("Output of the attempt. The end of it is stored with the run.")
+    )
 
 
 class Words(Shape):
-    """What a target says of its work meanwhile."""
+    """A progress message from a target that is still working on an attempt."""
 
     text: str = ""
 
 
 class Noted(Shape):
-    """A report that counts; `repeated` where the attempt had ended so already."""
+    """Confirmation of a target's report on an attempt.
+
+    `repeated` is true if the attempt had already ended with the same result.
+    """
 
     execution_id: str
     attempt: int

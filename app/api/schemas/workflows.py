@@ -1,4 +1,4 @@
-"""Workflows, their runs, and the steps of these."""
+"""API models for workflows, their runs and their steps."""
 
 from __future__ import annotations
 
@@ -13,21 +13,41 @@ from engine.model.targets.workflow import CLEANUP_TIMEOUT, Edge, Node
 
 
 class WorkflowDocument(JobDocument):
-    """What a person writes of a workflow: steps and what follows what, and else as for a job."""
+    """The user-editable fields of a workflow: its steps, their order, and job settings."""
 
     kind: Literal["workflow"] = "workflow"
-    schedule: str = Field("@manually", description="As of a job; without one it is run by hand.")
-    timeout: str = Field("24h", description="For the whole run, including delays and approvals.")
-    inputs: dict[str, Any] = Field({}, description="What a run can be given, with its defaults.")
-    variables: dict[str, Any] = Field({}, description="What all steps know.")
+    schedule: str = Field(
+        "@manually",
+        description=(
+            "Schedule of the workflow, in the same format as a job's. By default it only runs "
+            "manually."
+        ),
+    )
+    timeout: str = Field(
+        "24h", description=("Timeout for the whole workflow run, including delays and approvals.")
+    )
+    inputs: dict[str, Any] = Field(
+        {}, description=("The inputs that a run accepts, with their default values.")
+    )
+    variables: dict[str, Any] = Field(
+        {}, description=("Variables that are available to all steps.")
+    )
     nodes: dict[str, Node]
-    edges: list[Edge | str] = Field([], description="Also as text: extract -> load: failure")
+    edges: list[Edge | str] = Field(
+        [],
+        description=(
+            "The order of the steps. An edge can also be written as text, such as: extract -> "
+            "load: failure"
+        ),
+    )
     cleanup_timeout: str = Field("", description=CLEANUP_TIMEOUT)
-    source: str = Field("", description="Its text with comments, as an editor keeps it.")
+    source: str = Field(
+        "", description=("The workflow's source text including comments, as saved by the editor.")
+    )
 
 
 class Workflow(Job):
-    """A workflow as it is kept."""
+    """A workflow stored in the cluster."""
 
     kind: Literal["workflow"] = "workflow"
     inputs: dict[str, Any]
@@ -46,45 +66,57 @@ class Workflows(Shape):
 
 
 class Restart(Shape):
-    """How a run is resumed."""
+    """Options for resuming a finished workflow run."""
 
-    from_: list[str] = Field([], alias="from", description="Steps; by default those that failed.")
-    inputs: dict[str, Any] = Field({}, description="Inputs that differ from the earlier run's.")
+    from_: list[str] = Field(
+        [],
+        alias="from",
+        description=("The steps to resume from. Defaults to the steps that failed."),
+    )
+    inputs: dict[str, Any] = Field(
+        {}, description=("Inputs that override those of the earlier run.")
+    )
     force: bool = Field(
         False,
-        description="Resume although the run was resumed before, or an at_most_once step may "
-        "already have had its effect.",
+        description=(
+            "Resume even if the run was resumed before, or if an at_most_once step may "
+            "already have taken effect."
+        ),
     )
 
 
 class StepAnswer(Shape):
-    """What somebody says of a step."""
+    """An optional note that accompanies the approval or rejection of a workflow step."""
 
     note: str = ""
 
 
 class ItemCounts(Shape):
-    """How far a step is that runs over a list."""
+    """The progress of a workflow step that runs once for each entry of a list."""
 
     total: int
     running: int
     succeeded: int
     failed: int
-    reused: int = Field(0, description="Successful entries that an earlier run did.")
+    reused: int = Field(0, description="Number of successful entries reused from an earlier run.")
 
 
 class WorkerResult(Shape):
-    """The result on one worker of a step with `every_worker`."""
+    """The result on one worker of a workflow step that has `every_worker` set."""
 
     worker: str
     status: Status | Literal["reused"]
     execution_id: str
     error: str
-    output: str = Field(description="The last 1,000 characters. The execution has the full log.")
+    output: str = Field(
+        description=(
+            "The last 1,000 characters of the output. The step's execution has the full log."
+        )
+    )
 
 
 class NodeState(Shape):
-    """Where a step stands."""
+    """The state of one step in a workflow run."""
 
     status: Literal[
         "pending",
@@ -100,25 +132,27 @@ class NodeState(Shape):
     ]
     started_at: str | None = None
     ended_at: str | None = None
-    due_at: str | None = Field(None, description="When one that waits goes on by itself.")
+    due_at: str | None = Field(None, description="When a waiting step continues automatically.")
     execution_id: str = ""
     attempts: int = 0
     output: Any = None
     error: str = ""
     answered_by: str = ""
     items: ItemCounts | None = None
-    workers: list[WorkerResult] = Field([], description="Only for a step with every_worker.")
+    workers: list[WorkerResult] = Field(
+        [], description=("Results per worker. Only set for a step with every_worker.")
+    )
 
 
 class Resume(Shape):
-    """A run that resumed or replayed another."""
+    """A workflow run that resumed or replayed another run."""
 
     id: str
     status: Status
 
 
 class WorkflowRun(Shape):
-    """A run of a workflow, which is an execution, too."""
+    """A run of a workflow. It is also available as an ordinary execution."""
 
     id: str
     workflow_id: str
@@ -132,14 +166,18 @@ class WorkflowRun(Shape):
     ended_at: str | None
     error: str
     replay_of: str
-    resumed_as: list[Resume] = Field([], description="Oldest first. Omitted in lists of runs.")
-    cleaning_up: str = Field("", description="Why an open run only runs its cleanup steps.")
+    resumed_as: list[Resume] = Field(
+        [], description=("The runs that resumed this one, oldest first. Omitted in lists of runs.")
+    )
+    cleaning_up: str = Field(
+        "", description=("Why an unfinished run is now running only its cleanup steps.")
+    )
     inputs: dict[str, Any] = Field({})
     node_states: dict[str, NodeState] = Field({})
 
 
 class WorkflowRuns(Shape):
-    """A page of runs, newest first."""
+    """A page of workflow runs, newest first."""
 
     runs: list[WorkflowRun]
     total: int
@@ -147,35 +185,56 @@ class WorkflowRuns(Shape):
 
 
 class StepPlan(Shape):
-    """When a step will run; `usual_ms` is null where nothing is known of it."""
+    """The predicted timing of a workflow step. `usual_ms` is null if it has no history."""
 
     begins: str
     ends: str
     usual_ms: float | None
-    spare_ms: float = Field(description="How much longer it may take before the end moves.")
+    spare_ms: float = Field(
+        description=(
+            "Slack: how much longer the step can take without delaying the workflow, in "
+            "milliseconds."
+        )
+    )
     critical: bool
 
 
 class DoneBy(Shape):
-    """What it takes to be over by the deadline: one of these."""
+    """Alternative ways for a workflow run to meet its deadline. Any one of them suffices."""
 
-    late_ms: float = Field(description="How much too long it is; 0 if it is over in time.")
-    begin_by: str = Field(description="Begun by then, it is over in time as it is.")
+    late_ms: float = Field(
+        description=(
+            "Milliseconds by which the run would miss the deadline, or 0 if it would meet it."
+        )
+    )
+    begin_by: str = Field(
+        description=("Latest start time at which the unchanged workflow meets the deadline.")
+    )
     alone: dict[str, float] = Field(
-        description="Steps of which one would do, and how long that may take, in milliseconds."
+        description=(
+            "Steps that could each meet the deadline alone by being faster, with their "
+            "maximum duration in milliseconds."
+        )
     )
     share: float | None = Field(
-        description="How long all steps may take, of what they take now; null if none does."
+        description=(
+            "Fraction of their current duration that all steps may take to meet the "
+            "deadline. Null if no speedup is enough."
+        )
     )
 
 
 class WorkflowPlan(Shape):
-    """A run as it usually goes."""
+    """The predicted timing of a workflow run, based on typical step durations."""
 
     begins: str
     ends: str
-    critical: list[str] = Field(description="The steps that decide its end, in their order.")
-    unknown: list[str] = Field(description="Steps that have never run, and count as nothing.")
+    critical: list[str] = Field(
+        description=("The critical path: the steps that determine the end time, in order.")
+    )
+    unknown: list[str] = Field(
+        description=("Steps that have never run, and are assumed to take no time.")
+    )
     steps: dict[str, StepPlan]
     by: str | None
     quicker: DoneBy | None
