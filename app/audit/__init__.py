@@ -1,1 +1,1 @@
-"""What the audit holds beside commands, and who signs it."""
+"""Audit logging of denied requests and secret use, legal holds, signing and export."""

@@ -1,8 +1,9 @@
-"""What callers were refused, and which secrets were used: gathered, counted, and noted in the log.
+"""Counts denied requests and uses of secrets, and records them in the audit log.
 
-Neither bad requests nor busy jobs may flood it. What is new is noted within seconds; an equal one
-is counted, and noted with its number after an hour. Of too many different ones only their sum is
-kept; callers without a name have a bound of their own, so that they crowd nobody out.
+Neither bad requests nor busy jobs may flood the log. A new event is recorded within seconds.
+Identical events are counted, and recorded with their count after an hour. If there are too many
+distinct events, only their total is kept. Anonymous callers have a separate limit, so that they
+cannot crowd out authenticated ones.
 """
 
 from __future__ import annotations
@@ -33,13 +34,16 @@ log = structlog.get_logger(__name__)
 PACE_S: Final = 5.0
 PERIOD_US: Final = 3600 * SECOND_US
 DIFFERENT_MAX: Final = 500
-"""So many different ones are told apart within an hour, of callers with a name and of others."""
+"""Maximum number of distinct audit events tracked per hour.
+
+The limit applies separately to authenticated and anonymous callers.
+"""
 BATCH_MAX: Final = 250
 TEXT_MAX: Final = 200
 
 
 class Noted(NamedTuple):
-    """What makes two of them equal; fields as in `Attempt`."""
+    """The fields that identify an audit event for deduplication, as in `Attempt`."""
 
     action: str
     actor: str = ""
@@ -59,11 +63,13 @@ class _Tally:
 
 
 class Attempts:
-    """See the module; `note` and `use` may be called in any thread.
+    """Deduplicates denied requests and secret uses, and writes them to the audit log.
+
+    `note` and `use` are thread-safe.
 
     Args:
-        node: this node's id, which uses secrets and proposes.
-        level: what all members understand.
+        node: this node's ID, recorded as the actor that uses secrets and proposes commands.
+        level: returns the log format level that all nodes understand.
     """
 
     def __init__(self, node: str, store: Store, clock: Clock, level: Callable[[], int]):
@@ -75,26 +81,26 @@ class Attempts:
         self._tallies: dict[Noted, _Tally] = {}
         self._waiting: list[Attempt] = []
 
-    def note(self, one: Noted) -> None:
-        """Count one."""
-        one = Noted(*(text[:TEXT_MAX] for text in one))
+    def note(self, event: Noted) -> None:
+        """Count one occurrence of an audit event."""
+        event = Noted(*(text[:TEXT_MAX] for text in event))
         now = self._clock.now_us()
         with self._lock:
-            tally = self._tallies.get(one)
-            if tally is None and self._is_full(bool(one.actor)):
-                one = Noted(one.action, code=one.code)
-                tally = self._tallies.get(one)
+            tally = self._tallies.get(event)
+            if tally is None and self._is_full(bool(event.actor)):
+                event = Noted(event.action, code=event.code)
+                tally = self._tallies.get(event)
             if tally is None:
-                tally = self._tallies[one] = _Tally(now, now)
+                tally = self._tallies[event] = _Tally(now, now)
             if not tally.times:
                 tally.first_us = now
             tally.times += 1
             tally.last_us = now
 
     def use(self, label: str) -> None:
-        """Count that this node opened what is sealed under a label, such as `secret/etl/api.value`.
+        """Count that this node decrypted the secret with a label like `secret/etl/api.value`.
 
-        What belongs to no resource, as a session does, is none.
+        Labels that belong to no resource, such as that of a session, are ignored.
         """
         kind, _, name = label.partition("/")
         if name:
@@ -105,23 +111,26 @@ class Attempts:
     def _is_full(self, has_name: bool) -> bool:
         if len(self._tallies) < DIFFERENT_MAX:
             return False
-        return sum(bool(one.actor) == has_name for one in self._tallies) >= DIFFERENT_MAX
+        return sum(bool(event.actor) == has_name for event in self._tallies) >= DIFFERENT_MAX
 
     async def run(self) -> None:
-        """Note what there is, until cancelled."""
+        """Periodically write the counted events to the audit log, until cancelled."""
         while True:
             await asyncio.sleep(PACE_S)
             await self.flush()
 
     async def flush(self, *, whole: bool = False) -> None:
-        """Record what is due, or with `whole` all that was counted. Calls may overlap."""
+        """Write the audit events that are due, or all counted events if `whole` is set.
+
+        Concurrent calls are safe.
+        """
         if self._level() < NoteAttempts.LEVEL:
             return
         due = self._due(whole=whole)
         with self._lock:
             waiting, self._waiting = self._waiting + due, []
         try:
-            with contextlib.suppress(ChronosError):  # there is no leader: later
+            with contextlib.suppress(ChronosError):  # without a leader, retry on the next flush
                 while waiting:
                     command = NoteAttempts(attempts=tuple(waiting[:BATCH_MAX]))
                     _, rejected = await propose_batch(self._store, command, actor=self._node)
@@ -133,32 +142,32 @@ class Attempts:
                 self._waiting[:0] = waiting
 
     def _due(self, *, whole: bool) -> list[Attempt]:
-        now, found = self._clock.now_us(), []
+        now, due = self._clock.now_us(), []
         with self._lock:
-            for one, tally in list(self._tallies.items()):
+            for event, tally in list(self._tallies.items()):
                 is_due = tally.noted_us is None or not 0 <= now - tally.noted_us < PERIOD_US
                 if tally.times and (is_due or whole):
-                    found.append(_attempt(one, tally))
+                    due.append(_attempt(event, tally))
                     tally.times, tally.noted_us = 0, now
                 elif is_due:
-                    del self._tallies[one]
-        return found
+                    del self._tallies[event]
+        return due
 
 
 def on_forbidden(note: Callable[[Noted], None]) -> Callable[[Caller, Command, Need], None]:
-    """Notes commands that callers may not have proposed."""
+    """Return a callback that audits commands that a caller was not permitted to propose."""
 
     def hear(caller: Caller, command: Command, need: Need) -> None:
         action = action_of(type(command).__name__)
-        said = (action, str(caller), caller.address, command.about, need.namespace)
-        note(Noted(*said, code="FORBIDDEN", permission=need.permission))
+        fields = (action, str(caller), caller.address, command.about, need.namespace)
+        note(Noted(*fields, code="FORBIDDEN", permission=need.permission))
 
     return hear
 
 
-def _attempt(one: Noted, tally: _Tally) -> Attempt:
+def _attempt(event: Noted, tally: _Tally) -> Attempt:
     return Attempt(
-        **one._asdict(),
+        **event._asdict(),
         first_us=tally.first_us,
         last_us=tally.last_us,
         times=tally.times,

@@ -1,4 +1,4 @@
-"""Records of the audit in the forms that other programs read: JSON lines, CSV and OCSF."""
+"""Export formats for audit records: JSON Lines, CSV and OCSF."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ _ACTIVITIES: Final = {
     3: ("Update", ("update_", "apply_", "enable_", "disable_", "save_", "edit_")),
     4: ("Delete", ("delete_", "erase_", "forget_")),
 }
-"""What the schema calls an action, by how that begins; all others are Other, 99."""
+"""OCSF activity IDs and names by action prefix. Any other action is 99 (Other)."""
 
 
 class Form(NamedTuple):
-    """One form of an export: its media type, the file's ending, its head, and how it is written."""
+    """An audit export format: media type, file suffix, header bytes and writer function."""
 
     media: str
     suffix: str
@@ -37,7 +37,7 @@ class Form(NamedTuple):
 
 
 def _lines(records: Sequence[Document]) -> bytes:
-    return b"".join(orjson.dumps(one) + b"\n" for one in records)
+    return b"".join(orjson.dumps(record) + b"\n" for record in records)
 
 
 def _table(records: Sequence[Document]) -> bytes:
@@ -45,7 +45,7 @@ def _table(records: Sequence[Document]) -> bytes:
 
 
 def _cell(value: Any) -> str:
-    """A value as text, or as JSON if it is not text.
+    """Format a value for a CSV cell, as JSON unless it is a string.
 
     >>> _cell("job"), _cell(True), _cell(None), _cell([])
     ('job', 'true', '', '')
@@ -56,11 +56,14 @@ def _cell(value: Any) -> str:
 
 
 def _events(records: Sequence[Document]) -> bytes:
-    return _lines([ocsf_event(one) for one in records])
+    return _lines([ocsf_event(record) for record in records])
 
 
 def ocsf_event(record: Mapping[str, Any]) -> Document:
-    """A record as an event of the class API Activity of the Open Cybersecurity Schema Framework."""
+    """Convert an audit record to an OCSF "API Activity" event.
+
+    OCSF is the Open Cybersecurity Schema Framework.
+    """
     action: str = record["action"]
     activity, name = next(
         (number, name) for number, (name, heads) in _activities() if action.startswith(heads)
@@ -106,12 +109,12 @@ def _activities() -> list[tuple[int, tuple[str, tuple[str, ...]]]]:
 
 
 def public(record: Document) -> Document:
-    """A record without what only programs here need."""
+    """Return an audit record without its internal fields."""
     return {name: value for name, value in record.items() if name != "at_us"}
 
 
 def _records(records: Sequence[Document]) -> bytes:
-    return _lines([public(one) for one in records])
+    return _lines([public(record) for record in records])
 
 
 FORMS: Final = {

@@ -1,6 +1,6 @@
-"""Works out what legal holds protect, for retention, cold storage, erasure and the API.
+"""Determines what legal holds protect, for retention, cold storage, erasure and the API.
 
-A hold stores names. They are resolved to job ids each time, against every name that a job has ever
+A hold stores names. They are resolved to job IDs each time, against every name that a job has ever
 had. Job versions are never deleted, so no rename, move or deletion takes a job out of a hold.
 """
 
@@ -32,9 +32,9 @@ from engine.state.rules.audit import HOLD
 from engine.state.view import View
 
 WAIT_S: Final = 10.0
-"""How long to wait for the leader, and for this node's history to catch up."""
+"""Seconds to wait for the leader, and for this node's history to catch up."""
 _FIELDS: Final = {"namespaces": "namespace", "jobs": "job", "people": "person"}
-"""The fields of a hold that select something, each with the word for one of its entries."""
+"""The selector fields of a legal hold, each with the singular noun for its entries."""
 _HINTS: Final = {
     "namespaces": "give a name or a pattern such as pay-*",
     "jobs": "give a current or former name, namespace/name, a pattern such as etl/*, or an id",
@@ -43,10 +43,11 @@ _HINTS: Final = {
 
 
 class Protection(NamedTuple):
-    """What one hold protects.
+    """What one legal hold protects.
 
     Attributes:
-        runs: how many finished runs it keeps, including steps; None if the state is unknown.
+        runs: number of finished runs that it protects, including steps; None if the state is
+            unknown.
         unmatched: its entries that match nothing, such as "job shop/export".
         error: why the state is unknown.
     """
@@ -68,10 +69,10 @@ class LegalHolds:
         self._history = history
 
     def held(self) -> Held:
-        """Everything that must not be deleted now.
+        """Return everything that legal holds currently protect from deletion.
 
         Raises:
-            NotReady: that cannot be worked out, so nothing may be deleted.
+            NotReady: the holds cannot be evaluated, so nothing may be deleted.
         """
         with _evaluation():
             holds = self._confirmed_holds()
@@ -82,7 +83,7 @@ class LegalHolds:
             return held
 
     def protection(self, holds: Sequence[Resource]) -> list[Protection]:
-        """What each of these holds protects. One that cannot be evaluated is `unknown`."""
+        """Return what each legal hold protects, or `unknown` if it cannot be evaluated."""
         if not holds:
             return []
         try:
@@ -92,7 +93,7 @@ class LegalHolds:
         return [resolver.protection(hold) for hold in holds]
 
     def problems(self, documents: Sequence[Written], jobs: Collection[str]) -> dict[int, Problem]:
-        """Why holds among these documents must be refused, by their position.
+        """Validate the legal holds among some documents, returning problems by position.
 
         Entries that are already stored are not refused again, so that a hold from an earlier
         release can be extended, or applied unchanged.
@@ -115,10 +116,10 @@ class LegalHolds:
         return problems
 
     def hold_blocking_erasure(self, names: Collection[str]) -> Resource | None:
-        """A hold that erasing these people and keys would weaken, if there is one.
+        """Return a legal hold that erasing these users and API keys would weaken, if any.
 
-        A hold finds a person's jobs through their audit records. Erasure must therefore leave
-        their keys alone too, and their records that mention someone else.
+        A hold finds a person's jobs through their audit records. Erasure must therefore also
+        preserve their keys, and their records that mention someone else.
 
         Raises:
             NotReady: the holds cannot be evaluated.
@@ -131,7 +132,7 @@ class LegalHolds:
             return next((hold for hold in holds if resolver.relies_on(hold, names)), None)
 
     def _confirmed_holds(self) -> list[Resource]:
-        """The holds, including those saved while this node was down or cut off."""
+        """Return all legal holds, including those saved while this node was down or cut off."""
         barrier = self._store.propose(Barrier(), actor="barrier")
         try:
             asyncio.run(asyncio.wait_for(barrier, WAIT_S))
@@ -142,9 +143,9 @@ class LegalHolds:
     def _resolver(self, documents: Sequence[Written] = (), jobs: Collection[str] = ()) -> _Resolver:
         view = self._store.view
         resolver = _Resolver(view, self._history, documents, jobs)
-        # After the open runs were read: a run that has ended since must be in the tables.
+        # Wait after reading the open runs, so that any run that has ended since is in the history.
         if not self._history.wait_for(view.applied_index, WAIT_S):
-            raise NotReady("this node's history is behind its log")
+            raise NotReady("this node's history has not caught up with its Raft log")
         return resolver
 
 
@@ -157,7 +158,7 @@ def _evaluation() -> Iterator[None]:
 
 
 class _Resolution(NamedTuple):
-    """What a hold keeps, and its entries that match nothing, as (field, entry)."""
+    """What a legal hold protects, and its unmatched entries as (field, entry) pairs."""
 
     held: Held
     unmatched: list[tuple[str, str]]
@@ -168,7 +169,10 @@ class _Resolution(NamedTuple):
 
 
 class _Resolver:
-    """Resolves holds at one moment. The arguments are those of `LegalHolds.problems`."""
+    """Resolves legal holds to jobs and runs at one point in time.
+
+    The arguments are those of `LegalHolds.problems`.
+    """
 
     def __init__(
         self, view: View, history: Readable, documents: Sequence[Written], jobs: Collection[str]
@@ -183,13 +187,14 @@ class _Resolver:
             for run in view.open_executions()
             if run.part or run.id in flows
         }
-        """The open workflow runs and steps, each with its job and those of the enclosing runs."""
+        """Unfinished workflow runs and steps, each with its job and its enclosing runs' jobs."""
 
     def resolve(self, body: Mapping[str, Any]) -> _Resolution:
-        """Resolve the entries of a hold.
+        """Resolve the entries of a legal hold to namespaces, jobs and runs.
 
         Raises:
-            NotReady: a newer release wrote it, and it may select more than this one can tell.
+            NotReady: a newer release wrote the hold, so it may select more than this release can
+                determine.
         """
         if unknown := sorted(body.keys() - {"reason", *_FIELDS}):
             raise NotReady(f"a hold has the unknown field {unknown[0]}; upgrade this node")
@@ -199,18 +204,18 @@ class _Resolver:
         unmatched = []
         for field, entry in dict.fromkeys(entries):
             if field == "namespaces":
-                found = _matching_names(entry, self._namespaces)
-                namespaces.update(found)
-                jobs.update(*(self._namespaces[name] for name in found))
+                matches = _matching_names(entry, self._namespaces)
+                namespaces.update(matches)
+                jobs.update(*(self._namespaces[name] for name in matches))
             elif field == "jobs":
-                found = self._jobs_named(entry)
-                jobs.update(found)
+                matches = self._jobs_named(entry)
+                jobs.update(matches)
             else:
                 actors = self._actors(entry)
                 targets = {target for _, target in self._rows("hold_actors", actors=actors)}
-                found = targets | (self._new_actors & {entry})
+                matches = targets | (self._new_actors & {entry})
                 jobs.update(target for target in targets if target in self._ids)
-            if not found:
+            if not matches:
                 unmatched.append((field, entry))
         runs = (
             run
@@ -226,7 +231,7 @@ class _Resolver:
         return _Resolution(held, unmatched)
 
     def protection(self, hold: Resource) -> Protection:
-        """What a stored hold protects."""
+        """Return what a stored legal hold protects."""
         try:
             resolved = self.resolve(hold.body)
             with self._history.cursor() as db:
@@ -239,7 +244,7 @@ class _Resolver:
         )
 
     def problem(self, body: Mapping[str, Any], stored: Mapping[str, Any]) -> Problem | None:
-        """Why a hold must not replace the stored one, if it must not."""
+        """Return why a legal hold cannot replace the stored one, or None if it can."""
         if body == stored:
             return None
         resolved = self.resolve(body)
@@ -255,7 +260,7 @@ class _Resolver:
         return Problem(field, f"nothing matches {entries}", _HINTS[field])
 
     def relies_on(self, hold: Resource, names: Collection[str]) -> bool:
-        """Whether a hold needs audit records that erasing these names would change."""
+        """Return whether a legal hold needs audit records that erasing these names would change."""
         from engine.history.audit_redaction import is_about  # rarely used
 
         actors = [actor for person in hold.body["people"] for actor in self._actors(person)]
@@ -268,14 +273,17 @@ class _Resolver:
         )
 
     def _jobs_named(self, entry: str) -> set[JobId]:
-        """As in `selects`, a name without a namespace matches in every namespace."""
+        """Return the jobs that a hold entry matches.
+
+        As in `selects`, a name without a namespace matches in every namespace.
+        """
         if entry in self._ids:
             return {entry}
         names = _matching_names(entry if "/" in entry else f"*/{entry}", self._names)
         return {job for name in names for job in self._names[name]}
 
     def _actors(self, person: str) -> list[str]:
-        """A person and every key that they own or once owned."""
+        """Return a person's name and every API key that they own or once owned."""
         from engine.history.erasure import keys_of  # rarely used
 
         owned = (key.name for key in self._view.resources("key") if key.body.get("owner") == person)
@@ -288,7 +296,7 @@ class _Resolver:
 
     @cached_property
     def _ids(self) -> dict[JobId, set[str]]:
-        """Every job and step, with each `namespace/name` that it has had."""
+        """Every job and step ID, with each `namespace/name` that it has had."""
         ids: dict[JobId, set[str]] = defaultdict(set)
         for job_id, namespace, name in self._rows("hold_jobs"):
             ids[job_id].add(f"{namespace}/{name}")
@@ -299,7 +307,7 @@ class _Resolver:
         for step in filter(is_step, ids):
             workflow = workflow_id(step)
             ids[step] |= {name + step.removeprefix(workflow) for name in ids.get(workflow, ())}
-        return dict(ids) | {name: {name} for name in self._new_jobs}  # they have no id yet
+        return dict(ids) | {name: {name} for name in self._new_jobs}  # new jobs have no ID yet
 
     @cached_property
     def _names(self) -> dict[str, set[JobId]]:
@@ -313,12 +321,12 @@ class _Resolver:
     @cached_property
     def _namespaces(self) -> dict[str, set[JobId]]:
         """Every namespace that is declared or has history, with the jobs that have been in it."""
-        known = [
+        names = [
             *(name for (name,) in self._rows("hold_namespaces") if name),
             *(declared.name for declared in self._view.resources(NAMESPACE)),
             *(new.name for new in self._documents if new.kind == NAMESPACE),
         ]
-        namespaces: dict[str, set[JobId]] = {name: set() for name in known}
+        namespaces: dict[str, set[JobId]] = {name: set() for name in names}
         for name, jobs in self._names.items():
             namespaces.setdefault(name.partition("/")[0], set()).update(jobs)
         return namespaces
@@ -329,6 +337,6 @@ class _Resolver:
 
 
 def _matching_names(pattern: str, names: Collection[str]) -> set[str]:
-    """The names that equal a pattern or match it."""
+    """Return the names that equal a glob pattern or match it."""
     matches = fnmatch.filter(names, pattern) if set(pattern) & set("*?[") else []
     return {*matches, pattern} if pattern in names else set(matches)

@@ -1,7 +1,7 @@
-"""Checks this node's audit log, reports the result to the cluster, and signs as the leader.
+"""Verifies this node's audit log, reports the result, and signs the log when leader.
 
-Signed heads and alarms are in the replicated state, so they outlive restarts, leader changes and
-any edit of a node's history file.
+Signed tree heads and alarms are in the replicated state, so they survive restarts, leader changes
+and any edit of a node's history file.
 """
 
 from __future__ import annotations
@@ -38,23 +38,23 @@ log = structlog.get_logger(__name__)
 
 PACE_S: Final = 10.0
 SIGNED_US: Final = 300_000_000
-"""The shortest time between two signatures."""
+"""Minimum time between two signatures of the audit log, in microseconds."""
 CATCH_UP_S: Final = 5.0
 
 
 class AuditKeeper:
-    """See the module.
+    """Background task that verifies this node's audit log and, on the leader, signs it.
 
     Attributes:
         on_look: called in a thread before each periodic check.
 
     Args:
-        node: this node's id.
-        tree: the hash tree over the records of `history`.
-        keyring: has the cluster's signing key.
+        node: this node's ID.
+        tree: the Merkle tree over the records of `history`.
+        keyring: holds the cluster's signing key.
         epoch: returns the epoch of this node's leadership, or 0 on a follower.
-        level: returns the log level that all members understand.
-        node_count: the number of members.
+        level: returns the log format level that all nodes understand.
+        node_count: the number of nodes in the cluster.
     """
 
     def __init__(
@@ -84,16 +84,18 @@ class AuditKeeper:
         self._scan: Scan | None = None
         self._scanned: Scan | None = None
         self._imports = 0
-        # An alarm waits in this file until the cluster has it: without a majority, or with nodes
-        # of the previous release, that may be long.
+        # An alarm is saved in this file until the cluster has recorded it. That can take long
+        # without a majority, or while some nodes run the previous release.
         self._file = history.data_dir / AUDIT_ALARM
         self._unreported = self._file.read_text(errors="replace") if self._file.exists() else ""
 
     def alarms(self) -> Iterator[str]:
-        """The unresolved audit alarms of all nodes."""
+        """Yield the unresolved audit alarms of all nodes."""
         alarms = {self._node: self._unreported}
         alarms |= {
-            node: one.alarm for node, one in self._store.view.audit_checks().items() if one.alarm
+            node: check.alarm
+            for node, check in self._store.view.audit_checks().items()
+            if check.alarm
         }
         for node, alarm in sorted(alarms.items()):
             if alarm:
@@ -104,9 +106,10 @@ class AuditKeeper:
                 )
 
     def status(self, *, is_thorough: bool = False) -> AuditStatus:
-        """Whether the audit log of the whole cluster verifies. Blocks.
+        """Return whether the audit log of the whole cluster passes verification. Blocks.
 
-        A long log is judged by the latest complete pass, unless `is_thorough` asks for a new one.
+        For a long log, the result of the latest complete scan is used, unless `is_thorough`
+        requests a new scan.
         """
         try:
             inspected = self._inspect(is_thorough=is_thorough)
@@ -123,17 +126,17 @@ class AuditKeeper:
         )
 
     def unproven_blanks(self) -> list[Blank]:
-        """What erasures by an earlier release may have blanked, after a new pass. Blocks.
+        """Rescan the audit log for data that an earlier release may have erased. Blocks.
 
         Raises:
-            NotReady: this node cannot check its log now.
+            NotReady: this node cannot check its audit log now.
         """
         if self._inspect(is_thorough=True) is None:
-            raise NotReady("this node's history is behind the log; try again")
+            raise NotReady("this node's history has not caught up with the Raft log; try again")
         return self._scanned.unproven if self._scanned else []
 
     def can_continue_signing(self) -> bool:
-        """Whether some member may still have a log that extends the latest signature."""
+        """Return whether any node's audit log may still extend the latest signed tree head."""
         checks = self._store.view.audit_checks()
         return any(
             node not in checks or CONTRADICTION not in checks[node].findings
@@ -141,7 +144,7 @@ class AuditKeeper:
         )
 
     async def run(self) -> None:
-        """Check and sign periodically, until cancelled."""
+        """Verify and sign the audit log periodically, until cancelled."""
         while True:
             await asyncio.sleep(PACE_S)
             try:
@@ -151,9 +154,10 @@ class AuditKeeper:
                 log.warning("the audit log could not be checked", error=str(error))
 
     async def look(self) -> None:
-        """Check the log and report the result. The leader then signs new records."""
+        """Verify the audit log, report the result and, on the leader, sign new records."""
         if (imports := self._history.imports) != self._imports:
-            # A peer's rows may show an erasure that this node's log has not reached yet.
+            # Rows imported from a peer may reflect an erasure that this node's log has not reached
+            # yet.
             await self._store.propose(Barrier(), actor=self._node)
             self._imports, self._scan = imports, None
         inspected = await asyncio.to_thread(self._inspect)
@@ -169,7 +173,10 @@ class AuditKeeper:
     # ---- checking ----------------------------------------------------------------------------
 
     def _inspect(self, *, is_thorough: bool = False) -> tuple[AuditCheck, Grown] | None:
-        """Check the next part of the log. None until this node has caught up and made one pass."""
+        """Verify the next part of the audit log.
+
+        Returns None until this node has caught up and completed one full scan.
+        """
         view, history = self._store.view, self._history
         with self._lock:
             head, reports = view.audit_head, view.audit_checks()
@@ -203,11 +210,12 @@ class AuditKeeper:
             return structs.replace(check, alarm=self._unreported), grown
 
     def _advance(self, grown: Grown, *, is_thorough: bool) -> Scan | None:
-        """Continue the current pass over the rows, and return the latest complete one."""
-        from engine.history.audit_scan import Scan  # an empty log needs none
+        """Continue the current scan of the audit log, and return the latest complete scan."""
+        # imported lazily: an empty audit log needs no scan
+        from engine.history.audit_scan import Scan
 
         scan = Scan(self._history) if is_thorough or self._scan is None else self._scan
-        self._scan = None  # a pass that raises starts over
+        self._scan = None  # if this scan raises an exception, the next one starts over
         is_complete = scan.step(grown)
         while is_thorough and not is_complete:
             is_complete = scan.step(grown)
@@ -220,13 +228,13 @@ class AuditKeeper:
         return self._scanned
 
     def _outvoted(self, grown: Grown, reports: dict[str, AuditCheck]) -> str:
-        """Why no majority can confirm this node's records; empty if one can."""
+        """Return why no majority can confirm this node's audit records, or "" if one can."""
         differing = [
             node
             for node in self._others()
-            if (one := reports.get(node))
-            and one.size <= grown.size
-            and _root(grown, one.size) != one.root
+            if (report := reports.get(node))
+            and report.size <= grown.size
+            and _root(grown, report.size) != report.root
         ]
         if self._node_count - len(differing) > self._node_count // 2:
             return ""
@@ -252,15 +260,15 @@ class AuditKeeper:
             log.warning("the audit alarm could not be saved locally", error=str(error))
 
     async def _report(self, check: AuditCheck, grown: Grown) -> None:
-        """Tell the cluster the result, if it is news or a signature depends on it."""
+        """Report a check to the cluster if its result changed or a signature depends on it."""
         view = self._store.view
-        known = view.audit_checks().get(self._node, AuditCheck(node=self._node))
+        reported = view.audit_checks().get(self._node, AuditCheck(node=self._node))
         signed = view.audit_head.size if view.audit_head else 0
         is_news = (
             check.alarm
-            or (check.problem, check.findings) != (known.problem, known.findings)
-            or await asyncio.to_thread(_root, grown, known.size) != known.root
-            or (known.size < check.size and (known.size < signed or self._is_due(grown)))
+            or (check.problem, check.findings) != (reported.problem, reported.findings)
+            or await asyncio.to_thread(_root, grown, reported.size) != reported.root
+            or (reported.size < check.size and (reported.size < signed or self._is_due(grown)))
         )
         if not is_news:
             return
@@ -277,14 +285,18 @@ class AuditKeeper:
         return _has_news(grown.size, head) and not 0 <= age_us < SIGNED_US
 
     def _confirmed(self, grown: Grown) -> int:
-        """How many of this node's records a majority has. Older nodes cannot confirm any."""
+        """Return how many of this node's audit records a majority of nodes have confirmed.
+
+        Nodes on older releases cannot confirm records, so all records count until they are
+        upgraded.
+        """
         if self._level() < ReportAuditCheck.LEVEL:
             return grown.size
         reports = self._store.view.audit_checks()
         sizes = [grown.size] + [
-            one.size
+            report.size
             for node in self._others()
-            if (one := reports.get(node)) and _root(grown, one.size) == one.root
+            if (report := reports.get(node)) and _root(grown, report.size) == report.root
         ]
         needed = self._node_count // 2
         return sorted(sizes, reverse=True)[needed] if len(sizes) > needed else 0
@@ -294,7 +306,8 @@ class AuditKeeper:
         if not _has_news(size, self._store.view.audit_head):
             return
         await self._keyring.ready()
-        # Another leader may have signed since the check. After this point, the epoch is the guard.
+        # Another leader may have signed since the check. From here on, the epoch guards against
+        # that.
         epoch, latest = self._epoch(), self._store.view.audit_head
         if await asyncio.to_thread(_contradiction, grown, latest):
             return
@@ -310,17 +323,17 @@ class AuditKeeper:
 
 
 def _has_news(size: int, head: AuditHead | None) -> bool:
-    """Whether there is more to sign than the record of the latest signature itself."""
+    """Return whether there are audit records to sign besides the last signature's own."""
     return size > (head.size + 1 if head else 0)
 
 
 def _root(grown: Grown, size: int) -> str:
-    """The root over the first `size` records; empty if there are none, or not so many."""
+    """Return the Merkle root of the first `size` records, or "" if `size` is out of range."""
     return grown.root(size).hex() if 0 < size <= grown.size else ""
 
 
 def _contradiction(grown: Grown, head: AuditHead | None) -> str:
-    """How the tree contradicts a signed head; empty if it does not."""
+    """Describe how the audit tree contradicts a signed head, or return "" if it does not."""
     if head is None or _root(grown, head.size) == head.root:
         return ""
     when = rfc3339(head.at_ms * 1000)

@@ -1,4 +1,4 @@
-"""Whether the audit log of the whole cluster verifies."""
+"""Determines whether the audit log of the whole cluster passes verification."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from engine.proof.record import count_records
 from engine.state.messages.audit import AuditCheck
 
 GRACE_MS: Final = 60_000
-"""How long a node may take to compare its log with a new signature."""
+"""Milliseconds that a node may take to compare its audit log with a new signature."""
 
 
 class AuditStatus(NamedTuple):
-    """Whether the audit log verifies, or None if that is not known, and why."""
+    """Whether the audit log passes verification (None if unknown), with the reason."""
 
     verified: bool | None
     reason: str
@@ -31,7 +31,7 @@ class _Services(Protocol):
 
 
 def audit_status(services: _Services) -> AuditStatus:
-    """Check this node's log and combine the result with those of the others. Blocks."""
+    """Verify this node's audit log and combine the result with other nodes'. Blocks."""
     return services.audit_keeper.status()
 
 
@@ -43,20 +43,20 @@ def cluster_status(
     now_ms: int,
     unproven: int,
 ) -> AuditStatus:
-    """Decide the status.
+    """Combine the audit checks of all nodes into the cluster's verification status.
 
     Args:
         alarms: the unresolved alarms of all nodes.
-        checks: the latest check of each known member; None if it has made none.
-        node_count: the number of members.
-        head: the latest signed head.
+        checks: the latest check of each known node; None if it has made none.
+        node_count: the number of nodes in the cluster.
+        head: the latest signed tree head.
         now_ms: the current time.
-        unproven: how many blanked records an erasure of an earlier release does not list.
+        unproven: the number of blanked records that an erasure by an earlier release did not list.
     """
     if alarms:
         return AuditStatus(False, "; ".join(alarms))
     done = {node: check for node, check in sorted(checks.items()) if check}
-    if problems := [f"on {node}, {one.problem}" for node, one in done.items() if one.problem]:
+    if problems := [f"on {node}, {check.problem}" for node, check in done.items() if check.problem]:
         return AuditStatus(False, f"the audit log does not verify: {'; '.join(problems)}")
     if head is None:
         return AuditStatus(None, "nothing is signed yet")
