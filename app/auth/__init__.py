@@ -1,1 +1,1 @@
-"""Who calls: what a caller shows, and which access it stands for."""
+"""Authentication: identifies callers by their credentials and determines their access."""

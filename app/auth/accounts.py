@@ -1,4 +1,4 @@
-"""People who log in by a password that the cluster keeps as a sealed hash."""
+"""Local accounts, whose users log in with a password stored as an encrypted hash."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _LABEL: Final = "user//{}.password"
 
 
 class Accounts:
-    """See the module."""
+    """Verifies the passwords of local accounts and starts sessions for them."""
 
     def __init__(self, callers: Callers, keyring: Keyring, clock: Clock):
         self._callers = callers
@@ -25,41 +25,42 @@ class Accounts:
         self._passwords = Passwords()
 
     async def log_in(self, user: str, password: str, address: str) -> str | None:
-        """The text of a new session; None for a wrong name or password.
+        """Log a user in and return a session token, or None if the credentials are wrong.
 
         Raises:
-            Paused: too many were wrong before, or log in now.
-            NotReady: the keys that open and seal are not here yet.
+            Paused: there were too many failed logins, or too many are in progress.
+            NotReady: the encryption keys have not reached this node yet.
         """
         if not await self.is_right(user, password, address):
             return None
         return await self._callers.sessions.begin(user, secret=self._callers.password_of(user))
 
     async def is_right(self, user: str, password: str, address: str) -> bool:
-        """Whether somebody who may log in has this password.
+        """Return whether a password is correct for a user who is allowed to log in.
 
         Raises:
-            Paused, NotReady: as in `log_in`.
+            Paused: there were too many failed logins, or too many are in progress.
+            NotReady: the encryption keys have not reached this node yet.
         """
         if seconds := self._attempts.begin(user, address):
             raise Paused("too many wrong passwords", seconds)
-        known = self._callers.directory.users.get(user)
-        sealed = self._callers.password_of(user) if known and known.enabled else ""
+        account = self._callers.directory.users.get(user)
+        sealed = self._callers.password_of(user) if account and account.enabled else ""
         try:
-            kept = self._keyring.open(sealed, _LABEL.format(user)) if sealed else ""
+            stored_hash = self._keyring.open(sealed, _LABEL.format(user)) if sealed else ""
         except Locked as error:
             raise NotReady(str(error)) from None
-        is_right = await self._passwords.fits(password, kept)
+        is_right = await self._passwords.fits(password, stored_hash)
         if is_right:
             self._attempts.succeeded(user, address)
         return is_right
 
     async def kept(self, user: str, password: str) -> dict[str, str]:
-        """What is kept of a new password.
+        """Hash and encrypt a new password, returning the fields to store for the user.
 
         Raises:
-            Paused: too many log in at once.
-            NotReady: too few nodes could be given the key that seals it.
+            Paused: too many logins are in progress.
+            NotReady: the encryption key could not be distributed to enough nodes.
         """
         hashed = await self._passwords.hashed(password)
         await self._keyring.ready()

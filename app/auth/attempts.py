@@ -1,4 +1,4 @@
-"""Failed logins: after some of them, each further one waits longer."""
+"""Throttles failed logins with an exponentially increasing delay."""
 
 from __future__ import annotations
 
@@ -10,9 +10,12 @@ from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 
 FREE: Final = 5
-"""So many failures of a name from one address cost nothing."""
+"""Failed logins allowed for one user name from one address before delays start."""
 FREE_OF_ONE: Final = 100
-"""The same of an address, behind which many may sit, and of a name, from anywhere."""
+"""Failed logins allowed in total per address or per user name before delays start.
+
+The limit is higher because many users may share one address.
+"""
 PAUSE_S_MAX: Final = 300
 FORGOTTEN_US: Final = 900 * SECOND_US
 KEPT_MAX: Final = 10_000
@@ -21,24 +24,25 @@ _Key = tuple[str, str]
 
 
 class Paused(ChronosError):
-    """Nobody may try now; the next attempt is heard after `seconds`."""
+    """Raised when logins are throttled. The caller can try again after `seconds`."""
 
-    def __init__(self, why: str, seconds: int):
+    def __init__(self, reason: str, seconds: int):
         self.seconds = seconds
-        super().__init__(f"{why}; try again in {seconds} s")
+        super().__init__(f"{reason}; try again in {seconds} s")
 
 
 class Attempts:
-    """Counts failures by name and address, in the memory of one node."""
+    """Counts failed logins by user name and address, in the memory of one node."""
 
     def __init__(self, clock: Clock):
         self._clock = clock
         self._failed: OrderedDict[_Key, tuple[int, Instant]] = OrderedDict()
 
     def begin(self, name: str, address: str) -> int:
-        """Seconds until this may be tried; 0 now, and then it counts as failed until it succeeds.
+        """Return the seconds to wait before a login may be tried, or 0 if it may proceed.
 
-        So attempts at the same time are no way around it.
+        A login that proceeds counts as failed until it succeeds, so that concurrent attempts cannot
+        bypass the limit.
         """
         now = self._clock.monotonic_us()
         keys = _keys(name, address)
@@ -52,21 +56,21 @@ class Attempts:
         return waits
 
     def succeeded(self, name: str, address: str) -> None:
-        """Forget the failures of a name; of its address, this attempt alone."""
+        """Clear a user name's failed logins, and discount only this attempt from the address."""
         for key, _ in _keys(name, address):
-            count, at = self._failed.pop(key, (0, 0))
+            count, failed_at = self._failed.pop(key, (0, 0))
             if key[0] == "" and count > 1:
-                self._failed[key] = count - 1, at
+                self._failed[key] = count - 1, failed_at
 
     def _wait_s(self, key: _Key, free: int, now: Instant) -> int:
-        count, at = self._failed.get(key, (0, 0))
-        if now - at > FORGOTTEN_US:
+        count, failed_at = self._failed.get(key, (0, 0))
+        if now - failed_at > FORGOTTEN_US:
             self._failed.pop(key, None)
             return 0
         if count < free:
             return 0
         pause_s = min(1 << min(count - free, 10), PAUSE_S_MAX)
-        return max(0, -((now - at - pause_s * SECOND_US) // SECOND_US))
+        return max(0, -((now - failed_at - pause_s * SECOND_US) // SECOND_US))
 
 
 def _keys(name: str, address: str) -> tuple[tuple[_Key, int], ...]:

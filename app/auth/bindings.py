@@ -1,7 +1,7 @@
-"""Decides which account a token or a single sign-on login belongs to, and records it.
+"""Maps tokens and single sign-on logins to accounts, and records these bindings.
 
-A name can change or be reused at the provider, so an account is bound to the issuer and subject
-that first use it. Logins and bearer tokens both pass through `Bindings.admit`.
+A name can change or be reused at the identity provider, so an account is bound to the issuer and
+subject that first use it. Logins and bearer tokens both pass through `Bindings.admit`.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ log = structlog.get_logger(__name__)
 
 WRITE_TIMEOUT_S: Final = 2.0
 PAUSE_US: Final = 10 * SECOND_US
-"""After a write timed out, no request waits for another one for this long."""
+"""After an identity write times out, further writes are skipped for this long."""
 _ATTEMPTS: Final = 2
 _WARNINGS_MAX: Final = 1_000
 
 
 class Admission(NamedTuple):
-    """The account of a principal; `refusal` is a code of `WHY` if it may not be used."""
+    """The account that a principal maps to. If it is refused, `refusal` is a key of `WHY`."""
 
     name: str
     groups: tuple[str, ...] = ()
@@ -94,7 +94,10 @@ class Bindings:
         return admission
 
     async def record_session(self, session: Session) -> None:
-        """Store the groups of a session whose login could not: it had no leader, or an old one."""
+        """Store the groups of a single sign-on session whose login could not store them.
+
+        This happens if the cluster had no leader at the time, or one on an older release.
+        """
 
         def change() -> RecordIdentity | None:
             stored = self._view.identity(session.user) or Identity()
@@ -120,7 +123,7 @@ class Bindings:
         return Admission(name, groups, refusal=refusal)
 
     def _account_of(self, principal: Principal) -> str:
-        """The name that an administrator declared, else the bound one, else the token's."""
+        """Return a principal's account name: the declared one, the bound one, or the token's."""
         if declared := self._directory().names_by_subject.get(principal.subject):
             return principal.name if principal.name in declared else declared[0]
         if not principal.is_named:
@@ -134,12 +137,13 @@ class Bindings:
         if stored is None or not stored.subject:
             return name in self._indexed().aliases
         if stored.issuer != principal.issuer:
-            # The configured provider was replaced. A name without roles of its own moves along.
+            # The configured provider was replaced. A name without roles of its own moves to the new
+            # provider.
             return directory.has_user(name)
         return stored.subject != principal.subject
 
     def _is_usable_alias(self, alias: str) -> bool:
-        """Whether roles were given to a service client's former name, and no person has it."""
+        """Return whether a service client's former name has roles and belongs to no person."""
         directory, stored = self._directory(), self._view.identity(alias)
         user = directory.users.get(alias)
         is_bound = (user and user.sso_subject) or (stored and stored.subject)
@@ -164,7 +168,7 @@ class Bindings:
             return None
         groups = {*admission.groups}
         if not principal.subject:
-            groups.discard(principal.name)  # it always counts as a group
+            groups.discard(principal.name)  # a client's own name always counts as a group
         identity = Identity(
             issuer=principal.issuer,
             subject=principal.subject,
@@ -182,7 +186,7 @@ class Bindings:
         return RecordIdentity(name=name, identity=identity, previous=stored)
 
     async def _write(self, change: Callable[[], RecordIdentity | None]) -> None:
-        """Propose a change, if there is one. A failure is logged and refuses no caller."""
+        """Propose an identity change, if any. Failures are logged and do not refuse the caller."""
         if change() is None or self._view.level() < RecordIdentity.LEVEL:
             return
         async with self._writing:
@@ -202,7 +206,7 @@ class Bindings:
 
 
 def _supersedes(presented: Identity, stored: Identity) -> bool:
-    """Whether a presented identity is a new binding, or has different and more recent groups."""
+    """Return whether a presented identity is a new binding or has newer, different groups."""
     binding = presented.issuer, presented.subject
     if presented.subject and binding != (stored.issuer, stored.subject):
         return True

@@ -1,4 +1,4 @@
-"""Callers by what they show: a key of the configuration or the cluster, or a session."""
+"""Identifies callers by API key, session, token, client certificate or chat account."""
 
 from __future__ import annotations
 
@@ -28,17 +28,17 @@ if TYPE_CHECKING:
 
 
 class Callers:
-    """See the module.
+    """Resolves credentials to callers and their permissions.
 
     Args:
-        settings: has keys that stand in the configuration; they may do everything.
-        store: has people, teams, roles and the keys of the cluster.
-        clock: says whether a key is still good.
-        sessions: of people who logged in.
+        settings: holds the API keys from the configuration file, which have full access.
+        store: holds the cluster's users, teams, roles and API keys.
+        clock: used to check whether a key has expired.
+        sessions: the sessions of logged-in users.
 
     Attributes:
-        oidc: the identity provider, and what it says of people and programs.
-        chats: what they send.
+        oidc: authenticates users and clients through the identity provider.
+        chats: verifies messages from chat services.
     """
 
     def __init__(
@@ -62,74 +62,83 @@ class Callers:
 
     @property
     def directory(self) -> Directory:
-        """Who has which access now."""
+        """The current users, teams, roles and API keys, with their permissions."""
         changes = self._view.resource_changes
         if self._known is None or self._known[0] != changes:
             people = {kind: self._view.resources(kind) for kind in KINDS}
             if self._known is not None and self._known[1] == people:
-                self._known = changes, people, self._known[2]  # others changed, such as secrets
+                # only other resources changed, such as secrets
+                self._known = changes, people, self._known[2]
             else:
-                made = Directory(people.__getitem__, self._groups, identity=self._view.identity)
-                self._known = changes, people, made
+                directory = Directory(
+                    people.__getitem__, self._groups, identity=self._view.identity
+                )
+                self._known = changes, people, directory
         return self._known[2]
 
     @cached_property
     def bindings(self) -> Bindings:
-        """Maps the users and clients of identity providers to accounts; loaded at first use."""
+        """The mapping from identity provider users and clients to accounts, loaded lazily."""
         from app.auth.bindings import Bindings
 
         return Bindings(self._store, self._clock, lambda: self.directory, self.refusal_of)
 
     def by_key(self, text: str, address: str = "") -> Caller | None:
-        """Whoever a text stands for; None where it stands for nobody now."""
+        """Return the caller for an API key or session token, or None if it is not valid."""
         if text.startswith(PREFIX):
             return self._by_session(text, address)
-        found = ""
-        # Every key is compared, so that the time taken does not tell which one was near.
+        matched_name = ""
+        # Compare every key, so that the timing does not reveal which one was a near match.
         for name, key in self._keys:
             if hmac.compare_digest(key, text.encode()):
-                found = name
-        if found:
-            return Caller(found, FULL, address)
-        known = self.directory.keys.get(digest(text))
-        return self._of_key(known, address) if known is not None else None
+                matched_name = name
+        if matched_name:
+            return Caller(matched_name, FULL, address)
+        known_key = self.directory.keys.get(digest(text))
+        return self._of_key(known_key, address) if known_key is not None else None
 
     def by_certificate(self, names: Iterable[str], address: str = "") -> Caller | None:
-        """Whoever a verified certificate stands for by what it says; nobody, if for several."""
+        """Return the caller for a verified client certificate, if it matches exactly one."""
         certified = self.directory.certified
-        found = [one for name in names for one in certified.get(name, ())]
-        if len({one if isinstance(one, str) else OF_KEYS + one.name for one in found}) != 1:
+        owners = [owner for name in names for owner in certified.get(name, ())]
+        if (
+            len({owner if isinstance(owner, str) else OF_KEYS + owner.name for owner in owners})
+            != 1
+        ):
             return None
-        if isinstance(known := found[0], KnownKey):
-            return self._of_key(known, address)
-        return self._of_person(known, address)
+        if isinstance(first_owner := owners[0], KnownKey):
+            return self._of_key(first_owner, address)
+        return self._of_person(first_owner, address)
 
     def by_chat(self, account: str, address: str = "") -> Caller | None:
-        """Whoever an account in a chat belongs to; nobody, if to several."""
-        found = self.directory.chatting.get(account, ())
-        return self._of_person(found[0], address) if len(found) == 1 else None
+        """Return the caller for a chat account, if it belongs to exactly one user."""
+        users = self.directory.chatting.get(account, ())
+        return self._of_person(users[0], address) if len(users) == 1 else None
 
     def _of_person(self, name: str, address: str) -> Caller | None:
-        """The caller that a person with a document of their own is, unless they are locked."""
+        """Return the caller for a user defined in the cluster, unless the user is locked."""
         directory = self.directory
         if not directory.users[name].enabled:
             return None
         return Caller(name, directory.access(name), address, directory.granters)
 
-    def _of_key(self, known: KnownKey, address: str) -> Caller | None:
-        """The caller that a key of the cluster stands for, while it is good."""
+    def _of_key(self, known_key: KnownKey, address: str) -> Caller | None:
+        """Return the caller for an API key of the cluster, unless it is disabled or expired."""
         directory = self.directory
-        if not known.spec.enabled:
+        if not known_key.spec.enabled:
             return None
         now = self._clock.now_us()
-        if any(is_past(end, now) for end in (known.until, known.spec.expires_at)):
+        if any(is_past(end, now) for end in (known_key.until, known_key.spec.expires_at)):
             return None
-        self.last_use.note(key_of("key", "", known.name), now)
-        access = directory.access_of_key(known.spec)
-        return Caller(f"{OF_KEYS}{known.name}", access, address, directory.granters)
+        self.last_use.note(key_of("key", "", known_key.name), now)
+        access = directory.access_of_key(known_key.spec)
+        return Caller(f"{OF_KEYS}{known_key.name}", access, address, directory.granters)
 
     def _by_session(self, text: str, address: str) -> Caller | None:
-        """Whoever began a session, unless it ended: by its time, a new password, or a lock."""
+        """Return the caller for a session token, or None if the session has ended.
+
+        A session ends when it expires, when the password changes, or when the user is locked.
+        """
         session = self.sessions.read(text)
         if session is None:
             return None
@@ -140,8 +149,8 @@ class Callers:
         user = directory.users.get(session.user)
         if user is not None and not user.enabled:
             return None
-        # Without a password's proof it was begun by the identity provider, for whom the name of a
-        # local account is somebody else's.
+        # A session without a password proof came from the identity provider, and must not use the
+        # name of a local account.
         is_local = session.user.casefold() in directory.local_names
         if session.proof != proof_of(self.password_of(session.user)) or (
             is_local and not session.proof
@@ -157,10 +166,10 @@ class Callers:
             await self.bindings.record_session(session)
 
     async def by_token(self, text: str, address: str = "") -> Caller:
-        """Whoever a JWT of an outside issuer stands for.
+        """Return the caller for a JWT from an external issuer.
 
         Raises:
-            Untrusted: it is not good, or of somebody who is not let in.
+            Untrusted: the token is invalid, or its account is refused.
         """
         account = await self.bindings.admit(await self.oidc.tokens.read(text))
         if account.refusal:
@@ -170,24 +179,27 @@ class Callers:
         return Caller(account.name, access, address, directory.granters)
 
     def refusal_of(self, name: str) -> str:
-        """Why whom the identity provider calls so is not let in, as a code of `WHY`; else empty.
+        """Return the `WHY` code if a name from the identity provider is refused, else "".
 
-        Local accounts, keys of the configuration and nodes keep their names to themselves, in any
-        letter case: what they do must not look like somebody else's doing.
+        The names of local accounts, configured API keys and nodes are reserved, ignoring case, so
+        that nobody else's actions can be mistaken for theirs.
         """
         user = self.directory.users.get(name)
         if user is not None and not user.enabled:
             return "locked"
-        others = {ANONYMOUS, *(key for key, _ in self._keys)}
-        others |= {node.node for node in self._view.nodes()}
-        taken = self.directory.local_names | {one.casefold() for one in others}
-        return "taken" if name.casefold() in taken else ""
+        reserved = {ANONYMOUS, *(key for key, _ in self._keys)}
+        reserved |= {node.node for node in self._view.nodes()}
+        taken_names = self.directory.local_names | {other.casefold() for other in reserved}
+        return "taken" if name.casefold() in taken_names else ""
 
     def password_of(self, user: str) -> str:
-        """The hash of somebody's password, as it is sealed; empty where there is none."""
+        """Return a user's encrypted password hash, or "" if the user has no password."""
         stored = self._view.resource(key_of("user", "", user))
         return str(stored.own.get(PASSWORD, "")) if stored else ""
 
     def last_use_of(self, key: str) -> Instant | None:
-        """When a key was used last, by its resource: here a moment ago, elsewhere minutes."""
+        """Return when an API key was last used, given the key of its resource.
+
+        Use on this node counts immediately. Use on other nodes appears after some minutes.
+        """
         return max(self.last_use.of(key), self._view.last_use(key) or 0) or None

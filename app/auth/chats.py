@@ -1,4 +1,4 @@
-"""What chats send: signed by one that is known here, fresh, and not sent before."""
+"""Verifies that messages from chat services are signed, recent and not replayed."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ from engine.core.ids import Instant, RequestId
 from engine.state.view import View
 
 FRESH_US: Final = 300 * SECOND_US
-"""A message is taken for so long; its clock may be as much ahead."""
+"""Maximum age of a chat message, and how far ahead its timestamp may be."""
 
 
 class Signed(NamedTuple):
-    """What a service sent, and how it proves that.
+    """A message from a chat service, with its signature.
 
     Attributes:
-        message: what is signed.
-        signature: HMAC-SHA256 of it.
-        at: when it was signed, as it says itself.
-        key_of: the key that a secret stands for.
+        message: the signed bytes.
+        signature: the HMAC-SHA256 of the message.
+        at: the signing time that the message claims.
+        key_of: derives the HMAC key from a secret.
     """
 
     service: str
@@ -36,12 +36,12 @@ class Signed(NamedTuple):
 
 
 class Chats:
-    """See the module.
+    """Verifies signed messages from the chat services configured in the cluster.
 
     Args:
-        view: has the chats.
-        keyring: opens their secrets.
-        clock: says whether a message is fresh.
+        view: holds the `chat` resources.
+        keyring: decrypts their signing secrets.
+        clock: used to check that a message is recent.
     """
 
     def __init__(self, view: View, keyring: Keyring, clock: Clock):
@@ -51,32 +51,38 @@ class Chats:
         self._taken: dict[bytes, Instant] = {}
 
     def accept(self, signed: Signed) -> RequestId:
-        """Take a message once; what it writes takes effect once in the whole cluster by this id.
+        """Verify a chat message, accept it only once, and return a request ID for it.
+
+        The ID ensures that the message's writes take effect only once in the whole cluster.
 
         Raises:
-            Untrusted: it is not good.
-            NotReady: the key that opens the secrets is not here yet.
+            Untrusted: the message is stale, replayed or wrongly signed.
+            NotReady: the key that decrypts the secrets has not reached this node yet.
         """
         now = self._clock.now_us()
         if abs(now - signed.at) > FRESH_US:
-            raise Untrusted("is not of the last five minutes")
+            raise Untrusted("was not sent within the last five minutes")
         if not self._is_known(signed):
-            raise Untrusted(f"has no signature by a chat of {signed.service} that is known here")
-        self._taken = {one: ends for one, ends in self._taken.items() if ends > now}
+            raise Untrusted(
+                f"is not signed with the secret of any configured {signed.service} chat"
+            )
+        self._taken = {signature: ends for signature, ends in self._taken.items() if ends > now}
         if signed.signature in self._taken:
             raise Untrusted("came before")
         self._taken[signed.signature] = signed.at + FRESH_US + 1
         return f"req_{hashlib.blake2b(signed.signature, digest_size=16).hexdigest()}"
 
     def _is_known(self, signed: Signed) -> bool:
-        """Whether one of the secrets made its signature."""
+        """Return whether a message was signed with the secret of a configured chat."""
         try:
             secrets = [
-                self._keyring.open(one.sealed["secret"], f"{one.key}.secret")
-                for one in self._view.resources("chat")
-                if one.body["service"] == signed.service
+                self._keyring.open(chat.sealed["secret"], f"{chat.key}.secret")
+                for chat in self._view.resources("chat")
+                if chat.body["service"] == signed.service
             ]
         except Locked as error:
             raise NotReady(str(error)) from None
-        made = (hmac.digest(signed.key_of(one), signed.message, "sha256") for one in secrets)
-        return any(hmac.compare_digest(one, signed.signature) for one in made)
+        expected = (
+            hmac.digest(signed.key_of(secret), signed.message, "sha256") for secret in secrets
+        )
+        return any(hmac.compare_digest(signature, signed.signature) for signature in expected)

@@ -1,6 +1,6 @@
-"""An issuer of tokens: what it says of itself, and the keys that it signs with.
+"""Fetches and caches a token issuer's discovery document and signing keys (JWKS).
 
-Both are asked for rarely. While the issuer is away, what it said last is good for a day.
+Both are fetched rarely. While the issuer is unreachable, the cached copies stay valid for a day.
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ from engine.core.hosts import is_this_machine
 log = structlog.get_logger(__name__)
 
 REFRESH_US: Final = 600 * SECOND_US
-"""A key that the issuer takes back is refused after at most so long."""
+"""How often signing keys are refreshed, and so how long a revoked key can be accepted."""
 KEPT_US: Final = 24 * 3600 * SECOND_US
 PAUSE_US: Final = 30 * SECOND_US
-"""Between questions that do not help, however many bad tokens come."""
+"""Minimum delay after a failed or useless key fetch, however many bad tokens arrive."""
 TIMEOUT_S: Final = 5.0
 DISCOVERY: Final = "/.well-known/openid-configuration"
 
@@ -40,19 +40,22 @@ KINDS: Final = {
     "ES512": ("EC", "P-521"),
     "EdDSA": ("OKP", "Ed25519"),
 }
-"""What a key must be for an algorithm. None is here whose key could also sign."""
+"""The key type and curve required by each accepted JWT algorithm.
+
+Symmetric algorithms are excluded, because their verification key could also sign tokens.
+"""
 
 
 class Untrusted(ChronosError):
-    """A token says nothing; the message says why."""
+    """Raised when a token or signed message cannot be trusted. The message gives the reason."""
 
 
 class Away(Untrusted):
-    """It cannot be checked, as the issuer does not answer, or not as one."""
+    """Raised when a token cannot be checked because its issuer gives no valid response."""
 
 
 class Described(NamedTuple):
-    """What an issuer said of itself, and when."""
+    """An issuer's endpoints and signing keys, with the time at which they were fetched."""
 
     endpoints: Json
     keys: tuple[Json, ...]
@@ -60,11 +63,14 @@ class Described(NamedTuple):
 
 
 class UnknownKey(Untrusted):
-    """No key that is known made the signature; the issuer may have a new one."""
+    """Raised when no known key matches a token. The issuer may have rotated its keys."""
 
 
 class Issuer:
-    """See the module; `url` is what its tokens call it."""
+    """A token issuer, with its cached discovery document and signing keys.
+
+    `url` is the value of the `iss` claim in its tokens.
+    """
 
     def __init__(self, url: str, clock: Clock):
         self.url = url
@@ -74,37 +80,40 @@ class Issuer:
         self._asking = asyncio.Lock()
 
     async def described(self) -> Described:
-        """What it says of itself.
+        """Return the issuer's endpoints and signing keys, refreshing them if needed.
 
         Raises:
-            Away: it does not answer, and has not for a day.
+            Away: the issuer is unreachable, and nothing was fetched in the last day.
         """
-        known, now = self._known, self._clock.monotonic_us()
-        if known is not None and now - known.at_us < REFRESH_US:
-            return known
-        if known is None or now - known.at_us >= KEPT_US or not self._asking.locked():
-            await self._renew(known)
+        cached, now = self._known, self._clock.monotonic_us()
+        if cached is not None and now - cached.at_us < REFRESH_US:
+            return cached
+        if cached is None or now - cached.at_us >= KEPT_US or not self._asking.locked():
+            await self._renew(cached)
         if self._known is None or self._clock.monotonic_us() - self._known.at_us >= KEPT_US:
-            raise Away(f"cannot be checked: {self.url} does not answer as an identity provider")
+            raise Away(
+                f"cannot be checked: identity provider {self.url} does not answer, or its "
+                "response is invalid"
+            )
         return self._known
 
     async def claims(self, token: str, audiences: Sequence[str], skew_s: float) -> dict[str, Any]:
-        """What a token says, once its signature, issuer, audience and times are right.
+        """Verify a token's signature, issuer, audience and validity, and return its claims.
 
         Args:
             token: a signed JWT.
-            audiences: one of them must be meant.
-            skew_s: seconds by which clocks may differ.
+            audiences: the accepted audiences, of which the token must name one.
+            skew_s: the allowed clock skew, in seconds.
 
         Raises:
-            Untrusted: anything is wrong with it, or there is no key to check it by.
+            Untrusted: the token is invalid, or there is no key to verify it with.
         """
-        known = await self.described()
+        cached = await self.described()
         try:
-            return _claims(token, known.keys, self.url, audiences, skew_s)
+            return _claims(token, cached.keys, self.url, audiences, skew_s)
         except UnknownKey:
-            await self._renew(known)
-            if self._known is None or self._known is known:
+            await self._renew(cached)
+            if self._known is None or self._known is cached:
                 raise
         try:
             return _claims(token, self._known.keys, self.url, audiences, skew_s)
@@ -112,33 +121,35 @@ class Issuer:
             self._silent_until_us = self._clock.monotonic_us() + PAUSE_US
             raise
 
-    async def _renew(self, seen: Described | None) -> None:
-        """Ask it, unless somebody else did in between, or it was of no use a moment ago."""
+    async def _renew(self, previous: Described | None) -> None:
+        """Refetch the issuer's keys, unless another task just did or a fetch recently failed."""
         async with self._asking:
             now = self._clock.monotonic_us()
-            if self._known is not seen or now < self._silent_until_us:
+            if self._known is not previous or now < self._silent_until_us:
                 return
             try:
                 self._known = await self._ask(now)
             except (httpx.HTTPError, httpx.InvalidURL, ValueError, KeyError, TypeError) as error:
                 self._silent_until_us = now + PAUSE_US
                 reason = str(error) or type(error).__name__
-                log.warning("an identity provider does not answer", url=self.url, reason=reason)
+                log.warning("identity provider is unreachable", url=self.url, reason=reason)
 
     async def _ask(self, now_us: int) -> Described:
         endpoints = await fetch_json("GET", self.url.rstrip("/") + DISCOVERY)
         if endpoints["issuer"] != self.url:
-            raise ValueError(f"it calls itself {endpoints['issuer']}")
+            raise ValueError(
+                f"the discovery document names a different issuer, {endpoints['issuer']}"
+            )
         keys = (await fetch_json("GET", endpoints["jwks_uri"]))["keys"]
         return Described(endpoints, tuple(key for key in keys if isinstance(key, dict)), now_us)
 
 
 async def fetch_json(method: str, url: str, **how: Any) -> Json:
-    """The JSON object that an address answers.
+    """Request a URL and return the JSON object in the response.
 
     Raises:
-        httpx.HTTPError: it does not answer, or refuses.
-        ValueError: it is no secure address, or answers something else.
+        httpx.HTTPError: the request failed or returned an error status.
+        ValueError: the URL is not secure, or the response is not a JSON object.
     """
     is_local = is_this_machine(url)
     if not url.startswith("https://") and not is_local:
@@ -148,17 +159,18 @@ async def fetch_json(method: str, url: str, **how: Any) -> Json:
     async with httpx.AsyncClient(
         timeout=TIMEOUT_S, trust_env=not is_local, verify=verify
     ) as client:
-        answer = await client.request(method, url, **how)
-    answer.raise_for_status()
-    found = answer.json()
-    if not isinstance(found, dict):
-        raise ValueError(f"{url} answers no JSON object")  # noqa: TRY004  # as of other bad JSON
-    return found
+        response = await client.request(method, url, **how)
+    response.raise_for_status()
+    document = response.json()
+    if not isinstance(document, dict):
+        # same exception as for other invalid JSON
+        raise ValueError(f"{url} did not return a JSON object")  # noqa: TRY004
+    return document
 
 
 @cache
 def _trusted() -> ssl.SSLContext:
-    """Read once: the list of authorities takes a tenth of a second."""
+    """Return the cached TLS context, as loading the CA list takes a tenth of a second."""
     return client_context()
 
 
@@ -170,28 +182,30 @@ def _claims(
         algorithm, name = str(header.get("alg")), header.get("kid")
         if algorithm not in KINDS:
             raise Untrusted(f"is signed by {algorithm[:20]!r}, which is not accepted")
-        found = [key for key in keys if _fits(key, algorithm, name)]
-        if len(found) != 1:
-            named = f"the key {str(name)[:60]!r}" if name else f"one of {len(found)} keys"
-            raise UnknownKey(f"is signed by {named}; {issuer} names another")
+        candidates = [key for key in keys if _fits(key, algorithm, name)]
+        if len(candidates) != 1:
+            named = f"the key {str(name)[:60]!r}" if name else f"one of {len(candidates)} keys"
+            raise UnknownKey(
+                f"is signed by {named}, which does not identify a signing key of {issuer}"
+            )
         return jwt.decode(
             token,
-            jwt.PyJWK(dict(found[0]), algorithm),
-            algorithms=[algorithm],  # one of KINDS, and one that this key allows
+            jwt.PyJWK(dict(candidates[0]), algorithm),
+            algorithms=[algorithm],  # checked above against KINDS and against the key
             issuer=issuer,
             audience=audiences,
             leeway=skew_s,
             options={"require": ["iss", "sub", "aud", "exp"], "enforce_minimum_key_length": True},
         )
     except jwt.InvalidSignatureError:
-        # A key without a name may have been replaced by another without one.
+        # The issuer may have replaced a key that has no key ID with another such key.
         raise (Untrusted if name else UnknownKey)(f"is not signed by {issuer}") from None
     except jwt.PyJWTError as error:
         raise Untrusted(_WORDS.get(type(error)) or f"is refused: {error}") from None
 
 
 def _fits(key: Json, algorithm: str, name: object) -> bool:
-    """Whether a key may have made a signature, as it says itself."""
+    """Return whether a JWK's type, algorithm, use and key ID match a token's header."""
     return (
         (key.get("kty"), key.get("crv")) == KINDS[algorithm]
         and key.get("alg", algorithm) == algorithm
@@ -203,7 +217,7 @@ def _fits(key: Json, algorithm: str, name: object) -> bool:
 _WORDS: Final[Mapping[type[jwt.PyJWTError], str]] = {
     jwt.ExpiredSignatureError: "has expired",
     jwt.ImmatureSignatureError: "is not valid yet",
-    jwt.InvalidAudienceError: "is meant for somebody else",
-    jwt.InvalidIssuerError: "is of another issuer",
-    jwt.DecodeError: "is no signed JWT",
+    jwt.InvalidAudienceError: "is intended for a different audience",
+    jwt.InvalidIssuerError: "comes from a different issuer",
+    jwt.DecodeError: "is not a signed JWT",
 }

@@ -1,4 +1,7 @@
-"""Texts of API keys: made here, shown once, and kept as hashes with the time of their end."""
+"""Generates and rotates API key secrets.
+
+A secret is shown once, and is stored only as a hash with its expiry time.
+"""
 
 from __future__ import annotations
 
@@ -14,31 +17,37 @@ from engine.core.ids import Instant
 PREFIX: Final = "chr_"
 BYTES: Final = 32
 TEXTS_MAX: Final = 5
-"""So many texts of one key are good at once; the oldest goes."""
+"""Maximum number of secrets valid at once for one API key. The oldest is dropped."""
 HASHES: Final = "hashes"
 
 
 def new_text() -> str:
-    """A key as programs show it."""
+    """Generate a new secret for an API key."""
     return PREFIX + secrets.token_urlsafe(BYTES)
 
 
 def digest(text: str) -> str:
-    """What is kept of it; a text of so many random bytes needs no slow hash."""
+    """Return the hash under which an API key's secret is stored.
+
+    The secret has so much entropy that a slow hash is not needed.
+    """
     return hashlib.sha256(text.encode()).hexdigest()
 
 
 def is_past(end: str, now: Instant) -> bool:
-    """Whether an RFC 3339 time is over; an empty one never is."""
+    """Return whether an RFC 3339 time has passed. An empty string never has."""
     return bool(end) and from_datetime(datetime.fromisoformat(end)) <= now
 
 
 def rotated(hashes: Mapping[str, str], text: str, overlap_us: int, now: Instant) -> dict[str, str]:
-    """The hashes of a key that gets another text, while the old ones end within the overlap."""
+    """Return an API key's hashes after adding a new secret.
+
+    The old secrets expire no later than the end of the overlap period.
+    """
     end = rfc3339(now + overlap_us) or ""
     old = {
-        one: until if until and is_past(until, now + overlap_us) else end
-        for one, until in hashes.items()
+        key_hash: until if until and is_past(until, now + overlap_us) else end
+        for key_hash, until in hashes.items()
         if overlap_us and not is_past(until, now)
     }
     return dict(list(old.items())[-TEXTS_MAX + 1 :]) | {digest(text): ""}

@@ -1,4 +1,4 @@
-"""When keys were used last: noted in memory, and written to the log now and then, all at once."""
+"""Tracks when API keys were last used, and writes the times to the Raft log in batches."""
 
 from __future__ import annotations
 
@@ -20,34 +20,34 @@ LEVEL: Final = NoteUses.LEVEL
 
 
 class LastUse:
-    """Of the keys that this node let in; `note` may be called in any thread."""
+    """The last use of each API key that this node accepted. `note` is thread-safe."""
 
     def __init__(self) -> None:
         self._uses: dict[str, Instant] = {}
         self._new: dict[str, Instant] = {}
 
-    def note(self, key: str, at: Instant) -> None:
-        """The key of a resource was used."""
-        self._uses[key] = self._new[key] = at
+    def note(self, key: str, at_us: Instant) -> None:
+        """Record a use of an API key, identified by its resource key."""
+        self._uses[key] = self._new[key] = at_us
 
     def of(self, key: str) -> Instant:
-        """The last use on this node since it started; 0 where there was none."""
+        """Return when an API key was last used on this node since it started, or 0."""
         return self._uses.get(key, 0)
 
     async def run(self, node: str, store: Store, level: Callable[[], int]) -> None:
-        """Tell the cluster every few minutes; until cancelled."""
+        """Write new API key uses to the Raft log every few minutes, until cancelled."""
         while True:
             await asyncio.sleep(PACE_S)
             await self.tell(node, store, level)
 
     async def tell(self, node: str, store: Store, level: Callable[[], int]) -> None:
-        """Write what is new to the log; what could not be written is told with the next."""
+        """Write new API key uses to the Raft log, keeping them for the next try on failure."""
         if not self._new or level() < LEVEL:
             return
-        told, self._new = self._new, {}
+        batch, self._new = self._new, {}
         try:
-            command = NoteUses(used=dict(told))
+            command = NoteUses(used=dict(batch))
             await store.propose(command, actor=node, request_id=new_request_id())
         except ChronosError as error:
-            log.info("uses of keys are not noted yet", reason=str(error))
-            self._new = told | self._new
+            log.info("API key usage could not be recorded yet", reason=str(error))
+            self._new = batch | self._new

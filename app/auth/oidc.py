@@ -1,4 +1,4 @@
-"""The identity provider: how people log in by it, and which programs it lets in."""
+"""OpenID Connect support: single sign-on for users, and bearer tokens for clients."""
 
 from __future__ import annotations
 
@@ -20,15 +20,17 @@ _LABEL: Final = "login code"
 
 
 class OpenId:
-    """See the module; asks nobody before somebody logs in or shows a token.
+    """Entry point for OpenID Connect logins and bearer token verification.
+
+    The identity provider is not contacted until a user logs in or a token is presented.
 
     Attributes:
-        login: None where people do not log in this way.
-        tokens: reads what programs show.
+        login: the login flow, or None if single sign-on is not configured.
+        tokens: verifies the bearer tokens of clients.
     """
 
     def __init__(self, settings: OidcSettings, keyring: Keyring, clock: Clock):
-        urls = filter(None, (settings.issuer, *(one.issuer for one in settings.issuers)))
+        urls = filter(None, (settings.issuer, *(trusted.issuer for trusted in settings.issuers)))
         issuers = {url: Issuer(url, clock) for url in urls}
         self._sealed = Sealed(keyring, clock)
         self._clock = clock
@@ -40,24 +42,27 @@ class OpenId:
             self.login = Login(settings, issuers[settings.issuer], self._sealed)
 
     async def code_for(self, name: str, groups: tuple[str, ...], challenge: str) -> str:
-        """What whoever set a challenge gets a session for, once and within a minute.
+        """Return a one-time code that the challenge's owner can exchange for a session.
+
+        The code is valid for one minute.
 
         Raises:
-            NotReady: too few nodes could be given the key.
+            NotReady: the encryption key could not be distributed to enough nodes.
         """
         return await self._sealed.write(_LABEL, [name, groups, challenge], CODE_US)
 
     def person_of(self, code: str, verifier: str) -> Principal | None:
-        """Whom a code stands for; None where it is over, or the challenge was another's.
+        """Redeem a login code, returning None if it has expired or the verifier is wrong.
 
-        Another node would take it again, but only from who has had the session already.
+        Another node would accept the same code again, but only from the client that already
+        received the session.
         """
-        found = self._sealed.read(_LABEL, code)
-        if found is None or found[2] != digest_of(verifier):
+        content = self._sealed.read(_LABEL, code)
+        if content is None or content[2] != digest_of(verifier):
             return None
         now, digest = self._clock.now_us(), hashlib.sha256(code.encode()).hexdigest()
-        self._taken = {one: ends for one, ends in self._taken.items() if ends > now}
+        self._taken = {used: ends for used, ends in self._taken.items() if ends > now}
         if digest in self._taken:
             return None
         self._taken[digest] = now + CODE_US
-        return Principal(str(found[0]), tuple(found[1]))
+        return Principal(str(content[0]), tuple(content[1]))

@@ -1,15 +1,23 @@
-"""Why a login by the identity provider failed, as codes in a URL: no text of others is shown."""
+"""Messages for failed single sign-on logins, keyed by error code.
+
+Only the code is passed in the URL, so that text from third parties is never displayed.
+"""
 
 from __future__ import annotations
 
 from typing import Final
 
 WHY: Final = {
-    "stale": "This login took too long, or began in another browser. Begin again.",
+    "stale": "This login took too long or was started in another browser. Log in again.",
     "refused": "The identity provider did not log you in.",
-    "untrusted": "What the identity provider says cannot be trusted; this node's log says why.",
-    "away": "The identity provider does not answer. Local accounts and keys still work.",
-    "taken": "Your name belongs to a local account here. Log in with its password.",
+    "untrusted": (
+        "The identity provider's response could not be verified. See this node's log for the "
+        "reason."
+    ),
+    "away": "The identity provider is not responding. Local accounts and API keys still work.",
+    "taken": (
+        "Your user name belongs to a local account on this cluster. Log in with its password."
+    ),
     "locked": "An administrator has locked this account.",
     "bound": (
         "Your name belongs to a different account at the identity provider. If that account was "

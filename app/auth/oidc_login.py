@@ -1,7 +1,7 @@
-"""People log in at the identity provider: the code flow with PKCE.
+"""Single sign-on login using the OpenID Connect authorization code flow with PKCE.
 
-What is under way lies sealed in the browser's cookie, so that any node can end what another began,
-and nobody can end it in another browser.
+The state of a login in progress is stored in an encrypted browser cookie. Any node can therefore
+complete a login that another node started, and no other browser can complete it.
 """
 
 from __future__ import annotations
@@ -27,15 +27,18 @@ from engine.core.errors import ChronosError
 log = structlog.get_logger(__name__)
 
 LENGTH_US: Final = 600 * SECOND_US
-"""So long a person may take."""
+"""Time that a user has to complete a single sign-on login."""
 COOKIE: Final = "chronos_login_"
-"""Begins the name of each login's cookie, as there may be several at once."""
+"""Name prefix of login cookies. Each login has its own, as several may run at once."""
 _LABEL: Final = "login"
 _BASIC: Final = "client_secret_basic"
 
 
 class Failed(ChronosError):
-    """Nobody was logged in; `code` is one of `WHY`, `return_to` where that was to be said."""
+    """Raised when a single sign-on login fails.
+
+    `code` is a key of `WHY`, and `return_to` is the URL to which the failure should be reported.
+    """
 
     def __init__(self, code: str, return_to: str = "", reason: str = ""):
         self.code, self.return_to = code, return_to
@@ -43,9 +46,9 @@ class Failed(ChronosError):
 
 
 class Asker(NamedTuple):
-    """Who wants the session: `challenge` is the digest of what only it knows.
+    """The client that requested a login. `challenge` is the hash of its secret verifier.
 
-    Without `return_to`, the person takes the code there.
+    If `return_to` is empty, the user copies the login code to the client by hand.
     """
 
     challenge: str
@@ -53,7 +56,7 @@ class Asker(NamedTuple):
 
 
 class Begun(NamedTuple):
-    """Where the person goes, and the cookie that must come back."""
+    """The identity provider URL to redirect a user to, and the login cookie to set."""
 
     url: str
     cookie: str
@@ -61,12 +64,12 @@ class Begun(NamedTuple):
 
 
 class Login:
-    """See the module.
+    """Runs the OpenID Connect authorization code flow against one identity provider.
 
     Args:
-        settings: of the provider.
-        issuer: the provider.
-        sealed: writes the cookie.
+        settings: the identity provider's configuration.
+        issuer: the identity provider.
+        sealed: encrypts and decrypts the login cookie.
     """
 
     def __init__(self, settings: OidcSettings, issuer: Issuer, sealed: Sealed):
@@ -75,11 +78,11 @@ class Login:
         self._sealed = sealed
 
     async def begin(self, asker: Asker, callback: str) -> Begun:
-        """Send a person to the provider, which sends them back to `callback`.
+        """Start a login at the identity provider, which redirects back to `callback`.
 
         Raises:
-            Failed: the provider does not answer.
-            NotReady: too few nodes could be given the key of the cookie.
+            Failed: the identity provider is unreachable.
+            NotReady: the cookie's encryption key could not be distributed to enough nodes.
         """
         try:
             endpoints = (await self._issuer.described()).endpoints
@@ -103,44 +106,44 @@ class Login:
         return Begun(url, COOKIE + state[:8], value)
 
     async def end(
-        self, said: Mapping[str, str], cookies: Mapping[str, str]
+        self, query: Mapping[str, str], cookies: Mapping[str, str]
     ) -> tuple[Principal, Asker]:
-        """Who came back, and who wants to know.
+        """Complete a login, returning the user and the client that requested it.
 
         Args:
-            said: the query of the callback.
-            cookies: of the browser.
+            query: the query parameters of the callback.
+            cookies: the browser's cookies.
 
         Raises:
-            Failed: nobody was logged in.
+            Failed: the login did not succeed.
         """
-        state = said.get("state", "")
+        state = query.get("state", "")
         content = self._sealed.read(_LABEL, cookies.get(COOKIE + state[:8], ""))
         if content is None or not hmac.compare_digest(str(content[0]), state):
             raise Failed("stale")
-        _, nonce, verifier, callback, *who = map(str, content)
-        asker = Asker(*who)
+        _, nonce, verifier, callback, *client_fields = map(str, content)
+        client = Asker(*client_fields)
         try:
             endpoints = (await self._issuer.described()).endpoints
-            self._check_sender(said, endpoints)
-            if "code" not in said:
-                raise Failed("refused", asker.return_to, said.get("error", "")[:100])
-            tokens = await self._exchange(endpoints, said["code"], verifier, callback)
-            return await self._person(endpoints, tokens, nonce), asker
+            self._check_sender(query, endpoints)
+            if "code" not in query:
+                raise Failed("refused", client.return_to, query.get("error", "")[:100])
+            tokens = await self._exchange(endpoints, query["code"], verifier, callback)
+            return await self._person(endpoints, tokens, nonce), client
         except Away as error:
-            raise Failed("away", asker.return_to, str(error)) from None
+            raise Failed("away", client.return_to, str(error)) from None
         except Untrusted as error:
-            raise Failed("untrusted", asker.return_to, str(error)) from None
+            raise Failed("untrusted", client.return_to, str(error)) from None
 
-    def _check_sender(self, said: Mapping[str, str], endpoints: Json) -> None:
-        """Another provider's answer must not be taken for this one's (RFC 9207)."""
+    def _check_sender(self, query: Mapping[str, str], endpoints: Json) -> None:
+        """Reject a login response that comes from a different identity provider (RFC 9207)."""
         must = endpoints.get("authorization_response_iss_parameter_supported") is True
-        if said.get("iss", "" if must else self._issuer.url) != self._issuer.url:
-            raise Untrusted("the answer is of another identity provider")
+        if query.get("iss", "" if must else self._issuer.url) != self._issuer.url:
+            raise Untrusted("the response comes from a different identity provider")
 
     async def _exchange(self, endpoints: Json, code: str, verifier: str, callback: str) -> Json:
-        """The tokens for a code, which is good once."""
-        own = self._settings
+        """Exchange a one-time authorization code for tokens."""
+        settings = self._settings
         form = {
             "grant_type": "authorization_code",
             "code": code,
@@ -148,40 +151,42 @@ class Login:
             "code_verifier": verifier,
         }
         auth = None
-        if own.client_secret and _BASIC in endpoints.get(
+        if settings.client_secret and _BASIC in endpoints.get(
             "token_endpoint_auth_methods_supported", [_BASIC]
         ):
-            auth = quote_plus(own.client_id), quote_plus(own.client_secret)
+            auth = quote_plus(settings.client_id), quote_plus(settings.client_secret)
         else:
-            form["client_id"] = own.client_id
-            if own.client_secret:
-                form["client_secret"] = own.client_secret
+            form["client_id"] = settings.client_id
+            if settings.client_secret:
+                form["client_secret"] = settings.client_secret
         return await _asked("POST", str(endpoints["token_endpoint"]), data=form, auth=auth)
 
     async def _person(self, endpoints: Json, tokens: Json, nonce: str) -> Principal:
-        """Whom the ID token names, with what the provider tells of them besides."""
-        own = self._settings
+        """Verify the ID token and return its user, adding claims from the userinfo endpoint."""
+        settings = self._settings
         token = str(tokens.get("id_token"))
-        skew_s = own.clock_skew_us / SECOND_US
-        claims = await self._issuer.claims(token, [own.client_id], skew_s)
+        skew_s = settings.clock_skew_us / SECOND_US
+        claims = await self._issuer.claims(token, [settings.client_id], skew_s)
         if not hmac.compare_digest(str(claims.get("nonce")), nonce):
-            raise Untrusted("the ID token is of another login")
+            raise Untrusted("the ID token belongs to a different login")
         is_shared = isinstance(claims["aud"], list) and len(claims["aud"]) > 1
-        if claims.get("azp", None if is_shared else own.client_id) != own.client_id:
-            raise Untrusted("the ID token was made for another program")
-        wanted = own.name_claim or "preferred_username"
-        is_whole = wanted in claims and groups_in(claims, own.groups_claim)
+        if claims.get("azp", None if is_shared else settings.client_id) != settings.client_id:
+            raise Untrusted("the ID token was issued to a different client")
+        name_claim = settings.name_claim or "preferred_username"
+        is_whole = name_claim in claims and groups_in(claims, settings.groups_claim)
         if not is_whole and "userinfo_endpoint" in endpoints and "access_token" in tokens:
             headers = {"Authorization": f"Bearer {tokens['access_token']}"}
-            more = await _asked("GET", str(endpoints["userinfo_endpoint"]), headers=headers)
-            if more.get("sub") != claims["sub"]:
-                raise Untrusted("the provider speaks of somebody else than its ID token")
-            claims = {**more, **claims}
-        return person_of(claims, own)
+            userinfo = await _asked("GET", str(endpoints["userinfo_endpoint"]), headers=headers)
+            if userinfo.get("sub") != claims["sub"]:
+                raise Untrusted(
+                    "the userinfo response describes a different user than the ID token"
+                )
+            claims = {**userinfo, **claims}
+        return person_of(claims, settings)
 
 
 def digest_of(verifier: str) -> str:
-    """The S256 challenge of a verifier (RFC 7636).
+    """Return the S256 challenge for a PKCE verifier (RFC 7636).
 
     >>> digest_of("dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk")
     'E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM'
@@ -191,18 +196,18 @@ def digest_of(verifier: str) -> str:
 
 
 async def _asked(method: str, url: str, **how: object) -> Json:
-    """What the provider answers.
+    """Send a request to the identity provider and return its JSON response.
 
     Raises:
-        Untrusted: it refuses, or answers something else.
-        Away: it does not answer.
+        Untrusted: the provider returned an error or an invalid response.
+        Away: the provider is unreachable.
     """
     try:
         return await fetch_json(method, url, **how)
     except httpx.HTTPStatusError as error:
-        said = error.response.text[:300]
-        raise Untrusted(f"{url} answers {error.response.status_code}: {said}") from None
+        body = error.response.text[:300]
+        raise Untrusted(f"{url} answers {error.response.status_code}: {body}") from None
     except httpx.HTTPError as error:
-        raise Away(f"{url} does not answer: {error}") from None
+        raise Away(f"{url} is unreachable: {error}") from None
     except ValueError as error:
         raise Untrusted(str(error)) from None

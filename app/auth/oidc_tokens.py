@@ -1,4 +1,4 @@
-"""Whom a token of an identity provider stands for, and in which groups."""
+"""Determines the user or service client, and its groups, from an identity provider token."""
 
 from __future__ import annotations
 
@@ -15,25 +15,27 @@ from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
 
 OF_CLIENTS: Final = "client:"
-"""Begins the name of a program that the provider knows."""
+"""Prefix of the names of service clients that authenticate through the identity provider."""
 NAME_LENGTH_MAX: Final = 200
 SUBJECT_LENGTH_MAX: Final = 255
 _USUAL: Final = ("preferred_username", "email", "sub")
 _ACCESS: Final = ("at+jwt", "application/at+jwt")
-"""What says in a header that a token gives access."""
+"""Values of the JWT `typ` header that mark an access token."""
 _OF_LOGIN: Final = frozenset({"nonce", "at_hash", "c_hash", "events"})
-"""Claims that say who logged in or out, to the program that had asked."""
+"""Claims that mark an ID token or logout token, as opposed to an access token."""
 
 
 class Principal(NamedTuple):
-    """The person or service client that a token describes; only a client's name has a colon.
+    """The user or service client that a token describes.
+
+    Only the names of clients contain a colon.
 
     Attributes:
-        subject: a person's immutable ID at `issuer`. Empty for a client, whose name is its ID.
-        is_named: false for a person whose token has no name besides the subject.
-        issued_us: when the token was issued; 0 if it does not say.
+        subject: a user's immutable ID at `issuer`. Empty for a client, whose name is its ID.
+        is_named: false for a user whose token has no name besides the subject.
+        issued_us: when the token was issued; 0 if the token does not say.
         alias: the user name that earlier releases gave this client.
-        has_groups_overage: whether the provider left out the groups because they are too many.
+        has_groups_overage: whether the provider omitted the groups because there are too many.
     """
 
     name: str
@@ -47,38 +49,42 @@ class Principal(NamedTuple):
 
 
 class Tokens:
-    """Reads the JWTs that programs show.
+    """Verifies the bearer tokens (JWTs) that API clients present.
 
     Args:
-        settings: whom to trust, and for what.
-        issuers: every issuer by its URL.
+        settings: the trusted issuers and accepted audiences.
+        issuers: every trusted issuer, keyed by URL.
     """
 
     def __init__(self, settings: OidcSettings, issuers: Mapping[str, Issuer]):
         self._settings = settings
         self._issuers = issuers
-        self._others = {one.issuer: one for one in settings.issuers}
+        self._others = {issuer.issuer: issuer for issuer in settings.issuers}
 
     async def read(self, token: str) -> Principal:
-        """Whom a token stands for.
+        """Verify an access token and return its principal.
 
         Raises:
-            Untrusted: it is not one that gives access here.
+            Untrusted: the token is not a valid access token for this cluster.
         """
         issuer = _issuer_of(token)
-        other, own = self._others.get(issuer), self._settings
-        audiences = other.audiences if other else own.audiences
+        extra_issuer, settings = self._others.get(issuer), self._settings
+        audiences = extra_issuer.audiences if extra_issuer else settings.audiences
         if issuer not in self._issuers or not audiences:
-            raise Untrusted("is of an issuer that auth.oidc does not trust with programs")
-        skew_s = own.clock_skew_us / SECOND_US
+            raise Untrusted("comes from an issuer that auth.oidc does not trust for API access")
+        skew_s = settings.clock_skew_us / SECOND_US
         claims = await self._issuers[issuer].claims(token, audiences, skew_s)
         if not _gives_access(claims, jwt.get_unverified_header(token)):
-            raise Untrusted("says who logged in, and gives no access; send an access token")
-        return _of_other(claims, other) if other else program_or_person(claims, own)
+            raise Untrusted(
+                "is an ID token, which gives no access to the API; send an access token"
+            )
+        return (
+            _of_other(claims, extra_issuer) if extra_issuer else program_or_person(claims, settings)
+        )
 
 
 def program_or_person(claims: Json, settings: OidcSettings) -> Principal:
-    """Whom an access token of the provider itself stands for."""
+    """Return the user or service client for an access token from the main identity provider."""
     client, alias = claims.get("client_id", claims.get("azp")), ""
     if claims["sub"] != client:  # RFC 9068 makes them equal for a client; most vendors do not
         client = client or claims.get("cid") or claims.get("appid")
@@ -92,10 +98,10 @@ def program_or_person(claims: Json, settings: OidcSettings) -> Principal:
 
 
 def _is_service_token(claims: Json, client: str) -> bool:
-    """Whether a vendor's claims say that a client got the token for itself, without a user.
+    """Return whether vendor-specific claims show that a token has a client but no user.
 
-    A user's token names its client too, and users may be able to choose their names. So each test
-    includes a claim that only the provider controls.
+    A user's token names its client too, and users may be able to choose their names. Each test
+    therefore includes a claim that only the provider controls.
     """
     subject = claims["sub"]
     # `idtyp` is optional. Without it, only an application's `sub` equals its `oid`.
@@ -120,14 +126,17 @@ def _is_service_token(claims: Json, client: str) -> bool:
 
 
 def person_of(claims: Json, settings: OidcSettings) -> Principal:
-    """The person that the provider speaks of.
+    """Return the user that the identity provider's claims describe.
 
     Raises:
-        Untrusted: no claim has a name that a person can have, or the subject is missing.
+        Untrusted: no claim holds a valid user name, or the subject is missing.
     """
     name = name_in(claims, settings.name_claim)
     if ":" in name:
-        raise Untrusted(f"names {name[:60]!r}, and only programs have a colon in their name")
+        raise Untrusted(
+            f"has the user name {name[:60]!r}, but only names of service clients may contain "
+            "a colon"
+        )
     claim = settings.subject_claim or _subject_claim(claims, name)
     subject = claims.get(claim)
     if not isinstance(subject, str) or not 0 < len(subject) <= SUBJECT_LENGTH_MAX:
@@ -138,7 +147,7 @@ def person_of(claims: Json, settings: OidcSettings) -> Principal:
 
 
 def _subject_claim(claims: Json, name: str) -> str:
-    """The claim whose value is the same in all ID tokens and access tokens of a user."""
+    """Return the claim that identifies a user consistently in ID tokens and access tokens."""
     if "cid" in claims and "uid" in claims:
         return "uid"  # in Okta's access tokens, `sub` is the login name
     if "tid" in claims and "oid" in claims and name != claims["sub"]:
@@ -159,70 +168,76 @@ def _principal(claims: Json, name: str, groups: tuple[str, ...], groups_claim: s
 
 
 def name_in(claims: Json, claim: str = "") -> str:
-    """The name that somebody bears: of a claim, else the first of the usual ones.
+    """Return the name in a given claim, or else in the first standard claim that is set.
 
-    An address that the provider did not verify is anybody's.
-
-    Raises:
-        Untrusted: there is none.
+    Unverified email addresses are ignored, because anyone could claim them.
 
     >>> name_in({"sub": "17", "email": "ann@example.org", "email_verified": False})
     '17'
+
+    Raises:
+        Untrusted: the token has no usable name.
     """
-    for one in (claim,) if claim else _USUAL:
-        is_anybodys = one == "email" and claims.get("email_verified") in (False, "false")
-        if claims.get(one) and not is_anybodys:
-            return _checked(claims[one])
+    for candidate in (claim,) if claim else _USUAL:
+        is_anybodys = candidate == "email" and claims.get("email_verified") in (False, "false")
+        if claims.get(candidate) and not is_anybodys:
+            return _checked(claims[candidate])
     raise Untrusted(f"has no name in {claim or ', '.join(_USUAL)}; see auth.oidc.name_claim")
 
 
 def groups_in(claims: Json, claim: str) -> tuple[str, ...]:
-    """The groups that a claim names; dots lead into it where none has the whole name.
+    """Return the groups listed in a claim.
+
+    If no claim has the exact name, dots in the name select nested claims.
 
     >>> groups_in({"realm_access": {"roles": ["ops"]}}, "realm_access.roles")
     ('ops',)
     """
-    found = claims.get(claim)
-    if found is None:
-        found = reduce(_inside, claim.split("."), claims)
-    listed = [found] if isinstance(found, str) else found
+    value = claims.get(claim)
+    if value is None:
+        value = reduce(_inside, claim.split("."), claims)
+    listed = [value] if isinstance(value, str) else value
     return tuple(filter(_is_text, listed)) if isinstance(listed, list) else ()
 
 
 def _of_other(claims: Json, issuer: IssuerSettings) -> Principal:
-    """Names and groups of another issuer are never those of the provider."""
+    """Return the principal for a token from an additional issuer.
+
+    Its name and groups are prefixed, so that they never collide with those of the main provider.
+    """
     name = f"{issuer.name}:{name_in(claims, issuer.name_claim)}"
     groups = (f"{issuer.name}:{group}" for group in groups_in(claims, issuer.groups_claim))
     return _principal(claims, name, (name, *groups), issuer.groups_claim)
 
 
 def _own_groups(claims: Json, settings: OidcSettings) -> tuple[str, ...]:
-    """Without those that would stand for a program."""
-    taken = (OF_CLIENTS, *(f"{one.name}:" for one in settings.issuers))
+    """Return a token's groups, excluding names reserved for clients and other issuers."""
+    reserved = (OF_CLIENTS, *(f"{issuer.name}:" for issuer in settings.issuers))
     groups = groups_in(claims, settings.groups_claim)
-    return tuple(group for group in groups if not group.startswith(taken))
+    return tuple(group for group in groups if not group.startswith(reserved))
 
 
 def _checked(name: object) -> str:
     if not isinstance(name, str) or not name.isprintable() or name != name.strip():
-        raise Untrusted("has a name that is no plain text")
+        raise Untrusted("has a name that is not plain printable text")
     if len(name) > NAME_LENGTH_MAX:
         raise Untrusted(f"has a name of more than {NAME_LENGTH_MAX} characters")
     return name
 
 
 def _issuer_of(token: str) -> str:
-    """Who it says that it is of; nothing of it is trusted yet."""
+    """Return a token's `iss` claim without verifying the token."""
     try:
         return str(jwt.decode(token, options={"verify_signature": False}).get("iss"))
     except jwt.PyJWTError:
-        raise Untrusted("is no signed JWT") from None
+        raise Untrusted("is not a signed JWT") from None
 
 
 def _gives_access(claims: Json, header: Json) -> bool:
-    """Whether it is an access token, and not one that tells a program who logged in."""
+    """Return whether a JWT is an access token, as opposed to an ID token."""
     kind = str(header.get("typ", "JWT")).lower()
-    if kind in _ACCESS or claims.get("typ") == "Bearer":  # the second is Keycloak's way
+    # Keycloak marks access tokens with this claim
+    if kind in _ACCESS or claims.get("typ") == "Bearer":
         return True
     return kind == "jwt" and "typ" not in claims and not _OF_LOGIN & claims.keys()
 

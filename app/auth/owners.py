@@ -1,4 +1,4 @@
-"""The current permissions of owners, who are known by name only."""
+"""Looks up the current permissions of job and resource owners by name."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from engine.model.resource import REPOSITORY, key_of
 from engine.state.view import View
 
 _TRUSTED_PREFIXES: Final = ("region:", "baseline:")
-"""Names under which the cluster itself writes."""
+"""Prefixes of the actor names that the cluster uses for its own writes."""
 _NO_ACCESS: Final = Access()
 
 
@@ -27,10 +27,10 @@ class Owners:
     """Looks up what the owners of jobs and resources may do.
 
     Args:
-        settings: has the keys of the configuration, which may do everything.
-        callers: has the directory of users, teams and roles.
-        view: the whole state, not a caller's part of it.
-        clock: decides whether a key has expired.
+        settings: holds the API keys from the configuration file, which have full access.
+        callers: holds the directory of users, teams and roles.
+        view: the whole cluster state, not a view scoped to one caller.
+        clock: used to check whether a key has expired.
     """
 
     def __init__(self, settings: AuthSettings, callers: Callers, view: View, clock: Clock):
@@ -41,7 +41,7 @@ class Owners:
         self._clock = clock
 
     def missing(self, owner: str, key: str) -> str:
-        """A delegated permission of a job or resource that `owner` lacks; empty if none."""
+        """Return a permission that a job or resource needs but `owner` lacks, or ""."""
         access = self._access(owner)
         if access is FULL:
             return ""
@@ -49,7 +49,7 @@ class Owners:
         return next((describe(need) for need in needs if not access.permits(need)), "")
 
     def exists(self, owner: str) -> bool:
-        """Whether a name is that of a user, or of a key or repository that is in force."""
+        """Return whether a name belongs to a user, or to an active API key or repository."""
         return self._access(owner) is not _NO_ACCESS
 
     def _access(self, owner: str) -> Access:
@@ -62,7 +62,7 @@ class Owners:
         return self._user_access(owner)
 
     def _user_access(self, name: str) -> Access:
-        """A deleted user has no permissions, even if a team still lists the name."""
+        """Return a user's permissions. A deleted user has none, even if a team lists the name."""
         directory = self._callers.directory
         exists = (
             name in directory.users

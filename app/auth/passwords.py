@@ -1,4 +1,4 @@
-"""Passwords: hashed by Argon2id, off the event loop and few at once."""
+"""Hashes passwords with Argon2id in a small thread pool, off the event loop."""
 
 from __future__ import annotations
 
@@ -17,42 +17,48 @@ _NOBODYS: Final = (
     "$argon2id$v=19$m=19456,t=2,p=1$INWnfeqqWhwKwAdExyKlSw"
     "$T32BEq5ZkfzuI8xAV+jSwX3oaUsU/zFGsjZn8diEJY4"
 )
-"""Compared with for people who are not there, which takes as long."""
+"""Dummy hash checked for unknown users, so that their logins take just as long."""
 AT_ONCE: Final = 2
-"""Each takes 19 MiB and 30 ms of a core, which the node needs for its jobs."""
+"""Number of passwords hashed concurrently.
+
+Each hash takes 19 MiB and 30 ms of CPU time, which the node needs for its jobs.
+"""
 WAITING_MAX: Final = 50
 LENGTH_MIN: Final = 12
 LENGTH_MAX: Final = 1_000
 _hasher: Final = PasswordHasher(time_cost=2, memory_cost=19 * 1024, parallelism=1)
-"""As OWASP advises; a hash says by what it was made, so that these can change."""
+"""Argon2id with the parameters that OWASP recommends.
+
+Each hash records its own parameters, so these can be changed.
+"""
 
 
 class Passwords:
-    """See the module."""
+    """Hashes and verifies passwords in a bounded thread pool."""
 
     def __init__(self) -> None:
         self._threads = ThreadPoolExecutor(AT_ONCE, thread_name_prefix="passwords")
         self._waiting = 0
 
     async def hashed(self, password: str) -> str:
-        """What is kept of a password.
+        """Return the hash to store for a password.
 
         Raises:
-            Paused: too many log in at once.
+            Paused: too many logins are in progress.
         """
         return await self._run(password, "")
 
-    async def fits(self, password: str, kept: str) -> bool:
-        """Whether a password is the one that was kept; it takes as long where none was.
+    async def fits(self, password: str, stored_hash: str) -> bool:
+        """Return whether a password matches a stored hash, taking as long if there is none.
 
         Raises:
-            Paused: too many log in at once.
+            Paused: too many logins are in progress.
         """
-        return bool(await self._run(password, kept or _NOBODYS) and kept)
+        return bool(await self._run(password, stored_hash or _NOBODYS) and stored_hash)
 
     async def _run(self, password: str, kept: str) -> str:
         if self._waiting >= WAITING_MAX:
-            raise Paused("too many log in at once", 1)
+            raise Paused("too many logins are in progress", 1)
         self._waiting += 1
         try:
             loop = asyncio.get_running_loop()
@@ -62,7 +68,7 @@ class Passwords:
 
 
 def _work(password: str, kept: str) -> str:
-    """The hash of a password; empty where it is not that of `kept`."""
+    """Hash a password or, if `kept` is given, verify it and return "" on a mismatch."""
     text = _normal(password)
     if not kept:
         return _hasher.hash(text)
@@ -74,20 +80,21 @@ def _work(password: str, kept: str) -> str:
 
 
 def _normal(password: str) -> bytes:
-    """Equal for what looks equal, however a keyboard composes it."""
+    """Normalize a password, so that it matches however a keyboard composes characters."""
     return unicodedata.normalize("NFKC", password).encode("utf-8", "surrogatepass")
 
 
 def check_new(password: object, user: str, field: str = "password") -> str:
-    """A password that may be taken.
+    """Validate a new password and return it.
 
     Raises:
-        InvalidDocument: it is too short, too long or the name.
+        InvalidDocument: the password is too short, too long or easy to guess, such as the user
+            name.
     """
     if not isinstance(password, str) or not LENGTH_MIN <= len(password) <= LENGTH_MAX:
         reason, hint = "is too short or too long", f"{LENGTH_MIN} to {LENGTH_MAX:,} characters"
     elif len(set(password)) < 4 or password.lower().replace(user.lower(), "") == "":
-        reason, hint = "is easily guessed", "a few words that have nothing to do with each other"
+        reason, hint = "is easily guessed", "use a few unrelated words"
     else:
         return password
     raise InvalidDocument([Problem(field, reason, hint)])

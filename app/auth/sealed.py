@@ -1,4 +1,4 @@
-"""Short notes that a node gives out, and any node can read again: sealed, and good for a while."""
+"""Short-lived encrypted tokens that one node issues and any node can read."""
 
 from __future__ import annotations
 
@@ -12,24 +12,24 @@ from engine.core.clock import Clock
 
 
 class Sealed:
-    """See the module."""
+    """Encodes values as encrypted, expiring tokens, and decodes them again."""
 
     def __init__(self, keyring: Keyring, clock: Clock):
         self._keyring = keyring
         self._clock = clock
 
     async def write(self, label: str, content: Sequence[Any], length_us: int) -> str:
-        """A text, fit for URLs and cookies, that stands for some values for so long.
+        """Encrypt values into a token for URLs and cookies that expires after `length_us`.
 
         Raises:
-            NotReady: too few nodes could be given the key.
+            NotReady: the encryption key could not be distributed to enough nodes.
         """
         await self._keyring.ready()
         text = orjson.dumps([self._clock.now_us() + length_us, *content]).decode()
         return self._keyring.seal(text, label, for_urls=True)
 
     def read(self, label: str, text: str) -> list[Any] | None:
-        """The values that a text stands for; None where it is none of ours, or over."""
+        """Decrypt a token's values, or return None if it is invalid or has expired."""
         try:
             ends_us, *content = orjson.loads(self._keyring.open(text, label))
         except (Locked, ValueError):

@@ -1,4 +1,4 @@
-"""Sessions of people who logged in: sealed texts that any node can read, and none has to keep."""
+"""Stateless login sessions: encrypted tokens that any node can read and none must store."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ _LABEL: Final = "session"
 
 
 class Session(NamedTuple):
-    """Who logged in, when and until when; `groups` are those of the identity provider.
+    """A login session: the user, its start and end, and groups from the identity provider.
 
-    `proof` is a digest of what the password was, so that a new one ends the sessions of the old.
+    `proof` is a digest of the password hash at login, so changing the password ends the session.
     """
 
     user: str
@@ -31,12 +31,12 @@ class Session(NamedTuple):
 
     @property
     def name(self) -> str:
-        """By what the cluster knows a session that somebody ended."""
+        """The identifier under which the cluster records that this session was revoked."""
         return f"{_digest(self.user)}/{self.began_us}"
 
 
 class Sessions:
-    """Begins sessions, and reads what callers show."""
+    """Issues session tokens, and decodes the tokens that callers present."""
 
     def __init__(self, keyring: Keyring, clock: Clock):
         self._keyring = keyring
@@ -45,33 +45,36 @@ class Sessions:
 
     @property
     def keyring(self) -> Keyring:
-        """What seals them."""
+        """The keyring that encrypts session tokens."""
         return self._keyring
 
     async def begin(self, user: str, groups: Collection[str] = (), secret: str = "") -> str:
-        """The text that a person shows from now on.
+        """Start a session and return its token.
 
         Args:
-            user: who it is.
-            groups: of the identity provider.
-            secret: the sealed hash of a password, while which is kept the session lasts.
+            user: the name of the user.
+            groups: the user's groups at the identity provider.
+            secret: the user's encrypted password hash. The session ends when it changes.
 
         Raises:
-            NotReady: too few nodes could be given the key.
+            NotReady: the encryption key could not be distributed to enough nodes.
         """
         await self._keyring.ready()
         now = self._clock.now_us()
-        said = Session(user, now, now + LENGTH_US, tuple(groups), proof_of(secret))
-        text = orjson.dumps(tuple(said)).decode()
+        session = Session(user, now, now + LENGTH_US, tuple(groups), proof_of(secret))
+        text = orjson.dumps(tuple(session)).decode()
         return PREFIX + self._keyring.seal(text, _LABEL, for_urls=True)
 
     def unread(self) -> list[str]:
-        """The last session whose key is not here, once: whoever keeps the keyring asks for it."""
-        found, self._unread = self._unread, []
-        return found
+        """Return and clear the last session token whose encryption key this node lacks.
+
+        The task that maintains the keyring uses it to fetch the missing key.
+        """
+        tokens, self._unread = self._unread, []
+        return tokens
 
     def read(self, text: str) -> Session | None:
-        """The session that a text stands for; None where it is none, or over."""
+        """Decode a session token, or return None if it is invalid or has expired."""
         if not text.startswith(PREFIX):
             return None
         sealed = text.removeprefix(PREFIX)
@@ -82,20 +85,20 @@ class Sessions:
             user, began, ends, groups, proof = orjson.loads(self._keyring.open(sealed, _LABEL))
         except (Locked, ValueError):
             return None
-        found = Session(user, began, ends, tuple(groups), proof)
-        return found if self._clock.now_us() < ends else None
+        session = Session(user, began, ends, tuple(groups), proof)
+        return session if self._clock.now_us() < ends else None
 
 
 def all_of(user: str) -> str:
-    """What stands for all sessions of a person, where `Session.name` stands for one."""
+    """Return the identifier for all of a user's sessions, the wildcard of `Session.name`."""
     return f"{_digest(user)}/*"
 
 
 def _digest(user: str) -> str:
-    """What stands for a name in the log, which may have to forget it before the session is over."""
+    """Hash a user name for the Raft log, since the name may be erased before a session ends."""
     return hashlib.sha256(f"session of {user}".encode()).hexdigest()[:32]
 
 
 def proof_of(secret: str) -> str:
-    """What a session says of the sealed hash of a password."""
+    """Return the short digest of an encrypted password hash that a session carries."""
     return hashlib.sha256(secret.encode()).hexdigest()[:16] if secret else ""
