@@ -1,1 +1,1 @@
-"""Copies of the cluster, made while it runs: kept in pieces, checked, and put back."""
+"""Online backups of the cluster: incremental writing, verification and restore."""

@@ -1,4 +1,7 @@
-"""What the process that carries backups is asked and answers; apart, so that a node is light."""
+"""Messages exchanged with the backup subprocess.
+
+They are defined separately so that a node need not import the subprocess's heavy dependencies.
+"""
 
 from __future__ import annotations
 
@@ -6,9 +9,10 @@ import msgspec
 
 
 class Place(msgspec.Struct, frozen=True, kw_only=True):
-    """A folder, or a bucket and a folder in it with how to log in there.
+    """A backup location: a local directory, or a path in an S3 bucket with its credentials.
 
-    Without `key` a bucket is opened by what this machine has: variables, a profile, a role.
+    Without `key`, the bucket is accessed with this machine's environment variables, profile or
+    role.
     """
 
     path: str
@@ -20,22 +24,22 @@ class Place(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def is_bucket(self) -> bool:
-        """Whether it is in a bucket."""
+        """Whether this location is in an S3 bucket instead of a local directory."""
         return not self.path.startswith("/")
 
 
 class Errand(msgspec.Struct, frozen=True, kw_only=True):
-    """Send these files to a chain, remove these chains, and perhaps say what is there then."""
+    """A request to upload files to a backup chain, delete chains, and optionally list files."""
 
     place: Place
     chain: str = ""
-    send: list[str] = []  # a struct's default, made anew for each
+    send: list[str] = []  # msgspec copies this default for each instance
     remove: list[str] = []
     is_asking: bool = False
 
 
 class Trial(msgspec.Struct, frozen=True, kw_only=True):
-    """Restore a point of a chain, and compare."""
+    """A request to test-restore one snapshot of a backup chain and verify the result."""
 
     place: Place
     chain: str
@@ -43,7 +47,7 @@ class Trial(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Found(msgspec.Struct, frozen=True):
-    """A file that is there, or was sent."""
+    """The name and size of a file in a backup location."""
 
     name: str
     size: int

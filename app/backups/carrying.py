@@ -1,6 +1,6 @@
-"""What is done beside the node: pieces are sent to their place, and a state is restored to compare.
+"""Backup work that runs in a subprocess: uploading pieces and test-restoring snapshots.
 
-`keeping.py` is who asks.
+The leader's backup task sends the requests.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ from engine.raft.replica import Replica
 
 
 def carry(folder: Path, errand: Errand) -> Iterator[Found]:
-    """Send files of a folder, which are deleted there, and say what is in the place if wanted.
+    """Upload and then delete staged files, and list the backup's files if requested.
 
     Raises:
-        InvalidDocument: the storage refuses.
+        InvalidDocument: the storage returned an error.
     """
     with _refusing():
         storage = Storage(errand.place, folder)
@@ -37,19 +37,24 @@ def carry(folder: Path, errand: Errand) -> Iterator[Found]:
 
 
 def try_out(folder: Path, trial: Trial) -> Iterator[Found]:
-    """Restore a state from the one before it, and compare; then read the history that is new.
+    """Verify a snapshot by replaying the log from the previous one, and read new history.
 
     Raises:
-        InvalidDocument: a file is damaged, or the state is another one.
+        InvalidDocument: a file is damaged, or the replayed state differs from the snapshot.
     """
     with _refusing():
         storage = Storage(trial.place, folder)
-        chain = next(one for one in chains_of(storage.files()) if one.name == trial.chain)
-        *before, point = [one for one in chain.states if one.upto <= trial.point]
-        wanted = _state_of(storage, chain, point, point)
+        chain = next(
+            candidate for candidate in chains_of(storage.files()) if candidate.name == trial.chain
+        )
+        *before, point = [state for state in chain.states if state.upto <= trial.point]
+        expected_hash = _state_of(storage, chain, point, point)
         is_comparable = bool(before) and _reaches(chain, before[-1], point)
-        if is_comparable and _state_of(storage, chain, before[-1], point) != wanted:
-            raise CorruptData(f"{point.name} is not what the log makes of {before[-1].name}")
+        if is_comparable and _state_of(storage, chain, before[-1], point) != expected_hash:
+            raise CorruptData(
+                f"snapshot {point.name} differs from the state produced by replaying the log "
+                f"from {before[-1].name}"
+            )
         for piece in chain.rows:
             if piece.after >= (before[-1].upto if before else 0):
                 load_rows(storage, chain.name, piece, partial(unpack, watermark=piece.after))
@@ -58,7 +63,7 @@ def try_out(folder: Path, trial: Trial) -> Iterator[Found]:
 
 @contextmanager
 def _refusing() -> Iterator[None]:
-    """Say in words what is wrong there, and not as the end of the process."""
+    """Convert storage and corruption errors into messages instead of crashing the process."""
     try:
         yield
     except (PlaceFault, CorruptData) as error:
@@ -66,13 +71,16 @@ def _refusing() -> Iterator[None]:
 
 
 def _reaches(chain: Chain, before: Piece, point: Piece) -> bool:
-    """Whether the log leads from one state to another: not where nothing could be copied."""
+    """Return whether the backed-up log leads from one snapshot to another without a gap."""
     log = chain.log_behind(before)
     return bool(log) and log[-1].upto >= point.upto
 
 
 def _state_of(storage: Storage, chain: Chain, begun: Piece, point: Piece) -> str:
-    """What stands for the state at a point, reached from another; one at a time is in memory."""
+    """Return the hash of the state at `point`, replaying the log from snapshot `begun`.
+
+    Only one state is held in memory at a time.
+    """
     replica = Replica(watermark=lambda: point.upto, on_gap=lambda *_: None)
     load(storage, chain.name, begun, replica.restore)
     if begun != point:

@@ -1,4 +1,4 @@
-"""The state as a file, while the node runs."""
+"""Copies a Raft snapshot of the cluster state to a file while the node is running."""
 
 from __future__ import annotations
 
@@ -11,29 +11,32 @@ from engine.raft.pysync.node import RaftNode
 
 LOOK_S: Final = 0.2
 PATIENCE_S: Final = 600.0
-"""A large state takes a while, and snapshots keep a distance from each other."""
+"""Seconds to wait for a snapshot to be written.
+
+A large state takes a while, and there is a minimum interval between snapshots.
+"""
 
 
 async def copy_state(raft: RaftNode, path: Path) -> int:
-    """Write a snapshot that has all entries of now; the last one that it has.
+    """Write a snapshot that includes all applied entries, and return its last log index.
 
     Raises:
-        NotReady: none can be taken.
-        OSError: the disk refuses.
+        NotReady: no snapshot could be taken.
+        OSError: the file could not be written.
     """
-    wanted = raft.status().applied_index
+    min_index = raft.status().applied_index
     raft.force_snapshot()
     try:
         async with asyncio.timeout(PATIENCE_S):
             while True:
                 await asyncio.sleep(LOOK_S)
                 try:
-                    found = await asyncio.to_thread(raft.copy_snapshot, path)
-                except FileNotFoundError:  # the first is not there yet
+                    index = await asyncio.to_thread(raft.copy_snapshot, path)
+                except FileNotFoundError:  # the first snapshot does not exist yet
                     continue
-                if found >= wanted:
-                    return found
+                if index >= min_index:
+                    return index
                 await asyncio.to_thread(path.unlink)
     except TimeoutError:
-        reason = raft.status().snapshot_fault or "it takes too long"
+        reason = raft.status().snapshot_fault or "timed out waiting for a snapshot"
         raise NotReady(f"the state cannot be copied: {reason}") from None

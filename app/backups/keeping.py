@@ -1,8 +1,8 @@
-"""Has the cluster copied while this node leads: each minute what is new, now and then the state.
+"""Leader task that writes an incremental backup every minute, and periodic snapshots.
 
-How far a backup is stands in the log, so the next leader goes on there. What lies in its place must
-be what the log says: a cluster that was restored from it, or that writes there anew, begins a chain
-of its own.
+Progress is recorded in the Raft log, so the next leader continues from there. The files in the
+backup location must match that record. If they do not, because a cluster was restored from the
+backup or started writing there afresh, a new chain is started.
 """
 
 from __future__ import annotations
@@ -48,20 +48,23 @@ LOOK_S: Final = 1.0
 FOLLOW_US: Final = 60 * SECOND_US
 AGAIN_US: Final = 60 * SECOND_US
 CHAIN_US: Final = 7 * 86_400 * SECOND_US
-"""A chain has the history since the beginning, also what is no longer kept: so it ends."""
+"""Maximum age of a backup chain before a new one is started.
+
+A chain holds all history since its start, including rows that retention has since deleted.
+"""
 ROWS_S: Final = 60.0
 
 CopyState = Callable[[Path], Awaitable[int]]
-"""Writes the state as it is now into a file; the entry it ends with."""
+"""A function that writes the current state to a file and returns its last log index."""
 
 
 class Carrier:
-    """Has a process carry pieces to their place.
+    """Uploads backup pieces to a storage location through a subprocess.
 
     Args:
-        worker: the process.
-        place: where they go.
-        folder: where it finds them.
+        worker: the subprocess.
+        place: the destination of the pieces.
+        folder: the staging directory from which the subprocess reads them.
     """
 
     def __init__(self, worker: WorkerProcess[Found], place: Place, folder: Path):
@@ -70,32 +73,32 @@ class Carrier:
         self._folder = folder
 
     async def send(self, chain: str, piece: Piece | Module, data: bytes = b"") -> None:
-        """Send a piece, of which the folder has the file if there is no data."""
+        """Upload one piece of a backup. Without `data`, it is read from the staging directory."""
         if data:
             await asyncio.to_thread((self._folder / piece.name).write_bytes, data)
         async for _ in self._worker.ask(Errand(place=self._place, chain=chain, send=[piece.name])):
             pass
 
     async def look(self, remove: Sequence[str] = ()) -> list[Chain]:
-        """The chains that are there, without these."""
-        asked = Errand(place=self._place, remove=list(remove), is_asking=True)
-        found = [one async for some in self._worker.ask(asked) for one in some]
-        return chains_of((one.name, one.size) for one in found)
+        """Delete the chains named in `remove`, and return the chains that remain in storage."""
+        task = Errand(place=self._place, remove=list(remove), is_asking=True)
+        files = [file async for batch in self._worker.ask(task) for file in batch]
+        return chains_of((file.name, file.size) for file in files)
 
 
 class Backups:
-    """See the module.
+    """Writes and verifies all configured backups while this node is the leader.
 
     Args:
-        node: this node's id, the actor of its notes.
-        tail: the latest entries.
-        epoch: under which this node leads.
-        clock: the cluster's time.
-        egress: opens the connections that backups name.
-        copy_state: gives what the log has come to.
-        modules: those of plugins, of which the log has only the digests.
-        folder: where this node keeps what is on its way.
-        allowed: folders of this machine in which backups may be, and nowhere else.
+        node: this node's ID, used as the actor when recording progress.
+        tail: the latest Raft log entries.
+        epoch: returns the epoch of this node's leadership.
+        clock: the cluster's clock.
+        egress: opens the connections that backups use.
+        copy_state: writes a snapshot of the current state.
+        modules: the plugin modules, of which the log holds only digests.
+        folder: the staging directory for files that are being uploaded.
+        allowed: the only local directories in which backups may be stored.
     """
 
     def __init__(
@@ -122,116 +125,120 @@ class Backups:
         self._copy_state = copy_state
         self._modules = modules
         self._sent: dict[str, tuple[str, set[str]]] = {}
-        """The modules that the latest chain of a backup has."""
+        """For each backup, its latest chain and the plugin modules that the chain contains."""
         self._folder = folder
         self._places = Places(node, egress, allowed)
         self._known: dict[str, int] = {}
-        """Which edition of a backup this node has compared with its place."""
+        """The version of each backup resource that this node has checked against its storage."""
         self._tried: dict[str, Instant] = {}
-        """When something failed last."""
+        """The time of each backup's last failure."""
 
     async def run(self) -> None:
-        """Copy until cancelled; no backup waits for another."""
+        """Run every enabled backup independently, until cancelled."""
         self._known.clear()
         self._tried.clear()
         watched = Tended("backup-writer", self._store.view, self._keep)
         try:
             while True:
-                found = self._store.view.resources(BACKUP)
-                wanted = [one for one in found if one.body.get("enabled", True)]
-                await watched.follow((one, one.body.get("connection", "")) for one in wanted)
+                backups = self._store.view.resources(BACKUP)
+                enabled = [backup for backup in backups if backup.body.get("enabled", True)]
+                await watched.follow(
+                    (backup, backup.body.get("connection", "")) for backup in enabled
+                )
                 await asyncio.sleep(LOOK_S)
         finally:
             await watched.end()
 
-    async def _keep(self, one: Resource) -> None:
+    async def _keep(self, backup: Resource) -> None:
         while True:
-            await self.look(one)
+            await self.look(backup)
             await asyncio.sleep(LOOK_S)
 
-    async def look(self, one: Resource) -> None:
-        """Copy what is due, and note how far that came."""
-        archived, now = self._store.view.archived(one.name), self._clock.now_us()
-        tried_us = self._tried.get(one.name, 0)
+    async def look(self, backup: Resource) -> None:
+        """Write whatever is due for one backup, and record its progress in the Raft log."""
+        archived, now = self._store.view.archived(backup.name), self._clock.now_us()
+        tried_us = self._tried.get(backup.name, 0)
         if now - tried_us < AGAIN_US and archived.asked_us <= tried_us:
             return
         try:
-            spec = BackupSpec.model_construct(None, **one.body)
+            spec = BackupSpec.model_construct(None, **backup.body)
             wants_state = (
-                self._known.get(one.name) != one.version
+                self._known.get(backup.name) != backup.version
                 or archived.asked_us > archived.point_us
                 or now - archived.point_us >= parse_duration(spec.every)
             )
             if not wants_state and now - archived.through_us < FOLLOW_US:
                 return
-            archived = await self._add(one, spec, archived, wants_state=wants_state)
-            self._known[one.name] = one.version
-            self._tried.pop(one.name, None)
-            report_item_success("backup", one.name)
+            archived = await self._add(backup, spec, archived, wants_state=wants_state)
+            self._known[backup.name] = backup.version
+            self._tried.pop(backup.name, None)
+            report_item_success("backup", backup.name)
         except Exception as error:
             if isinstance(error, ChronosError | OSError | duckdb.Error):
-                log.warning("no backup was made", backup=one.name, error=str(error))
+                log.warning("backup failed", backup=backup.name, error=str(error))
                 reason = str(error) or type(error).__name__
             else:
-                report_item_failure("backup", one.name, error)
+                report_item_failure("backup", backup.name, error)
                 reason = describe_error(error)
-            self._tried[one.name] = now
-            self._known.pop(one.name, None)
+            self._tried[backup.name] = now
+            self._known.pop(backup.name, None)
             archived = structs.replace(archived, fault=reason)
-        command = NoteBackup(epoch=self._epoch(), backup=one.name, archived=archived)
+        command = NoteBackup(epoch=self._epoch(), backup=backup.name, archived=archived)
         try:
             is_noted = accepted(await self._store.propose(command, actor=self._node))
         except ChronosError as error:
-            log.warning("a backup is not noted", backup=one.name, error=str(error))
+            log.warning(
+                "backup progress could not be recorded", backup=backup.name, error=str(error)
+            )
             is_noted = False
         if not is_noted:
-            self._tried[one.name] = now
-            self._known.pop(one.name, None)
+            self._tried[backup.name] = now
+            self._known.pop(backup.name, None)
 
     async def _add(
-        self, one: Resource, spec: BackupSpec, archived: Archived, *, wants_state: bool
+        self, backup: Resource, spec: BackupSpec, archived: Archived, *, wants_state: bool
     ) -> Archived:
-        """Bring the backup up to the latest entry.
+        """Bring a backup up to date with the latest log entry.
 
         Raises:
-            ChronosError: the place cannot be opened, or the history is behind.
-            InvalidDocument: the storage refuses, or has not what it should have.
+            ChronosError: the location cannot be opened, or the history has not caught up.
+            InvalidDocument: the storage returned an error, or expected files are missing.
         """
-        place = await self._places.find(spec)
-        folder = self._folder / one.name
+        location = await self._places.find(spec)
+        folder = self._folder / backup.name
         await asyncio.to_thread(_make_empty, folder)
         async with WorkerProcess(CARRY, Found, folder, nice=NICE) as worker:
-            carrier = Carrier(worker, place, folder)
+            carrier = Carrier(worker, location, folder)
             if not wants_state:
-                await self._copy_modules(carrier, one.name, archived.chain)
-            if not wants_state and (more := await self._follow(carrier, archived)):
-                return structs.replace(more, fault="")
+                await self._copy_modules(carrier, backup.name, archived.chain)
+            if not wants_state and (advanced := await self._follow(carrier, archived)):
+                return structs.replace(advanced, fault="")
             chains, now = await carrier.look(), self._clock.now_us()
-            known = next((one for one in chains if one.name == archived.chain), None)
-            if known is None or not known.is_at(archived) or now - known.begun_us >= CHAIN_US:
+            current = next((chain for chain in chains if chain.name == archived.chain), None)
+            if current is None or not current.is_at(archived) or now - current.begun_us >= CHAIN_US:
                 archived = Archived(chain=chain_name(now))
             index = await self._copy_state(folder / STATE)
             point = Piece(STATE, 0, index, self._tail.at(index) or self._store.view.now_us)
-            await self._copy_modules(carrier, one.name, archived.chain)
-            more = await self._follow(carrier, archived, point) if archived.through else None
-            archived = more or structs.replace(archived, through=index, through_us=point.at_us)
+            await self._copy_modules(carrier, backup.name, archived.chain)
+            advanced = await self._follow(carrier, archived, point) if archived.through else None
+            archived = advanced or structs.replace(archived, through=index, through_us=point.at_us)
             await self._copy_history(carrier, archived, point)
             (folder / STATE).rename(folder / point.name)
             await carrier.send(archived.chain, point)
             old_us = now - parse_duration(spec.keep)
-            chains = [one for one in chains if one.name != archived.chain]
-            gone = [one.name for one in chains if one.last_us < old_us]
-            chains = await carrier.look(remove=gone)
+            chains = [chain for chain in chains if chain.name != archived.chain]
+            expired = [chain.name for chain in chains if chain.last_us < old_us]
+            chains = await carrier.look(remove=expired)
         async with WorkerProcess(TRY_OUT, Found, folder, nice=NICE) as worker:
-            async for _ in worker.ask(Trial(place=place, chain=archived.chain, point=index)):
+            async for _ in worker.ask(Trial(place=location, chain=archived.chain, point=index)):
                 pass
         return structs.replace(
             archived,
-            since_us=next(one.states[0].at_us for one in chains if one.states),
+            since_us=next(chain.states[0].at_us for chain in chains if chain.states),
             point=index,
             point_us=point.at_us,
             rows=index,
-            size=sum(one.size for one in chains),
+            size=sum(chain.size for chain in chains),
             checked_us=self._clock.now_us(),
             fault="",
         )
@@ -239,11 +246,11 @@ class Backups:
     async def _follow(
         self, carrier: Carrier, archived: Archived, point: Piece | None = None
     ) -> Archived | None:
-        """Copy the entries that are new, at least up to a point; None where some are gone."""
+        """Upload new log entries, at least up to `point`. Return None if some are already gone."""
         lines = self._tail.after(archived.through)
         if lines is None:
             return None
-        ends = [(one.entry, one.at_us) for one in lines[-1:]]
+        ends = [(line.entry, line.at_us) for line in lines[-1:]]
         ends += [(point.upto, point.at_us)] if point else []
         if not ends or max(ends)[0] <= archived.through:
             return archived
@@ -253,27 +260,29 @@ class Backups:
         return structs.replace(archived, through=upto, through_us=at_us)
 
     async def _copy_modules(self, carrier: Carrier, backup: str, chain: str) -> None:
-        """Copy the modules of plugins that a chain lacks, before what names them."""
+        """Upload the plugin modules that a chain lacks, before the pieces that refer to them."""
         named = modules_of(self._store.view.resources(PLUGIN))
         if not named or not chain:
             return
-        of, sent = self._sent.get(backup, ("", set()))
-        if of != chain:
-            sent = set().union(*(one.modules for one in await carrier.look() if one.name == chain))
+        cached_chain, sent = self._sent.get(backup, ("", set()))
+        if cached_chain != chain:
+            sent = set().union(
+                *(stored.modules for stored in await carrier.look() if stored.name == chain)
+            )
             self._sent[backup] = chain, sent
         for digest in sorted(named - sent):
             data = await asyncio.to_thread(self._modules.read, digest)
             if data is None:
-                raise NotReady(f"the module {digest[:12]} of a plugin is not here yet")
+                raise NotReady(f"plugin module {digest[:12]} has not reached this node yet")
             await carrier.send(chain, Module(digest), data)
             sent.add(digest)
 
     async def _copy_history(self, carrier: Carrier, archived: Archived, point: Piece) -> None:
-        """Copy the rows of the entries up to a point."""
+        """Upload the history rows of all log entries up to a snapshot."""
         after = archived.rows
         written = await asyncio.to_thread(self._history.wait_for, point.upto, ROWS_S)
         if not written:
-            raise NotReady("the history is behind; it is tried again")
+            raise NotReady("the history has not caught up yet; the backup will be retried")
         while after < point.upto:
             data = await asyncio.to_thread(self._history.export_range, after, point.upto)
             piece = Piece(ROWS, after, end_of(data), point.at_us)

@@ -1,12 +1,12 @@
-"""How a backup lies in its place: chains of pieces, which say in their names what they have.
+"""Storage layout of a backup: chains of files (pieces) whose names describe their content.
 
     20261224T060000Z/state-000000000000012000-001766556000000000
                     /rows-000000000000000000-000000000000012000-001766556000000000
                     /log-000000000000012000-000000000000012345-001766556060000000
-                    /module-SHA256, of each plugin that was there
+                    /module-SHA256, one for each plugin
 
-A chain begins with everything, and each later piece goes on where the one before ends. So it is
-read without the cluster, and no file is ever changed.
+A chain starts with a full copy, and each later piece continues where the previous one ends. A
+backup can therefore be read without the cluster, and no file is ever modified.
 """
 
 from __future__ import annotations
@@ -40,13 +40,13 @@ _lines = msgspec.msgpack.Decoder(list[Line])
 
 
 class NotThere(ChronosError):
-    """The backup does not have what is wanted; the message says what it has."""
+    """Raised when a backup does not cover a requested time. The message says what it covers."""
 
 
 class Piece(NamedTuple):
-    """What came behind the entry `after`, up to `upto`, which is of `at_us`.
+    """One file of a backup, covering log entries (`after`, `upto`] and ending at `at_us`.
 
-    A state has all since the beginning.
+    A state piece is a full snapshot, and so covers everything from the first entry.
     """
 
     kind: str
@@ -56,24 +56,24 @@ class Piece(NamedTuple):
 
     @property
     def name(self) -> str:
-        """Of its file."""
+        """File name of this piece."""
         return f"{self.kind}-{self.after:018}-{self.upto:018}-{self.at_us:018}"
 
 
 class Module(NamedTuple):
-    """The module of a plugin."""
+    """A plugin's WebAssembly module stored in a backup, identified by its digest."""
 
     digest: str
 
     @property
     def name(self) -> str:
-        """Of its file."""
+        """File name of this module in a backup chain."""
         return f"module-{self.digest}"
 
 
 @dataclass(slots=True)
 class Chain:
-    """Pieces by kind, in their order; `size` is that of all together."""
+    """A backup chain: its pieces in order, by kind. `size` is their total in bytes."""
 
     name: str
     states: list[Piece] = field(default_factory=list)
@@ -84,59 +84,62 @@ class Chain:
 
     @property
     def begun_us(self) -> Instant:
-        """When it was begun, as its name says."""
+        """The time at which this chain was started, parsed from its name."""
         return from_datetime(datetime.strptime(self.name, _BEGUN).replace(tzinfo=UTC))
 
     @property
     def last_us(self) -> Instant:
-        """The last moment that it has."""
+        """The latest point in time that this chain covers."""
         latest = (*self.states[-1:], *self.log[-1:])
-        return max((one.at_us for one in latest), default=self.begun_us)
+        return max((piece.at_us for piece in latest), default=self.begun_us)
 
     def is_at(self, archived: Archived) -> bool:
-        """Whether it ends where the log says: else somebody else went on with it."""
+        """Return whether this chain ends where the Raft log says it does.
+
+        If it does not, another cluster has written to it.
+        """
         latest = (*self.states[-1:], *self.log[-1:])
         rows = self.rows[-1].upto if self.rows else 0
         return rows == archived.rows and archived.through == max(
-            (one.upto for one in latest), default=0
+            (piece.upto for piece in latest), default=0
         )
 
     def log_behind(self, state: Piece) -> list[Piece]:
-        """What can be read on from a state without a gap."""
-        found, upto = [], state.upto
+        """Return the log pieces that follow a snapshot without a gap."""
+        pieces, upto = [], state.upto
         for piece in self.log:
             if piece.after > upto:
                 break
             if piece.upto > upto:
-                found.append(piece)
+                pieces.append(piece)
                 upto = piece.upto
-        return found
+        return pieces
 
 
 def chain_name(begun_us: Instant) -> str:
-    """Of a chain that begins now."""
+    """Return the name for a backup chain that starts at the given time."""
     return f"{to_datetime(begun_us):{_BEGUN}}"
 
 
 def chains_of(files: Iterable[tuple[str, int]]) -> list[Chain]:
-    """The chains, the oldest first, from names and sizes of files; other files are passed over."""
-    found: defaultdict[str, Chain] = defaultdict(lambda: Chain(""))
+    """Group (name, size) pairs into backup chains, oldest first, ignoring other files."""
+    chains: defaultdict[str, Chain] = defaultdict(lambda: Chain(""))
     for path, size in sorted(files):
         if match := _NAME.fullmatch(path):
             name, kind, *numbers = match.groups()
-            chain = found[name]
+            chain = chains[name]
             chain.name, chain.size = name, chain.size + size
             kinds = {STATE: chain.states, ROWS: chain.rows, LOG: chain.log}
             kinds[kind].append(Piece(kind, *map(int, numbers)))
         elif match := _MODULE.fullmatch(path):
-            chain = found[match[1]]
+            chain = chains[match[1]]
             chain.name, chain.size = match[1], chain.size + size
             chain.modules.add(match[2])
-    return list(found.values())
+    return list(chains.values())
 
 
 class Way(NamedTuple):
-    """How a moment is reached: the state, the history up to it, and the log that follows."""
+    """The pieces needed for a restore: a snapshot, the history up to it, and the later log."""
 
     chain: str
     state: Piece
@@ -145,54 +148,60 @@ class Way(NamedTuple):
 
     @classmethod
     def to(cls, chains: Sequence[Chain], until_us: Instant | None = None) -> Self:
-        """The way to the end of a moment, or to the latest one.
+        """Plan a restore up to and including a point in time, by default the latest.
 
         Raises:
-            NotThere: it was before the first, after the last, or while nothing could be copied.
+            NotThere: the time is before the first backup, after the last one, or in a gap.
         """
-        chains = [one for one in chains if one.states]
+        chains = [chain for chain in chains if chain.states]
         if not chains:
             raise NotThere("there is no backup")
         first_us, last_us = chains[0].states[0].at_us, chains[-1].last_us
         if until_us is None:
             until_us = last_us
-        known = [one for one in chains if one.states[0].at_us <= until_us]
-        if not known or until_us > last_us:
+        started = [chain for chain in chains if chain.states[0].at_us <= until_us]
+        if not started or until_us > last_us:
             raise NotThere(
                 f"the backup does not cover {rfc3339(until_us)}; "
                 f"choose a time from {rfc3339(first_us)} to {rfc3339(last_us)}"
             )
-        chain = known[-1]
-        state = [one for one in chain.states if one.at_us <= until_us][-1]
+        chain = started[-1]
+        state = [piece for piece in chain.states if piece.at_us <= until_us][-1]
         log = chain.log_behind(state)
         reached = (log or [state])[-1]
         if reached.at_us < until_us:
-            raise _gap(reached, [chain, *chains[len(known) : len(known) + 1]])
-        rows = [one for one in chain.rows if one.upto <= state.upto]
-        if [one.after for one in rows] != [0, *(one.upto for one in rows[:-1])] or (
+            raise _gap(reached, [chain, *chains[len(started) : len(started) + 1]])
+        rows = [piece for piece in chain.rows if piece.upto <= state.upto]
+        if [piece.after for piece in rows] != [0, *(piece.upto for piece in rows[:-1])] or (
             rows and rows[-1].upto != state.upto
         ):
-            raise NotThere(f"files are gone from {chain.name}: the history up to {state.name}")
+            raise NotThere(
+                f"backup chain {chain.name} is missing files of the history up to {state.name}"
+            )
         return cls(chain.name, state, rows, log)
 
 
 def _gap(reached: Piece, chains: Iterable[Chain]) -> NotThere:
-    """Nothing could be copied for a while, such as while no node ran."""
-    later = (one.at_us for chain in chains for one in chain.states if one.at_us > reached.at_us)
+    """Return the error for a time in a gap of the backup, such as while no node was running."""
+    later = (
+        state.at_us for chain in chains for state in chain.states if state.at_us > reached.at_us
+    )
     then = "".join(f" and {rfc3339(at_us)}" for at_us in islice(later, 1))
-    return NotThere(f"nothing was copied between {rfc3339(reached.at_us)}{then}: name one of these")
+    return NotThere(
+        f"nothing was copied between {rfc3339(reached.at_us)}{then}: choose one of these times"
+    )
 
 
 def packed(lines: Sequence[Line]) -> bytes:
-    """Entries of the log as a piece."""
+    """Serialize and compress log entries into the content of a backup piece."""
     return zlib.compress(msgspec.msgpack.encode(lines), level=1)
 
 
 def unpacked(data: bytes, name: str) -> list[Line]:
-    """Read them back.
+    """Decode the log entries in a backup piece.
 
     Raises:
-        CorruptData: they are not as they were written.
+        CorruptData: the piece is damaged.
     """
     try:
         return _lines.decode(zlib.decompress(data))

@@ -1,4 +1,4 @@
-"""Opens what backups and depots name: a bucket with how to log in there, or a folder."""
+"""Resolves backup and cold storage locations to a bucket with credentials or a directory."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from engine.model.kinds.placed import Placed
 
 
 class Places:
-    """See the module.
+    """Resolves the storage location of a backup or of cold storage on this node.
 
     Args:
-        node: this node's id, for what it says.
-        egress: opens the connections that they name.
-        allowed: folders of this machine in which they may be, and nowhere else.
+        node: this node's ID, used in error messages.
+        egress: opens the connections that locations refer to.
+        allowed: the only local directories that may be used.
     """
 
     def __init__(self, node: str, egress: Egress, allowed: Sequence[Path]):
@@ -28,7 +28,7 @@ class Places:
         self._allowed = [Path(os.path.realpath(folder)) for folder in allowed]
 
     async def find(self, spec: Placed) -> Place:
-        """Where something is.
+        """Return the storage location for a backup or cold storage definition.
 
         Raises:
             ChronosError: its connection cannot be opened, or this node may not write there.
@@ -46,12 +46,12 @@ class Places:
         )
 
     def _permitted(self, folder: str) -> str:
-        """A folder of this machine, if its node may write there."""
+        """Resolve a local directory, and check that this node is allowed to write to it."""
         try:
             path = Path(folder).resolve()
         except (RuntimeError, ValueError) as error:  # a symlink loop, or a NUL character
             raise ChronosError(f"{self._node} cannot resolve {folder!r}: {error}") from error
-        if not any(path.is_relative_to(one) for one in self._allowed):
+        if not any(path.is_relative_to(allowed) for allowed in self._allowed):
             reason = f"{self._node} may not write to {path}"
-            raise ChronosError(f"{reason}: name it in cluster.backup_folders")
+            raise ChronosError(f"{reason}: add it to cluster.backup_folders")
         return str(path)

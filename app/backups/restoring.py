@@ -1,4 +1,4 @@
-"""From the pieces of a backup to a node's data directory, at any moment that they reach."""
+"""Point-in-time restore of a node's data directory from the pieces of a backup."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ from engine.state.messages.resources import ApplyResources
 
 WRITTEN_S: Final = 3_600.0
 BEHIND: Final = 50_000
-"""So many entries may wait for the history before the log goes on."""
+"""Number of log entries by which the history may lag before log replay pauses."""
 
 
 class Restored(NamedTuple):
-    """Where a data directory stands that was made from a backup."""
+    """The log index and time to which a data directory was restored."""
 
     entry: int
     at_us: Instant
@@ -43,16 +43,16 @@ def restore(
     *,
     is_new_region: bool = False,
 ) -> Restored:
-    """Make a data directory as it was at a moment, or as late as the backup reaches.
+    """Restore a data directory to a point in time, by default the backup's latest.
 
     Args:
-        storage: where the backup is.
-        data_dir: of the node; empty.
-        until_us: the moment.
-        is_new_region: whether it becomes another cluster beside the one that it was of.
+        storage: the location of the backup.
+        data_dir: the node's data directory, which must be empty.
+        until_us: the point in time to restore.
+        is_new_region: whether the result will be a new cluster alongside the original one.
 
     Raises:
-        NotThere: the backup does not reach that moment.
+        NotThere: the backup does not cover that time.
         CorruptData: a piece is damaged.
     """
     way = Way.to(chains_of(storage.files()), until_us)
@@ -79,7 +79,7 @@ def restore(
                 f"the history was not written: {history.fault or 'it takes too long'}"
             )
         if erased := replica.view.erased():
-            history.forget(erased)  # rows are older than that
+            history.forget(erased)  # the backed-up rows may predate the erasure
         _put_modules(storage, way.chain, modules_of(replica.view.resources(PLUGIN)), data_dir)
         plant(data_dir / "raft", reached.entry, replica.snapshot())
     finally:
@@ -88,36 +88,40 @@ def restore(
 
 
 def _put_modules(storage: Storage, chain: str, named: Iterable[str], data_dir: Path) -> None:
-    """Put the modules of plugins beside the log."""
+    """Restore plugin modules from a backup chain into the data directory."""
     files = ModuleFiles(data_dir / "plugins")
-    known = next(one.modules for one in chains_of(storage.files(chain)) if one.name == chain)
-    for digest in known.intersection(named):
+    stored = next(
+        candidate.modules
+        for candidate in chains_of(storage.files(chain))
+        if candidate.name == chain
+    )
+    for digest in stored.intersection(named):
         with storage.local(f"{chain}/{Module(digest).name}") as path:
             if files.keep(path.read_bytes()) != digest:
                 raise CorruptData(f"{chain}/{Module(digest).name} is damaged")
 
 
 def _apart(replica: Replica, reached: Restored) -> Restored:
-    """Have a cluster know no regions: it would take itself for the one that it was copied from."""
+    """Remove all regions from a restored cluster, so that it does not act as the original."""
     view = replica.view
-    forget = ApplyResources(delete=tuple(one.key for one in view.resources(REGION)))
+    forget = ApplyResources(delete=tuple(region.key for region in view.resources(REGION)))
     alone = NoteRegister(epoch=view.epoch, register=Register())
     entry = reached.entry
     for command in (forget, alone) if forget.delete else ():
         entry += 1
-        said = Entry(
+        log_entry = Entry(
             at=reached.at_us,
             actor="restore",
             request_id=new_request_id(),
             command=command,
             clock=view.clock,
         )
-        replica.apply(entry, encode(said))
+        replica.apply(entry, encode(log_entry))
     return Restored(entry, reached.at_us)
 
 
 def entries(storage: Storage, chain: str, pieces: Iterable[Piece], after: int) -> Iterator[Line]:
-    """The entries that pieces of a log have behind one of them.
+    """Yield the log entries in backup pieces that come after the index `after`.
 
     Raises:
         CorruptData: a piece is damaged.
@@ -132,10 +136,10 @@ def entries(storage: Storage, chain: str, pieces: Iterable[Piece], after: int) -
 def load(
     storage: Storage, chain: str, piece: Piece, take: Callable[[Iterable[bytes], int], None]
 ) -> None:
-    """Hand over the state that a piece has.
+    """Pass the snapshot in a backup piece to the callback `take`.
 
     Raises:
-        CorruptData: it is damaged.
+        CorruptData: the snapshot is damaged.
     """
     with storage.local(f"{chain}/{piece.name}") as path:
         try:
@@ -146,7 +150,7 @@ def load(
 
 
 def load_rows(storage: Storage, chain: str, piece: Piece, take: Callable[[bytes], object]) -> None:
-    """Pass the history rows of a piece to `take`.
+    """Pass the history rows in a backup piece to the callback `take`.
 
     Raises:
         CorruptData: the file is damaged; the message names it.
@@ -159,4 +163,7 @@ def load_rows(storage: Storage, chain: str, piece: Piece, take: Callable[[bytes]
 
 
 def _lacks(held: int, through: int) -> None:
-    raise CorruptData(f"the history up to entry {held} is there, and the state needs {through}")
+    raise CorruptData(
+        f"the backup has history only up to log entry {held}, but its snapshot needs it up to "
+        f"{through}"
+    )

@@ -1,4 +1,4 @@
-"""Where a backup lies: a bucket that speaks S3, or a folder."""
+"""File storage for backups, in an S3-compatible bucket or a local directory."""
 
 from __future__ import annotations
 
@@ -22,15 +22,15 @@ REQUEST_S: Final = 60
 
 
 class PlaceFault(ChronosError):
-    """The storage refuses, or does not answer."""
+    """Raised when backup storage returns an error or does not respond."""
 
 
 class Storage:
-    """The files of a place, by names with slashes.
+    """The files in a storage location, addressed by slash-separated names.
 
     Args:
-        place: which.
-        spare: a folder of this machine for copies.
+        place: the storage location.
+        spare: a local directory for temporary copies.
     """
 
     def __init__(self, place: Place, spare: Path):
@@ -42,19 +42,19 @@ class Storage:
         return str(PurePosixPath(self._place.path, name))
 
     def files(self, folder: str = "") -> list[tuple[str, int]]:
-        """All names with their sizes, or those in a folder; none where nothing is there yet."""
+        """List file names and sizes, in one folder or all. A missing folder counts as empty."""
         with _told():
-            wanted = fs.FileSelector(self._at(folder), recursive=True, allow_not_found=True)
-            found = self._fs.get_file_info(wanted)
+            selector = fs.FileSelector(self._at(folder), recursive=True, allow_not_found=True)
+            infos = self._fs.get_file_info(selector)
         root = self._place.path
         return [
-            (str(PurePosixPath(one.path).relative_to(root)), one.size)
-            for one in found
-            if one.is_file
+            (str(PurePosixPath(info.path).relative_to(root)), info.size)
+            for info in infos
+            if info.is_file
         ]
 
     def put(self, source: Path, name: str) -> None:
-        """Copy a file there, whole or not at all."""
+        """Upload a file to the storage location atomically."""
         with _told():
             if self._place.is_bucket:
                 with source.open("rb") as file, self._fs.open_output_stream(self._at(name)) as out:
@@ -71,14 +71,14 @@ class Storage:
 
     @contextmanager
     def local(self, name: str) -> Iterator[Path]:
-        """A copy on this disk of a file there, as long as it is needed."""
+        """Download a stored file to a temporary path that exists for the `with` block."""
         with tempfile.TemporaryDirectory(dir=self._spare) as folder:
             copy = Path(folder) / "copy"
             self.get(name, copy)
             yield copy
 
     def get(self, name: str, copy: Path) -> None:
-        """Copy a file from there."""
+        """Download a stored file to a local path."""
         with (
             _told(),
             self._fs.open_input_stream(self._at(name)) as file,
@@ -87,12 +87,12 @@ class Storage:
             shutil.copyfileobj(file, out, PIECE_BYTES)
 
     def discard(self, name: str) -> None:
-        """Delete a file."""
+        """Delete a file from the storage location."""
         with _told():
             self._fs.delete_file(self._at(name))
 
     def remove(self, folder: str) -> None:
-        """Delete a folder with all that is in it."""
+        """Delete a folder and its contents from the storage location."""
         with _told():
             self._fs.delete_dir(self._at(folder))
 
@@ -105,19 +105,20 @@ def _told() -> Iterator[None]:
         raise PlaceFault(str(error).partition(" Detail:")[0]) from error
 
 
-def _bucket(place: Place, spare: Path) -> Any:
-    how: dict[str, Any] = {"connect_timeout": CONNECT_S, "request_timeout": REQUEST_S}
-    if place.key:
-        how |= {"access_key": place.key, "secret_key": place.secret}
-    if place.endpoint:
-        scheme, _, host = place.endpoint.rstrip("/").rpartition("://")
-        how |= {"endpoint_override": host, "scheme": scheme or "https"}
-    if place.region:
-        how["region"] = place.region
-    if place.ca:
-        # Named by its content, because places with different authorities share the folder.
-        bundle = spare / f"ca-{sha256(place.ca.encode()).hexdigest()[:16]}.pem"
-        if not bundle.exists() or bundle.read_text() != place.ca:
-            bundle.write_text(place.ca)
-        how["tls_ca_file_path"] = str(bundle)
-    return fs.S3FileSystem(**how)
+def _bucket(location: Place, spare: Path) -> Any:
+    options: dict[str, Any] = {"connect_timeout": CONNECT_S, "request_timeout": REQUEST_S}
+    if location.key:
+        options |= {"access_key": location.key, "secret_key": location.secret}
+    if location.endpoint:
+        scheme, _, host = location.endpoint.rstrip("/").rpartition("://")
+        options |= {"endpoint_override": host, "scheme": scheme or "https"}
+    if location.region:
+        options["region"] = location.region
+    if location.ca:
+        # Name the CA bundle by its content, because locations with different CAs share this
+        # directory.
+        bundle = spare / f"ca-{sha256(location.ca.encode()).hexdigest()[:16]}.pem"
+        if not bundle.exists() or bundle.read_text() != location.ca:
+            bundle.write_text(location.ca)
+        options["tls_ca_file_path"] = str(bundle)
+    return fs.S3FileSystem(**options)
