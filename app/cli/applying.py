@@ -1,4 +1,4 @@
-"""Files of many jobs: compared with the cluster and written in few requests, with progress."""
+"""Applies files with many jobs: compares them with the cluster and writes them in batches."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ _NOT_THERE: Final = (404, 405)
 
 
 def refuse_twins(documents: Sequence[Json]) -> None:
-    """Refuse a file that has two documents of one job.
+    """Reject a file that defines the same job twice.
 
     Raises:
-        InvalidDocument: it has.
+        InvalidDocument: two documents have the same namespace and name.
     """
     seen: set[str] = set()
     for document in documents:
@@ -38,45 +38,45 @@ def refuse_twins(documents: Sequence[Json]) -> None:
 
 
 def plan(client: Client, documents: Sequence[Json], *, detail: bool = False) -> Iterator[Json]:
-    """What applying each document would do, in order.
+    """Yield what applying each job document would do, in order.
 
-    The node compares, for it knows the secrets that both sides show as `***`.
+    The node does the comparison, because only it knows the secrets that both sides show as `***`.
 
     Raises:
-        ApiError: a document is at fault.
+        ApiError: a document is invalid.
     """
     for batch in _batches(documents, "checked"):
         yield from _apply(client, batch, dry_run=True, detail=detail)
 
 
 def write_changes(client: Client, documents: Sequence[Json], plans: Sequence[Json]) -> None:
-    """Write the documents that would change something."""
+    """Apply only the job documents that would change something."""
     from engine.model.job_references import creation_order  # slow to import
 
     changed = [
         document
-        for document, one in zip(documents, plans, strict=True)
-        if one["result"] != "unchanged"
+        for document, planned in zip(documents, plans, strict=True)
+        if planned["result"] != "unchanged"
     ]
     ordered = [changed[index] for index in creation_order(changed)]
     for batch in _batches(ordered, "written"):
         _apply(client, batch, idempotency_key=new_request_id())
 
 
-def _apply(client: Client, batch: list[Json], **how: Any) -> list[Json]:
-    """Apply a batch at once; job by job where a node of an older release does not know how."""
+def _apply(client: Client, batch: list[Json], **options: Any) -> list[Json]:
+    """Apply a batch in one request, or job by job if the node runs an older release."""
     try:
-        found: list[Json] = client.apply_jobs(batch, **how)["jobs"]
+        results: list[Json] = client.apply_jobs(batch, **options)["jobs"]
     except ApiError as error:
         if error.status not in _NOT_THERE:
             raise _by_name(error, batch) from None
-        dry_run = how.get("dry_run", False)
-        found = [_apply_one(client, document, dry_run=dry_run) for document in batch]
-    return found
+        dry_run = options.get("dry_run", False)
+        results = [_apply_one(client, document, dry_run=dry_run) for document in batch]
+    return results
 
 
 def _apply_one(client: Client, document: Json, *, dry_run: bool) -> Json:
-    """Create a job, or bring it to its document; what came of it, as `apply_jobs` tells it."""
+    """Create or update one job, and return a result in the format of `apply_jobs`."""
     live = None
     if isinstance(document.get("name"), str):
         try:
@@ -90,44 +90,44 @@ def _apply_one(client: Client, document: Json, *, dry_run: bool) -> Json:
         version = f'"{live["version"]}"'
         after = client.update_job(live["id"], document, if_match=version, dry_run=dry_run)
         result = "unchanged" if after["version"] == live["version"] else "updated"
-    told = {"before": live, "after": after, "effect": after.get("effect")}
-    return {"job": reference(document), "result": result, **told}
+    details = {"before": live, "after": after, "effect": after.get("effect")}
+    return {"job": reference(document), "result": result, **details}
 
 
 def check_new(client: Client, documents: Sequence[Json]) -> list[Json]:
-    """The jobs that the documents would create.
+    """Return the jobs that the documents would create, without creating them.
 
     Raises:
-        ApiError: a document is at fault, or a name is taken.
+        ApiError: a document is invalid, or a name is already taken.
     """
     if len(documents) == 1:
         return [client.create_job(documents[0], dry_run=True)]
     refuse_twins(documents)
     plans = list(plan(client, documents, detail=True))
-    taken = [one["job"] for one in plans if one["result"] != "created"]
-    if taken:
-        details = [{"field": "name", "reason": f"{name} is taken"} for name in taken]
-        raise ApiError("CONFLICT", f"the name {taken[0]} is taken", details, 409)
-    return [one["after"] for one in plans]
+    taken_names = [planned["job"] for planned in plans if planned["result"] != "created"]
+    if taken_names:
+        details = [{"field": "name", "reason": f"{name} is taken"} for name in taken_names]
+        raise ApiError("CONFLICT", f"the name {taken_names[0]} is taken", details, 409)
+    return [planned["after"] for planned in plans]
 
 
 def jobs_of(client: Client, ids: Sequence[str]) -> list[Json]:
-    """The jobs of these ids, in their order; many are looked for in the list of all."""
+    """Fetch jobs by ID, in order. For many IDs, page through the job list instead."""
     if len(ids) <= _FEW:
         return [client.job(identity) for identity in ids]
-    wanted, found = set(ids), dict[str, Json]()
+    wanted_ids, jobs_by_id = set(ids), dict[str, Json]()
     cursor: str | None = None
-    while len(found) < len(ids):
+    while len(jobs_by_id) < len(ids):
         page = client.jobs(limit=_PAGE, cursor=cursor, sort="-created_at")
-        found |= {job["id"]: job for job in page["jobs"] if job["id"] in wanted}
+        jobs_by_id |= {job["id"]: job for job in page["jobs"] if job["id"] in wanted_ids}
         cursor = page["next_cursor"]
         if cursor is None:
             break
-    return [found[identity] for identity in ids if identity in found]
+    return [jobs_by_id[identity] for identity in ids if identity in jobs_by_id]
 
 
 def _batches(documents: Sequence[Json], done: str) -> Iterator[list[Json]]:
-    """The documents in requests of bounded size; how far they are is said where there are many."""
+    """Split documents into batches of bounded size, printing progress between batches."""
     batch: list[Json] = []
     size = count = 0
     for document in documents:
@@ -144,14 +144,14 @@ def _batches(documents: Sequence[Json], done: str) -> Iterator[list[Json]]:
 
 
 def _by_name(error: ApiError, batch: Sequence[Json]) -> ApiError:
-    """The same, with `jobs[3].schedule` told by the job's name."""
+    """Rewrite an error so that a field like `jobs[3].schedule` refers to the job by name."""
 
     def named(text: str) -> str:
-        place, bracket, rest = text.removeprefix("jobs[").partition("]")
-        if not (text.startswith("jobs[") and bracket and place.isdigit()):
+        index, bracket, rest = text.removeprefix("jobs[").partition("]")
+        if not (text.startswith("jobs[") and bracket and index.isdigit()):
             return text
         return (
-            f"{rest.lstrip('.')} of {reference(batch[int(place)])}" if len(batch) > 1 else rest[1:]
+            f"{rest.lstrip('.')} of {reference(batch[int(index)])}" if len(batch) > 1 else rest[1:]
         )
 
     details = [detail | {"field": named(detail.get("field", ""))} for detail in error.details]

@@ -1,4 +1,4 @@
-"""Fields of a job on the command line: `timeout=2m tags.team=data calendar=null`."""
+"""Parses job field assignments such as `timeout=2m tags.team=data calendar=null`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from engine.model.targets import PROTOCOLS
 
 
 def _options(kind: object) -> Iterator[str]:
-    """The paths of all options of protocols that are of a kind."""
+    """Yield the field paths of all protocol options that have a given type."""
     for protocol, options in PROTOCOLS.items():
         for name, field in options.model_fields.items():
             if field.annotation == kind:
@@ -19,18 +19,15 @@ def _options(kind: object) -> Iterator[str]:
 
 
 _OF_TEXTS: Final = ("tags", "webhook.headers", "webhook.auth", *_options(dict[str, str]))
-"""Objects whose values are texts, and whose keys may have dots."""
+"""Job fields that are maps of strings, whose keys may contain dots."""
 _TEXTS: Final = frozenset(_options(str))
 
 
 def patch_of(assignments: Iterable[str]) -> dict[str, Any]:
-    """The merge patch that assignments say; a value is JSON where it can be, and text otherwise.
+    """Convert FIELD=VALUE assignments into a JSON merge patch.
 
-    Tags, headers, credentials and texts of a protocol are text whatever they look like; null
-    removes one.
-
-    Raises:
-        InvalidDocument: one is no assignment, or two do not go together.
+    A value is parsed as JSON if possible, and is a string otherwise. Tags, headers, credentials and
+    string options of protocols are always strings, except that null removes them.
 
     >>> patch_of(["timeout=2m", "enabled=true", "tags.team=data", "webhook.headers={}"])
     {'timeout': '2m', 'enabled': True, 'tags': {'team': 'data'}, 'webhook': {'headers': {}}}
@@ -38,12 +35,15 @@ def patch_of(assignments: Iterable[str]) -> dict[str, Any]:
     {'dispatch': {'nats': {'body': '42', 'headers': {'a.b': '1'}}}}
     >>> patch_of(["tags.build.no=42", "tags.old=null", "webhook.auth.password=007"])
     {'tags': {'build.no': '42', 'old': None}, 'webhook': {'auth': {'password': '007'}}}
+
+    Raises:
+        InvalidDocument: an argument is not an assignment, or two assignments conflict.
     """
     patch: dict[str, Any] = {}
     for text in assignments:
         name, equals, value = text.partition("=")
-        texts = next((one for one in _OF_TEXTS if name.startswith(f"{one}.")), "")
-        # A tag's key may have dots of its own.
+        texts = next((field for field in _OF_TEXTS if name.startswith(f"{field}.")), "")
+        # A tag's key may itself contain dots.
         *above, last = name.split(".", texts.count(".") + 1 if texts else -1)
         if not equals or not all([*above, last]):
             reason = f"{text[:60]!r} is not an assignment"
@@ -52,7 +52,9 @@ def patch_of(assignments: Iterable[str]) -> dict[str, Any]:
         for part in above:
             inner = inner.setdefault(part, {})
             if not isinstance(inner, dict):
-                raise InvalidDocument([Problem(name, f"{part} is set as a whole as well")])
+                raise InvalidDocument(
+                    [Problem(name, f"conflicts with the assignment to all of {part}")]
+                )
         if last in inner:
             raise InvalidDocument([Problem(name, "is set twice")])
         inner[last] = _value(value, is_text=bool(texts) or name in _TEXTS)

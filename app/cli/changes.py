@@ -1,4 +1,4 @@
-"""The options of `chronosctl execution replay` that change one run."""
+"""Options of `chronosctl execution replay` that modify the request for a single run."""
 
 from __future__ import annotations
 
@@ -12,24 +12,44 @@ from app.cli.files import text_or_file
 from app.cli.output import cell
 from engine.core.errors import InvalidDocument, Problem
 
-Url = Annotated[str | None, typer.Option("--url", help="Call this instead, for this run only.")]
+Url = Annotated[
+    str | None,
+    typer.Option("--url", help=("Call this URL instead of the job's, for this run only.")),
+]
 Method = Annotated[str | None, typer.Option("--method", help="GET, POST, ...")]
 Headers = Annotated[
     list[str] | None,
-    typer.Option("--header", help="'Name: value'; repeatable, the whole set that is sent."),
+    typer.Option(
+        "--header",
+        help=(
+            "Header to send, as 'Name: value'. Can be repeated. Replaces all of the job's headers."
+        ),
+    ),
 ]
-Body = Annotated[str | None, typer.Option("--body", help="Text, or @file.")]
-Timeout = Annotated[str | None, typer.Option("--timeout", help="Such as 30s.")]
+Body = Annotated[
+    str | None,
+    typer.Option("--body", help=("Request body to send instead of the job's, as text or @file.")),
+]
+Timeout = Annotated[
+    str | None, typer.Option("--timeout", help=("Timeout for this run, such as 30s."))
+]
 Options = Annotated[
     list[str] | None,
     typer.Option(
         "--set",
         metavar="NAME=VALUE",
-        help="Another option of the job's protocol, such as subject=orders.test; repeatable.",
+        help=(
+            "Override an option of the job's protocol, such as subject=orders.test. Can be "
+            "repeated."
+        ),
     ),
 ]
 DryRun = Annotated[
-    bool, typer.Option("--dry-run", help="Only show what would be sent, and what differs.")
+    bool,
+    typer.Option(
+        "--dry-run",
+        help=("Show the request and how it differs from the original, without sending it."),
+    ),
 ]
 
 
@@ -41,10 +61,11 @@ def change_of(
     timeout: str | None,
     assignments: list[str] | None = None,
 ) -> dict[str, Any] | None:
-    """What was asked for otherwise; None for nothing.
+    """Build the request changes for a replay from CLI options, or None if there are none.
 
     Raises:
-        InvalidDocument: a header without a colon, no assignment, or a file that cannot be read.
+        InvalidDocument: a header has no colon, an assignment is malformed, or a file cannot be
+            read.
     """
     change: dict[str, Any] = {
         "url": url,
@@ -70,11 +91,11 @@ def _headers(lines: list[str]) -> dict[str, str]:
     return {name.strip(): value.strip() for name, _, value in pairs}
 
 
-def difference_lines(found: list[Mapping[str, Any]]) -> Iterator[str]:
-    """What differs from the original, a field at a time."""
-    for one in found:
-        yield f"{one['field']}:"
-        yield f"  - {cell(one['before'])}"
-        yield f"  + {cell(one['after'])}"
-    if not found:
+def difference_lines(differences: list[Mapping[str, Any]]) -> Iterator[str]:
+    """Yield diff lines for each request field that differs from the original run."""
+    for difference in differences:
+        yield f"{difference['field']}:"
+        yield f"  - {cell(difference['before'])}"
+        yield f"  + {cell(difference['after'])}"
+    if not differences:
         yield "the same request"

@@ -1,4 +1,4 @@
-"""`chronos cluster`: three nodes on loopback and the console on top, for looking and for trying."""
+"""The `chronos cluster` command, which runs a local three-node demo cluster and console."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ NODES: Final = 3
 
 
 def node_command(number: int, http: list[str], raft: list[str]) -> list[str]:
-    """The command line of node `number` (from 0) of a cluster, by the addresses of all nodes."""
+    """Return the command line for node `number` (from 0), given all nodes' addresses."""
     command = program("app.cli.serve", "serve", "--node-id", f"chronos-{number + 1}")
     command += ["--data-dir", str(_folder(number)), "--http", http[number], "--raft", raft[number]]
     for peer in (*raft[:number], *raft[number + 1 :]):
@@ -29,9 +29,10 @@ def node_command(number: int, http: list[str], raft: list[str]) -> list[str]:
 
 
 def node_environment(config: Config) -> dict[str, str]:
-    """The nodes' environment, with a random Raft secret if they run commands and have none.
+    """Return the nodes' environment, adding a random Raft secret if one is needed.
 
-    Without a secret, another user of the machine could pose as a member and have commands run.
+    It is needed if the nodes run commands and have no secret. Without one, another user of the
+    machine could pose as a node and have commands run.
     """
     environment = dict(os.environ)
     if config.dispatcher.runs_commands and not config.cluster.raft.secret:
@@ -40,9 +41,9 @@ def node_environment(config: Config) -> dict[str, str]:
 
 
 def cluster() -> None:
-    """Run three nodes on this machine and the console on top, to look and to try.
+    """Run a three-node cluster and the web console on this machine, to try out Chronos.
 
-    End one with `kill -9`, and watch the Cluster page.
+    To see a failover, stop a node with `kill -9` and watch the Cluster page.
     """
     http, raft = free_ports("127.0.0.1:8080", NODES), free_ports("127.0.0.1:7000", NODES)
     config = load_config()
@@ -62,7 +63,7 @@ def cluster() -> None:
     try:
         console.wait()
     except KeyboardInterrupt:
-        pass  # from the terminal, which tells the others too
+        pass  # the terminal sends Ctrl-C to the child processes too
     finally:
         for process in (console, *processes):
             process.terminate()

@@ -1,4 +1,4 @@
-"""`chronos console`: the pages in a browser, from wherever one stands."""
+"""The `chronos console` command, which starts the web console from any directory."""
 
 from __future__ import annotations
 
@@ -24,25 +24,38 @@ def console(
     http: Annotated[
         str | None,
         typer.Option(
-            "--http", help="Where it listens; else 127.0.0.1:8501, or the next free port."
+            "--http",
+            help=("Address to listen on. Defaults to 127.0.0.1:8501, or the next free port."),
         ),
     ] = None,
     url: Annotated[
-        str | None, typer.Option("--url", help="A node's URL; else CHRONOS_URL, else its own node.")
+        str | None,
+        typer.Option(
+            "--url",
+            help=(
+                "URL of the node to connect to. Defaults to CHRONOS_URL, or else an embedded node."
+            ),
+        ),
     ] = None,
     data_dir: Annotated[
-        Path | None, typer.Option("--data-dir", help="cluster.data_dir of a node of its own.")
+        Path | None,
+        typer.Option(
+            "--data-dir", help=("Data directory (cluster.data_dir) of the embedded node.")
+        ),
     ] = None,
     cert_file: Annotated[
-        Path | None, typer.Option("--cert-file", help="Its certificate, to be called by https.")
+        Path | None,
+        typer.Option(
+            "--cert-file", help=("TLS certificate with which to serve the console over HTTPS.")
+        ),
     ] = None,
     key_file: Annotated[
-        Path | None, typer.Option("--key-file", help="The key of that certificate.")
+        Path | None, typer.Option("--key-file", help="Private key of the TLS certificate.")
     ] = None,
 ) -> None:
-    """Show the console in a browser, with a node of its own unless there is another."""
-    if (lacking := lacks("console")) is not None:
-        typer.echo(f"chronos: {lacking}", err=True)
+    """Start the web console, with an embedded node unless another node is configured."""
+    if (missing := lacks("console")) is not None:
+        typer.echo(f"chronos: {missing}", err=True)
         raise typer.Exit(REFUSED)
     command = program("streamlit", "run", str(ROOT / "app"))
     environment = dict(os.environ)
@@ -58,7 +71,8 @@ def console(
             folder = (data_dir or load_config().cluster.data_dir).resolve()
             environment |= {URL: "", "CHRONOS_CLUSTER__DATA_DIR": str(folder)}
         if data_dir is not None:
-            data_dir.mkdir(mode=0o700, parents=True, exist_ok=True)  # it asks for a node here
+            # the option requests an embedded node in this directory
+            data_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
     except (InvalidDocument, ValueError, OSError) as error:
         typer.echo(f"chronos: {error}", err=True)
         raise typer.Exit(WRONG_USAGE) from None
@@ -66,16 +80,17 @@ def console(
 
 
 def _secured(cert_file: Path | None, key_file: Path | None) -> list[str]:
-    """The flags by which Streamlit speaks HTTPS.
+    """Return the flags that make Streamlit serve HTTPS.
 
     Raises:
-        ValueError: the files cannot be used; it would say so only once a browser comes.
+        ValueError: the files cannot be used. Streamlit would only report this when a browser
+            connects.
     """
     if cert_file is None or key_file is None:
-        raise ValueError("--cert-file and --key-file stand together")
+        raise ValueError("--cert-file and --key-file must be given together")
     files = Files(cert_file, key_file)
-    fault = next(faults(files), None) or mismatch(files)
-    if fault is not None:
-        raise ValueError(f"{fault.reason}; {fault.hint}")
+    problem = next(faults(files), None) or mismatch(files)
+    if problem is not None:
+        raise ValueError(f"{problem.reason}; {problem.hint}")
     flags = {"server.sslCertFile": cert_file, "server.sslKeyFile": key_file}
     return [part for name, path in flags.items() for part in (f"--{name}", str(path.resolve()))]

@@ -1,4 +1,4 @@
-"""Crontabs as `chronosctl import crontab` finds them, and what it reports of their lines."""
+"""Finds crontab files for `chronosctl import crontab`, imports them and reports each line."""
 
 from __future__ import annotations
 
@@ -18,79 +18,91 @@ from app.importers.crontab.rows import IMPORTED, KNOWN, Options, Row, read_cront
 from engine.core.errors import InvalidDocument, Problem
 
 _NAMED: Final = re.compile(r"[A-Za-z0-9_-]+")
-"""Files that Debian's cron reads in a folder; others are left over or set aside."""
+"""Names of the files that Debian's cron reads in a directory. It ignores all others."""
 _ZONE: Final = Path("/etc/localtime")
 
 
 def commands_of(
     client: Client, *, here: bool, host: str, connection: str, user: str
 ) -> Commands | None:
-    """Where lines run as they stand; None where a URL runs them.
+    """Return where crontab commands run unchanged, or None if jobs call a URL instead.
 
     Args:
-        client: asked for the connection.
-        here: the leading node runs them.
-        host: its worker does.
-        connection: over which they run by SSH, as `namespace/name`.
-        user: who runs lines that name nobody.
+        client: used to look up the connection.
+        here: whether the leader node runs the commands.
+        host: the host whose worker runs the commands.
+        connection: the SSH connection over which they run, as `namespace/name`.
+        user: the user for lines that specify none.
 
     Raises:
-        InvalidDocument: two places are named, none for a user, or no such connection.
+        InvalidDocument: two locations are given, a user is given without a location, or the
+            connection does not exist.
     """
-    places = {"--here": here, "--host": host, "--connection": connection}
-    said = [name for name, place in places.items() if place]
-    if len(said) > 1:
-        raise InvalidDocument([Problem(said[0], f"stands beside {said[1]}", "keep one of them")])
-    if user and (connection or not said):
-        raise InvalidDocument([Problem("--user", "is for commands", "say --here or --host")])
+    locations = {"--here": here, "--host": host, "--connection": connection}
+    chosen = [name for name, value in locations.items() if value]
+    if len(chosen) > 1:
+        raise InvalidDocument(
+            [Problem(chosen[0], f"cannot be combined with {chosen[1]}", "use only one of them")]
+        )
+    if user and (connection or not chosen):
+        raise InvalidDocument(
+            [
+                Problem(
+                    "--user",
+                    "only applies to commands run by a node or worker",
+                    "say --here or --host",
+                )
+            ]
+        )
     if connection:
-        known = over_ssh(client)
-        if connection not in known:
-            hint = f"known are {', '.join(known) or 'none'}"
+        available = over_ssh(client)
+        if connection not in available:
+            hint = f"available SSH connections: {', '.join(available) or 'none'}"
             raise InvalidDocument([Problem("--connection", "names no ssh:// server", hint)])
-        return known[connection]
-    return Commands(labels={"host": host} if host else {}, user=user) if said else None
+        return available[connection]
+    return Commands(labels={"host": host} if host else {}, user=user) if chosen else None
 
 
 def crontabs_of(path: Path) -> list[Path]:
-    """The file, or those that cron reads in a folder."""
+    """Return a crontab file, or the files in a directory that cron would read."""
     if not path.is_dir():
         return [path]
-    return sorted(one for one in path.iterdir() if _NAMED.fullmatch(one.name) and one.is_file())
+    return sorted(file for file in path.iterdir() if _NAMED.fullmatch(file.name) and file.is_file())
 
 
 def machines_zone() -> str:
-    """The time zone of this machine, as its files say it."""
-    _, found, name = os.path.realpath(_ZONE).rpartition("/zoneinfo/")
-    return name if found else "UTC"
+    """Return this machine's time zone from /etc/localtime, or UTC if it is unknown."""
+    _, separator, name = os.path.realpath(_ZONE).rpartition("/zoneinfo/")
+    return name if separator else "UTC"
 
 
 def names_present(client: Client, namespace: str, *, dry_run: bool) -> dict[str, str]:
-    """The jobs that are there; a dry run does without a node, or a key for it."""
+    """Return the jobs that exist in a namespace. A dry run tolerates an inaccessible node."""
     try:
         return present_jobs(client, namespace)
     except (ApiError, Unreachable) as error:
         if not dry_run:
             raise
-        say(f"{error}; so it was not looked up which lines are jobs already")
+        say(f"{error}; existing jobs were therefore not looked up")
         return {}
 
 
 def imported(
     client: Client, file: Path, data: bytes, options: Options, *, dry_run: bool
 ) -> list[dict[str, Any]]:
-    """Make jobs of a crontab's lines; what became of each.
+    """Import the lines of one crontab as jobs, and return the outcome of each line.
 
-    `options.present` learns of them, so that the next file takes other names.
+    The new names are added to `options.present`, so that the next file does not reuse them.
     """
-    found = read_crontab(data, replace(options, source=file.name))
-    report = [_line(row) for row in found]
+    parsed = read_crontab(data, replace(options, source=file.name))
+    report = [_line(row) for row in parsed]
     if not dry_run:
-        _create(client, found, report)
+        _create(client, parsed, report)
     assert isinstance(options.present, dict)
-    for row in found:
+    for row in parsed:
         if row.document is not None:
-            options.present[row.document["name"]] = ""  # an equal line of the next is another job
+            # an identical line in another file is a separate job
+            options.present[row.document["name"]] = ""
     return [{"file": str(file), **line} for line in report]
 
 
@@ -109,20 +121,20 @@ def _line(row: Row) -> dict[str, Any]:
     }
 
 
-def _create(client: Client, found: list[Row], report: list[dict[str, Any]]) -> None:
-    """Create what can be; a name that is taken refuses its line alone."""
-    places = {row.number: place for place, row in enumerate(found)}
-    total, told = sum(row.document is not None for row in found), 0
-    for batch in create_jobs(client, found):
+def _create(client: Client, parsed: list[Row], report: list[dict[str, Any]]) -> None:
+    """Create the jobs for a crontab. A name that is already taken only refuses its own line."""
+    positions = {row.number: index for index, row in enumerate(parsed)}
+    total, done = sum(row.document is not None for row in parsed), 0
+    for batch in create_jobs(client, parsed):
         for row, identity in batch:
-            report[places[row.number]] = _line(row) | {"id": identity or None}
-        told += len(batch)
-        if told < total:
-            say(f"{told} of {total} lines")
+            report[positions[row.number]] = _line(row) | {"id": identity or None}
+        done += len(batch)
+        if done < total:
+            say(f"{done} of {total} lines")
 
 
 def report_lines(report: Sequence[dict[str, Any]], files: Sequence[str]) -> Iterator[str]:
-    """What became of each line, below the name of its file where there are several."""
+    """Yield the outcome of each crontab line, under file headings if there are several."""
     for file in files:
         lines = [line for line in report if line["file"] == file]
         if len(files) > 1 and lines:

@@ -1,4 +1,4 @@
-"""Options of a command that follow from the declaration of a kind: one for each of its fields."""
+"""Generates one command-line option for each field of a resource kind."""
 
 from __future__ import annotations
 
@@ -22,56 +22,64 @@ _SHORT: Final = {"--namespace": "-n"}
 
 
 def with_fields_of(kind: str) -> Callable[[F], F]:
-    """Have a command take the fields of a kind as options, in place of its `**given`."""
+    """Decorate a command so that the fields of a kind replace its `**given` as options."""
 
     def declare(command: F) -> F:
         signature = inspect.signature(command, eval_str=True)
-        own = [one for one in signature.parameters.values() if one.kind is not one.VAR_KEYWORD]
+        explicit = [
+            parameter
+            for parameter in signature.parameters.values()
+            if parameter.kind is not parameter.VAR_KEYWORD
+        ]
         options = (_option(name, field) for name, field in _fields(kind))
-        vars(command)["__signature__"] = signature.replace(parameters=[*own, *options])
+        vars(command)["__signature__"] = signature.replace(parameters=[*explicit, *options])
         return command
 
     return declare
 
 
-def said_of(kind: str, given: Json) -> dict[str, Any]:
-    """What the options say of a thing: files are read, and secrets asked for.
+def said_of(kind: str, options: Json) -> dict[str, Any]:
+    """Return the resource fields set by options, reading files and prompting for secrets.
 
     Raises:
         InvalidDocument: a file cannot be read.
     """
     return {
-        name: _value(name, field, given[name])
+        name: _value(name, field, options[name])
         for name, field in _fields(kind)
-        if given[name] is not None
+        if options[name] is not None
     }
 
 
 def _fields(kind: str) -> Iterator[tuple[str, Json]]:
-    """The fields of a kind and their schemas."""
+    """Yield the name and JSON Schema of each field of a resource kind."""
     yield from KINDS[kind].spec.model_json_schema()["properties"].items()
 
 
 def _option(name: str, field: Json) -> inspect.Parameter:
-    """The node judges what is said, also of an `enum`: it may be newer than this program."""
+    """Build the command-line option for one field.
+
+    Values, even those of an `enum`, are validated by the node, which may be newer than this
+    program.
+    """
     option = f"--{name.replace('_', '-')}"
-    taken: Any = str | None
-    words, metavar = field.get("description", ""), "|".join(field.get("enum", ())) or None
+    annotation: Any = str | None
+    help_text, metavar = field.get("description", ""), "|".join(field.get("enum", ())) or None
     if _is_file(field):
         metavar = "FILE"
-    elif _is_secret(field):  # no argument, which others could read in the list of processes
-        taken = bool | None
-        words += " It is asked for, or read from standard input."
+    elif _is_secret(field):  # takes no value, which other users could see in the process list
+        annotation = bool | None
+        help_text += " You are prompted for the value, or it is read from standard input."
     elif field.get("type") == "array":
-        option, taken = option.removesuffix("s"), list[str] | None
-        words += " Repeat it; '' for none."
+        option, annotation = option.removesuffix("s"), list[str] | None
+        help_text += " Can be repeated. Use '' for none."
     elif field.get("type") == "object":
-        option, taken, metavar = option.removesuffix("s"), list[str] | None, "NAME=TEXT"
-        words += " Repeat it; '' for none."
+        option, annotation, metavar = option.removesuffix("s"), list[str] | None, "NAME=TEXT"
+        help_text += " Can be repeated. Use '' for none."
     names = filter(None, (option, _SHORT.get(option)))
-    info = typer.Option(*names, help=words, metavar=metavar, show_default=False)
-    how = {"default": None, "annotation": Annotated[taken, info]}
-    return inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY, **how)
+    info = typer.Option(*names, help=help_text, metavar=metavar, show_default=False)
+    attributes = {"default": None, "annotation": Annotated[annotation, info]}
+    return inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY, **attributes)
 
 
 def _is_file(field: Json) -> bool:
@@ -82,14 +90,14 @@ def _is_secret(field: Json) -> bool:
     return field.get("format") == "password"
 
 
-def _value(name: str, field: Json, given: Any) -> Any:
+def _value(name: str, field: Json, value: Any) -> Any:
     if _is_file(field):
-        if not given or "contentEncoding" not in field:
-            return given and read_text(Path(given), is_secret=_is_secret(field))
-        return b64encode(read_bytes(Path(given))).decode()
+        if not value or "contentEncoding" not in field:
+            return value and read_text(Path(value), is_secret=_is_secret(field))
+        return b64encode(read_bytes(Path(value))).decode()
     if _is_secret(field):
         return typed_secret(name.replace("_", " ").capitalize())
     if field.get("type") == "object":
-        pairs = (one.partition("=") for one in filter(None, given))
+        pairs = (pair.partition("=") for pair in filter(None, value))
         return {name: text for name, _, text in pairs}
-    return [*filter(None, given)] if isinstance(given, list) else given
+    return [*filter(None, value)] if isinstance(value, list) else value

@@ -1,4 +1,4 @@
-"""How two documents of a job differ, for people to read."""
+"""Formats the differences between two versions of a job or resource document."""
 
 from __future__ import annotations
 
@@ -16,18 +16,21 @@ from engine.model.workflow_document import as_workflow
 def difference(
     name: str,
     live: Mapping[str, Any] | None,
-    wanted: Mapping[str, Any],
+    desired: Mapping[str, Any],
     sides: tuple[str, str] = ("now", "file"),
 ) -> list[str]:
-    """The lines in which two documents of a job differ, as `diff -u` writes them; never none."""
+    """Return a unified diff of two documents.
+
+    The result is never empty: if the visible fields match, it reports that a secret differs.
+    """
     before = _written(live) if live is not None else []
     old, new = (f"{name} ({side})" for side in sides)
-    lines = list(difflib.unified_diff(before, _written(wanted), old, new, lineterm=""))
+    lines = list(difflib.unified_diff(before, _written(desired), old, new, lineterm=""))
     return lines or [f"{name}: a secret differs"]
 
 
 def _written(job: Mapping[str, Any]) -> list[str]:
-    """The lines of a job's document without what Chronos sets; those of a workflow's text."""
+    """Return a document's YAML lines without server-set fields, or a workflow's source."""
     if (job.get("dispatch") or {}).get("type") == WORKFLOW:
         return text_of(as_workflow(job)).splitlines()
     return write_yaml({k: v for k, v in job.items() if k not in SET_BY_CHRONOS}).splitlines()

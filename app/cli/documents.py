@@ -1,4 +1,4 @@
-"""Job documents in files: YAML or JSON, one or many, with every mistake named by file and line."""
+"""Reads job documents from YAML or JSON files, reporting errors by file and line."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ from engine.core.errors import InvalidDocument, Problem
 def read_documents(
     path: Path, noun: str = "job", example: str = "name:, schedule:, webhook:"
 ) -> list[dict[str, Any]]:
-    """The documents of a file (`-` is standard input), in order; there is at least one.
+    """Read the documents in a file (`-` for standard input), of which there must be one.
 
-    A document may also be a list of them, or `{jobs: [...]}`. Workflows have their text beside
-    them, whose comments are kept so.
+    A file may hold several documents, a list of them, or `{jobs: [...]}`. A workflow's source text
+    is attached to its document, so that comments are preserved.
 
     Raises:
-        InvalidDocument: the file cannot be read, is not YAML, or holds something else.
+        InvalidDocument: the file cannot be read, is not YAML, or contains something else.
     """
     name, text = name_of(path), read_text(path)
     loaded = parse(text, name)
@@ -43,10 +43,10 @@ def read_documents(
 
 
 def read_jobs(path: Path) -> list[dict[str, Any]]:
-    """The jobs of a file, which may say `kind: job` as `chronosctl apply` has it.
+    """Read the job documents in a file, accepting `kind: job` as `chronosctl apply` does.
 
     Raises:
-        InvalidDocument: as above, or the file has things of other kinds.
+        InvalidDocument: the file cannot be read or parsed, or contains other kinds of resources.
     """
     documents = read_documents(path)
     for document in documents:
@@ -66,10 +66,10 @@ def _jobs(document: Any) -> list[Any]:
 
 
 def reference(document: dict[str, Any]) -> str:
-    """`namespace/name` of a document."""
+    """Return the `namespace/name` of a document."""
     return f"{document.get('namespace') or 'default'}/{document.get('name')}"
 
 
 def job_ref(ref: str) -> str:
-    """A job's id, or its name behind its namespace, of what names one."""
+    """Normalize a job reference to an ID or `namespace/name`, using the default namespace."""
     return ref if "/" in ref or ref.startswith("job_") else f"default/{ref}"

@@ -1,4 +1,4 @@
-"""What the fields of a document mean, by their path in its JSON Schema."""
+"""Describes the fields of a document, looked up by their path in its JSON Schema."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ Schema = Mapping[str, Any]
 
 
 class UnknownWord(ValueError):
-    """No kind or field has that name; the message says which there are."""
+    """Raised for an unknown kind or field name. The message lists the valid names."""
 
 
 def explained(schema: Schema, name: str, path: Sequence[str]) -> list[str]:
-    """What stands at a path: a field, and the fields within it.
+    """Return lines that describe the field at a path, and the fields nested in it.
 
     Args:
-        schema: of a whole document, with its definitions.
-        name: of the document, for what is said of a wrong path.
-        path: the names of fields, each within the one before; none for the whole document.
+        schema: the JSON Schema of a whole document, with its definitions.
+        name: the name of the document, used in error messages.
+        path: nested field names, or empty for the whole document.
 
     Raises:
         UnknownWord: there is no such field.
@@ -29,39 +29,42 @@ def explained(schema: Schema, name: str, path: Sequence[str]) -> list[str]:
     inner, row = schema, [name]
     field: Schema = {}
     for step in path:
-        known = inner.get("properties", {})
-        if step not in known:
-            hint = f": {one_of(step, known)}" if known else ""
+        properties = inner.get("properties", {})
+        if step not in properties:
+            hint = f": {one_of(step, properties)}" if properties else ""
             raise UnknownWord(f"{name} has no field {step}{hint}")
-        row, field = _row(step, known[step], inner, schema), known[step]
+        row, field = _row(step, properties[step], inner, schema), properties[step]
         inner, name = _resolved(field, schema), f"{name}.{step}"
     fields = inner.get("properties", {})
     if not fields:
         return columns_of([row])
     about = _sentence(field.get("description") or inner.get("description", "")).partition("\n")[0]
-    return [about, *columns_of([_row(one, part, inner, schema) for one, part in fields.items()])]
+    return [
+        about,
+        *columns_of([_row(child, part, inner, schema) for child, part in fields.items()]),
+    ]
 
 
-def _resolved(part: Schema, whole: Schema) -> Schema:
-    """A schema without references; of what may be null, the other; of many, one of them."""
+def _resolved(part: Schema, root: Schema) -> Schema:
+    """Resolve a schema through references, nullable unions and collection item types."""
     if "$ref" in part:
-        found: Schema = whole["$defs"][part["$ref"].rpartition("/")[2]]
-        return found
+        definition: Schema = root["$defs"][part["$ref"].rpartition("/")[2]]
+        return definition
     if "anyOf" in part:
-        return _resolved(part["anyOf"][0], whole)
+        return _resolved(part["anyOf"][0], root)
     if isinstance(many := part.get("items", part.get("additionalProperties")), dict):
-        return _resolved(many, whole)
+        return _resolved(many, root)
     return part
 
 
-def _row(name: str, field: Schema, around: Schema, whole: Schema) -> list[str]:
-    """A field's name, what it is where nothing is said, what it means, and its choices."""
+def _row(name: str, field: Schema, around: Schema, root: Schema) -> list[str]:
+    """Return a table row with a field's name, default value, description and choices."""
     default = "needed" if name in around.get("required", ()) else field.get("default")
-    shown = "" if default is None else str(default).partition("\n")[0]
+    default_text = "" if default is None else str(default).partition("\n")[0]
     meaning = _sentence(field.get("description", ""))
-    if choices := _resolved(field, whole).get("enum"):
+    if choices := _resolved(field, root).get("enum"):
         meaning = f"{meaning} One of {', '.join(map(str, choices))}.".strip()
-    return [name, shown or "-", meaning]
+    return [name, default_text or "-", meaning]
 
 
 def _sentence(text: str) -> str:

@@ -1,4 +1,4 @@
-"""The files that `chronosctl` is given; `-` is standard input."""
+"""Reads the input files of `chronosctl`, where `-` means standard input."""
 
 from __future__ import annotations
 
@@ -28,82 +28,85 @@ from engine.core.errors import InvalidDocument, Problem
 Encoding = Annotated[
     str,
     typer.Option(
-        "--encoding", help="Of files that are not Unicode, such as cp1252; it is never guessed."
+        "--encoding",
+        help=("Encoding of input files that are not Unicode, such as cp1252. It is never guessed."),
     ),
 ]
 _NAMED: Final = ContextVar("encoding", default="")
 
 
 def remember_encoding(named: str) -> None:
-    """Keep what files are written in for the command that follows."""
+    """Store the --encoding option for the command that is about to run."""
     _NAMED.set(named)
 
 
 def encoding() -> str:
-    """The encoding that was named, if any.
+    """Return the encoding given with --encoding, or "" if there is none.
 
     Raises:
-        InvalidDocument: it is none.
+        InvalidDocument: the encoding is unknown.
     """
     return known_encoding(_NAMED.get()) if _NAMED.get() else ""
 
 
 @contextmanager
 def opened(file: Path) -> Iterator[BinaryIO]:
-    """The file, which is walked several times; what comes through a pipe is kept for that."""
+    """Open a file as a seekable stream, buffering piped input in a temporary file."""
     with ExitStack() as stack:
         try:
             stream = sys.stdin.buffer if file == STDIN else stack.enter_context(file.open("rb"))
             if not stream.seekable():
-                kept = stack.enter_context(TemporaryFile())
-                copyfileobj(stream, kept)
-                stream = kept
+                spool = stack.enter_context(TemporaryFile())
+                copyfileobj(stream, spool)
+                stream = spool
         except OSError as error:
             reason = f"cannot be read: {error.strerror}"
-            raise InvalidDocument([Problem(name_of(file), reason, "name a file, or -")]) from None
+            raise InvalidDocument(
+                [Problem(name_of(file), reason, "give a file path, or - for standard input")]
+            ) from None
         yield stream
 
 
 def read_text(path: Path, *, bytes_max: int = BYTES_MAX, is_secret: bool = False) -> str:
-    """The text of a file.
+    """Read and decode a text file.
 
     Args:
-        path: `-` is standard input.
-        bytes_max: how long it may be.
-        is_secret: nothing of it is quoted in what is said.
+        path: the file, or `-` for standard input.
+        bytes_max: the maximum size of the file.
+        is_secret: whether to keep the file's content out of error messages.
 
     Raises:
-        InvalidDocument: it cannot be read, is too long, or is no text that tells its encoding.
+        InvalidDocument: the file cannot be read, is too large, or has an unknown encoding.
     """
     data = read_bytes(path, bytes_max)
     return decode(data, name_of(path), encoding(), is_secret=is_secret)
 
 
-def typed_secret(what: str) -> str:
-    """A secret that is typed unseen, and twice; or what another program gives.
+def typed_secret(label: str) -> str:
+    """Prompt twice for a secret without echo, or read it from piped standard input.
 
     Raises:
-        InvalidDocument: standard input is no text.
+        InvalidDocument: standard input is not text.
     """
     if sys.stdin.isatty():
-        return str(typer.prompt(what, hide_input=True, confirmation_prompt=True))
+        return str(typer.prompt(label, hide_input=True, confirmation_prompt=True))
     return read_text(STDIN, is_secret=True).rstrip("\r\n")
 
 
-def text_or_file(given: str) -> str:
-    """What was given, or the text of the file that `@FILE` names.
+def text_or_file(argument: str) -> str:
+    """Return an argument unchanged, or the content of the file if it is `@FILE`.
 
     Raises:
         InvalidDocument: the file cannot be read.
     """
-    return read_text(Path(given[1:])) if given.startswith("@") else given
+    return read_text(Path(argument[1:])) if argument.startswith("@") else argument
 
 
 def read_objects(path: Path, example: str) -> list[dict[str, Any]]:
-    """The documents of a file in YAML or JSON, each an object such as the example.
+    """Read the documents in a YAML or JSON file, each of which must be an object.
 
     Raises:
-        InvalidDocument: the file cannot be read, or holds something else.
+        InvalidDocument: the file cannot be read, or contains something other than objects.
     """
     documents = parse(read_text(path), name_of(path))
     for document in documents:
@@ -113,18 +116,18 @@ def read_objects(path: Path, example: str) -> list[dict[str, Any]]:
 
 
 def read_events(path: Path) -> str:
-    """The text of an iCalendar file, which may name its own encoding.
+    """Read an iCalendar file, using the encoding that it declares if none was given.
 
     Raises:
-        InvalidDocument: it cannot be read, has no event, or is no text that tells its encoding.
+        InvalidDocument: the file cannot be read, has no events, or has an unknown encoding.
     """
     data = read_bytes(path)
     text = decode(data, name_of(path), encoding() or declared_charset(data))
     if not text.strip():
-        hint = "download it again: nothing would be closed by it"
+        hint = "download the file again: an empty file would close no days"
         raise InvalidDocument([Problem(name_of(path), "is empty", hint)])
     upper = text.upper()
     if "BEGIN:VCALENDAR" in upper and "BEGIN:VEVENT" not in upper:
-        hint = "export the calendar's events: nothing would be closed by it"
+        hint = "export the calendar with its events: this file would close no days"
         raise InvalidDocument([Problem(name_of(path), "has no event", hint)])
     return text

@@ -1,4 +1,4 @@
-"""What `chronosctl import` sends, and how it reports what becomes of each thing."""
+"""Packs the input of `chronosctl import`, and formats the result for each imported item."""
 
 from __future__ import annotations
 
@@ -19,28 +19,31 @@ _INDENT: Final = " " * 9
 
 
 def packed(path: Path) -> bytes:
-    """A file, or a folder as a tar.
+    """Return the content of a file, or of a directory as a tar archive.
 
     Raises:
-        InvalidDocument: it cannot be read, or is larger than what is taken.
+        InvalidDocument: the input cannot be read, or exceeds the size limit.
     """
     if not path.is_dir():
         return read_bytes(path, BYTES_MAX)
-    files = [one for one in sorted(path.rglob("*")) if one.is_file()]
-    total = sum(one.stat().st_size for one in files)
+    files = [file for file in sorted(path.rglob("*")) if file.is_file()]
+    total = sum(file.stat().st_size for file in files)
     if len(files) > FILES_MAX or total > BYTES_MAX:
         reason = f"has {len(files)} files with {total >> 10} kB"
-        hint = f"at most {FILES_MAX} with {BYTES_MAX >> 10} kB: name those with jobs"
+        hint = (
+            f"the limit is {FILES_MAX} files with {BYTES_MAX >> 10} kB: pass only the files "
+            "that define jobs"
+        )
         raise InvalidDocument([Problem(str(path), reason, hint)])
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as archive:
-        for one in files:
-            archive.add(one.resolve(), one.relative_to(path))
+        for file in files:
+            archive.add(file.resolve(), file.relative_to(path))
     return buffer.getvalue()
 
 
 def item_lines(items: Iterable[Mapping[str, Any]]) -> Iterator[str]:
-    """What becomes of each thing, with what is behind it."""
+    """Yield the outcome of each imported item, with its reasons, changes and conflicts."""
     for item in items:
         schedule = f"  {item['schedule']}" if item["schedule"] else ""
         job = f"  -> {item['job']}" if item["job"] else ""
@@ -48,18 +51,18 @@ def item_lines(items: Iterable[Mapping[str, Any]]) -> Iterator[str]:
         if item["reason"]:
             hint = f" ({item['hint']})" if item["hint"] else ""
             yield f"{_INDENT}{item['reason']}{hint}"
-        yield from (f"{_INDENT}{said}" for said in (*item["differs"], *item["notes"]))
-        for one in item["changes"]:
-            yield f"{_INDENT}{one['field']}: {_value(one['here'])} -> {_value(one['there'])}"
-        for one in item["conflicts"]:
-            both = f"stays {_value(one['here'])}, and there it is {_value(one['there'])}"
-            yield f"{_INDENT}{one['field']}: {both} (--overwrite)"
+        yield from (f"{_INDENT}{note}" for note in (*item["differs"], *item["notes"]))
+        for diff in item["changes"]:
+            yield f"{_INDENT}{diff['field']}: {_value(diff['here'])} -> {_value(diff['there'])}"
+        for diff in item["conflicts"]:
+            both = f"stays {_value(diff['here'])}, and there it is {_value(diff['there'])}"
+            yield f"{_INDENT}{diff['field']}: {both} (--overwrite)"
         if item["next"] != item["next_there"]:
             yield f"{_INDENT}next here:  {'  '.join(item['next'])}"
             yield f"{_INDENT}next there: {'  '.join(item['next_there'])}"
 
 
 def _value(value: Any) -> str:
-    """A value of a field on the line of a terminal."""
+    """Format a field value to fit on one terminal line."""
     text = value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
     return shorten(text, VALUE_MAX, placeholder="...") or "nothing"

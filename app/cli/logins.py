@@ -1,4 +1,4 @@
-"""Sessions of `chronosctl`, one a node, in a file that only their owner reads."""
+"""Stores one `chronosctl` login session per node, in a file that only its owner can read."""
 
 from __future__ import annotations
 
@@ -13,21 +13,21 @@ NAME: Final = "sessions.json"
 
 
 def token_of(url: str) -> str | None:
-    """What to show a node; None where nobody logged in there."""
+    """Return the saved session token for a node, or None if the user is not logged in."""
     token = _read().get(_place(url), {}).get("token")
     return token if isinstance(token, str) else None
 
 
 def keep(url: str, session: dict[str, Any]) -> Path:
-    """Use a session, as the API answers it, for all calls of a node from now on."""
+    """Save a session returned by the API, to use for all later calls to a node."""
     return _write(_read() | {_place(url): session})
 
 
 def forget(url: str) -> None:
-    """Show a node nothing any more."""
-    known = _read()
-    if known.pop(_place(url), None) is not None:
-        _write(known)
+    """Delete the saved session for a node."""
+    sessions = _read()
+    if sessions.pop(_place(url), None) is not None:
+        _write(sessions)
 
 
 def _place(url: str) -> str:
@@ -35,14 +35,14 @@ def _place(url: str) -> str:
 
 
 def _read() -> dict[str, dict[str, Any]]:
-    """What is kept; a file that is damaged says nothing, and the next login mends it."""
+    """Load the saved sessions. A damaged file counts as empty, and the next login fixes it."""
     try:
-        found = json.loads((own_folder() / NAME).read_text(encoding="utf-8"))
+        sessions = json.loads((own_folder() / NAME).read_text(encoding="utf-8"))
     except (OSError, ValueError):
         return {}
-    if not isinstance(found, dict):
+    if not isinstance(sessions, dict):
         return {}
-    return {url: one for url, one in found.items() if isinstance(one, dict)}
+    return {url: session for url, session in sessions.items() if isinstance(session, dict)}
 
 
 def _write(sessions: dict[str, dict[str, Any]]) -> Path:

@@ -1,4 +1,4 @@
-"""Times on the command line: as people write them, on the clock of their machine."""
+"""Parses human-friendly times on the command line, in the machine's local time zone."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from engine.timing.moments import parse_moment
 
 
 def as_rfc3339(text: str) -> str:
-    """A time as the API takes it; nothing stays nothing.
+    """Convert a human-friendly time to RFC 3339. An empty string stays empty.
 
     Raises:
-        InvalidDocument: it is none.
+        InvalidDocument: the text is not a valid time.
     """
     if not text.strip():
         return ""
@@ -23,10 +23,10 @@ def as_rfc3339(text: str) -> str:
 
 
 def moment(text: str) -> str:
-    """The same, of an argument.
+    """Convert a command-line time argument to RFC 3339.
 
     Raises:
-        typer.BadParameter: it is none.
+        typer.BadParameter: the text is not a valid time.
     """
     try:
         return as_rfc3339(text)
@@ -36,4 +36,7 @@ def moment(text: str) -> str:
 
 
 TIME: Final[dict[str, Any]] = {"parser": moment, "metavar": "TIME"}
-"""Makes an option or an argument a time: `typer.Option("--from", help="...", **TIME)`."""
+"""Keyword arguments that make a Typer option or argument parse a time.
+
+For example: `typer.Option("--from", help="...", **TIME)`.
+"""

@@ -1,4 +1,4 @@
-"""How `chronosctl` prints: a table for people, JSON or YAML for programs."""
+"""Output formatting for `chronosctl`: tables for people, and JSON or YAML for programs."""
 
 from __future__ import annotations
 
@@ -14,24 +14,24 @@ from app.files.document import write_yaml
 
 
 class Output(StrEnum):
-    """The forms of `-o`."""
+    """The output formats that the `-o` option accepts."""
 
     TABLE = "table"
     JSON = "json"
     YAML = "yaml"
 
 
-Form = Annotated[Output, typer.Option("-o", "--output", help="How to print.")]
+Form = Annotated[Output, typer.Option("-o", "--output", help="Output format.")]
 CELL_WIDTH_MAX: Final = 60
 
 
 def write(text: str) -> None:
-    """One line to standard output."""
+    """Write one line to standard output."""
     sys.stdout.write(text + "\n")
 
 
 def show(data: Any, form: Output, table: Iterable[str]) -> None:
-    """Print `data` as JSON or YAML, or the lines of `table`, whichever was asked for."""
+    """Print `data` as JSON or YAML, or print the lines of `table`, depending on `form`."""
     if form is Output.JSON:
         write(json.dumps(data, indent=2, ensure_ascii=False))
     elif form is Output.YAML:
@@ -44,7 +44,10 @@ def show(data: Any, form: Output, table: Iterable[str]) -> None:
 def rows(
     items: Sequence[Mapping[str, Any]], columns: Sequence[str], whole: Collection[str] = ()
 ) -> list[str]:
-    """Aligned columns under a header. A column `a.b` looks into `a`; those in `whole` are not cut.
+    """Format items as a table with a header and aligned columns.
+
+    A column named `a.b` reads the nested field `b` of `a`. Columns listed in `whole` are not
+    truncated.
 
     >>> rows([{"name": "x", "run": {"status": None}}], ["name", "run.status"])
     ['NAME  STATUS', 'x     -']
@@ -57,7 +60,7 @@ def rows(
 
 
 def columns_of(lines: Sequence[Sequence[str]]) -> list[str]:
-    """Cells as lines, each column as wide as its widest cell."""
+    """Join rows of cells into lines, padding each column to its widest cell."""
     widths = [max(len(cell) for cell in column) for column in zip(*lines, strict=True)]
     return [
         "  ".join(cell.ljust(width) for cell, width in zip(line, widths, strict=True)).rstrip()
@@ -73,7 +76,7 @@ def _cell(item: Mapping[str, Any], column: str, is_whole: bool) -> str:
 
 
 def cell(value: Any) -> str:
-    r"""A value in a table: short, on one line.
+    r"""Format a value as a short, single-line table cell.
 
     >>> cell(None), cell(True), cell(2 / 3), cell({"a": "b"}), cell("a\nb")
     ('-', 'yes', '0.666667', 'a=b', 'a b')
@@ -91,7 +94,7 @@ def cell(value: Any) -> str:
 
 
 def fields(item: Mapping[str, Any]) -> list[str]:
-    """One thing, a field a line."""
+    """Format one object with one field per line."""
     return columns_of([[f"{key}:", _long(value)] for key, value in item.items()])
 
 
@@ -102,7 +105,7 @@ def _long(value: Any) -> str:
 
 
 def duration_words(nanoseconds: int | None) -> str:
-    """The duration of an execution.
+    """Format the duration of a run, given in nanoseconds.
 
     >>> duration_words(1_500_000), duration_words(2_340_000_000), duration_words(0)
     ('1.5ms', '2.34s', '-')

@@ -1,4 +1,4 @@
-"""The plan of a job as a person reads it before they say yes; and carried out."""
+"""Shows a planned job change to the user, and applies it after confirmation."""
 
 from __future__ import annotations
 
@@ -19,25 +19,29 @@ _VERBS: Final = {"create": ("Create it?", "is created"), "update": ("Change it?"
 
 
 def decide(client: Client, plan: Json, *, yes: bool) -> None:
-    """Show a plan and, once a person agrees, write exactly that; ends where it is refused."""
+    """Show a plan and apply exactly that plan once the user confirms. Exit if it is refused."""
     for line in plan_lines(plan):
         write(line)
     if not plan["allowed"]:
-        for one in plan["against"]:
-            say(f"{one['field']}: {one['reason']}" if one["field"] else one["reason"])
-        refuse("nothing is written")
+        for problem in plan["against"]:
+            say(
+                f"{problem['field']}: {problem['reason']}"
+                if problem["field"]
+                else problem["reason"]
+            )
+        refuse("nothing was saved")
     if plan["action"] == "none":
-        write(f"{plan['job']} is so already")
+        write(f"{plan['job']} is already up to date")
         return
     question, done = _VERBS[plan["action"]]
     if not yes:
         typer.confirm(question, abort=True)
-    made = client.carry_out_plan(plan, idempotency_key=new_request_id())
-    write(f"{made['namespace']}/{made['name']} {done}")
+    job = client.carry_out_plan(plan, idempotency_key=new_request_id())
+    write(f"{job['namespace']}/{job['name']} {done}")
 
 
 def plan_lines(plan: Json) -> Iterator[str]:
-    """What would be written, what would differ, when it would run, and what policies say."""
+    """Yield a plan's document or differences, its fire times, and any policy warnings."""
     if plan["action"] == "create":
         yield yaml.safe_dump(plan["document"], sort_keys=False, allow_unicode=True).rstrip()
     else:
@@ -50,7 +54,7 @@ def plan_lines(plan: Json) -> Iterator[str]:
             yield f"  {fire['local']}" + (f"  {fire['held']}" if fire["held"] else "")
         if preview["clock_change"]:
             yield preview["clock_change"]["words"]
-    yield from (one["words"] for one in (plan["effect"], plan["cost"]) if one)
-    for one in plan["warnings"]:
-        policy = f" (policy {one['policy_id']})" if one["policy_id"] else ""
-        yield f"warning: {one['message']}{policy}"
+    yield from (impact["words"] for impact in (plan["effect"], plan["cost"]) if impact)
+    for warning in plan["warnings"]:
+        policy = f" (policy {warning['policy_id']})" if warning["policy_id"] else ""
+        yield f"warning: {warning['message']}{policy}"

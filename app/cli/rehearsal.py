@@ -1,7 +1,8 @@
-"""What jobs would do from some moment on: the machine and its agenda, on a clock that is set.
+"""Simulates jobs by running the real state machine and scheduler on a manual clock.
 
-`python -m chronos_cron.rehearsal` reads requests and writes answers, one JSON document a line. The
-test kit of `chronos-client` asks it, which has neither schedules nor retries of its own.
+`python -m chronos_cron.rehearsal` reads requests and writes responses, one JSON document per line.
+The test kit of `chronos-client` uses it, because the kit has no scheduling or retry logic of its
+own.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ NODE: Final = "rehearsal"
 
 
 class SetClock:
-    """Stands until it is set."""
+    """A clock that only moves when its time is set explicitly."""
 
     is_known = True
 
@@ -46,19 +47,19 @@ class SetClock:
         self.us = now_us
 
     def now_us(self) -> Instant:
-        """As in `Clock`."""
+        """Return the simulated time in microseconds."""
         return self.us
 
     def monotonic_us(self) -> int:
-        """As in `Clock`."""
+        """Return the simulated time, which also serves as the monotonic time."""
         return self.us
 
 
 class Rehearsal:
-    """A cluster of one, whose log is in memory and whose attempts the caller makes.
+    """A simulated one-node cluster with an in-memory log. The caller executes its attempts.
 
     Raises:
-        ChronosError: a job is at fault, or names what is not there.
+        ChronosError: a job is invalid, or refers to something that does not exist.
     """
 
     def __init__(self, start_us: Instant, documents: Iterable[Mapping[str, Any]]):
@@ -82,20 +83,22 @@ class Rehearsal:
         self._apply(RecoverExecutions(epoch=view.epoch))
         self._agenda.rebuild()
         self._replica.subscribe(self._take)
-        jobs = [self._new(place, document) for place, document in enumerate(documents)]
+        jobs = [self._new(index, document) for index, document in enumerate(documents)]
         if jobs:
             self._apply(CreateJobs(jobs=tuple(jobs)))
 
-    def _new(self, place: int, document: Mapping[str, Any]) -> NewJob:
+    def _new(self, index: int, document: Mapping[str, Any]) -> NewJob:
         spec, enabled = parse_job(document)
-        identity = job_id(NODE, place)
+        identity = job_id(NODE, index)
         next_us = schedule_of(spec.timing, identity).next_after(self.clock.us)
         return NewJob(id=identity, spec=spec, enabled=enabled, next_us=next_us)
 
     def _take(self, committed: Committed) -> None:
         if committed.events:
             self._agenda.take(committed)
-        self._begun += [one.execution for one in committed.events if type(one) is AttemptBegun]
+        self._begun += [
+            event.execution for event in committed.events if type(event) is AttemptBegun
+        ]
 
     def _apply(self, command: Command) -> None:
         self._index += 1
@@ -105,7 +108,7 @@ class Rehearsal:
             raise ChronosError(result.message)
 
     def advance(self, until_us: Instant) -> Generator[Execution, tuple[bool, str], None]:
-        """Let the time pass; each attempt is yielded, and sent whether it went well, or why not."""
+        """Advance simulated time, yielding each attempt and receiving its (success, error)."""
         agenda, clock = self._agenda, self.clock
         while True:
             now = agenda.look_at_clock()
@@ -114,7 +117,7 @@ class Rehearsal:
                 agenda.note(jobs, planned)
                 self._apply(planned.command)
             if waiting := self._replica.view.next_in_line(BATCH_MAX):
-                begins = tuple(Begin(one.id, one.attempt) for one in waiting)
+                begins = tuple(Begin(queued.id, queued.attempt) for queued in waiting)
                 self._apply(StartExecutions(epoch=self._replica.view.epoch, begins=begins))
             if self._begun:
                 execution = self._begun.pop(0)
@@ -127,7 +130,7 @@ class Rehearsal:
         clock.us = until_us
 
     def name_of(self, execution: Execution) -> str:
-        """The name of its job."""
+        """Return the name of a run's job."""
         job = self._replica.view.job(execution.job_id)
         assert job is not None
         return job.name
@@ -144,16 +147,16 @@ class Rehearsal:
 
 
 def main() -> None:
-    """Answer what is asked, until nobody asks."""
+    """Serve simulation requests from standard input until it is closed."""
     try:
-        asked = _read()
-        rehearsal = Rehearsal(_instant(asked["start"]), asked["jobs"])
+        request = _read()
+        rehearsal = Rehearsal(_instant(request["start"]), request["jobs"])
     except ChronosError as error:
         _write({"error": str(error)})
         return
     _write({})
-    while asked := _read():
-        attempts = rehearsal.advance(_instant(asked["until"]))
+    while request := _read():
+        attempts = rehearsal.advance(_instant(request["until"]))
         try:
             execution = next(attempts)
             while True:
@@ -166,8 +169,8 @@ def main() -> None:
                         "at": rfc3339(rehearsal.clock.us),
                     }
                 )
-                told = _read()
-                execution = attempts.send((told["is_success"], told["error"]))
+                outcome = _read()
+                execution = attempts.send((outcome["is_success"], outcome["error"]))
         except StopIteration:
             _write({})
 
@@ -181,8 +184,8 @@ def _read() -> Any:
     return json.loads(line) if line else None
 
 
-def _write(answer: Mapping[str, Any]) -> None:
-    sys.stdout.write(json.dumps(answer) + "\n")
+def _write(response: Mapping[str, Any]) -> None:
+    sys.stdout.write(json.dumps(response) + "\n")
     sys.stdout.flush()
 
 

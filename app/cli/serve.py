@@ -1,6 +1,6 @@
-"""`chronos`: run a node, check its settings, print its API document.
+"""The `chronos` program, which runs a node, checks its settings and prints its API spec.
 
-Flags alone (`python -m app.cli.serve --data-dir D`) mean `serve`.
+If only flags are given (`python -m app.cli.serve --data-dir D`), the command is `serve`.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from engine.timing.moments import parse_moment
 
 app = typer.Typer(
     name="chronos",
-    help="A node of a Chronos cluster.",
+    help="Run and maintain a node of a Chronos cluster.",
     no_args_is_help=True,
     add_completion=False,
     pretty_exceptions_enable=False,
@@ -47,29 +47,34 @@ SECRETS: Final = ("secret", "previous_secret", "client_secret", "key")
 SHOWN_INSTEAD: Final = "***"
 BUCKET: Final = "s3://"
 
-Archive = Annotated[Path, typer.Argument(help="The backup, a .tar.gz file.")]
-ConfigFile = Annotated[Path | None, typer.Option("--config", help="A YAML file of settings.")]
+Archive = Annotated[Path, typer.Argument(help="Path of the backup archive, a .tar.gz file.")]
+ConfigFile = Annotated[
+    Path | None, typer.Option("--config", help=("YAML configuration file of the node."))
+]
 NodeId = Annotated[str | None, typer.Option("--node-id", help="cluster.node_id")]
 DataDir = Annotated[Path | None, typer.Option("--data-dir", help="cluster.data_dir")]
 Http = Annotated[str | None, typer.Option("--http", help="server.http.address")]
 Raft = Annotated[str | None, typer.Option("--raft", help="cluster.raft.address")]
 Peer = Annotated[
-    list[str] | None, typer.Option("--peer", help="Another node's Raft address; once for each.")
+    list[str] | None,
+    typer.Option("--peer", help=("Raft address of another node. Repeat it for each peer.")),
 ]
 LogLevel = Annotated[str | None, typer.Option("--log-level", help="logging.level")]
 Held = Annotated[
     bool,
     typer.Option(
         "--held",
-        help="Answer, and run no job until released, as to look at a restored backup; "
-        "the node stands by itself, whatever peers the settings name.",
+        help=(
+            "Start on standby: serve the API, but run no jobs until released, for example to "
+            "inspect a restored backup. The node runs alone and ignores any configured peers."
+        ),
     ),
 ]
 
 
 @app.callback()
 def root(version: VersionOption = False) -> None:
-    """A node of a Chronos cluster."""
+    """Run and maintain a node of a Chronos cluster."""
 
 
 @app.command()
@@ -83,15 +88,16 @@ def serve(
     log_level: LogLevel = None,
     held: Held = False,
 ) -> None:
-    """Run one node until it is told to stop by SIGTERM or SIGINT."""
+    """Run one node until it receives SIGTERM or SIGINT."""
     flags = _flags(node_id, data_dir, http, raft, peer, log_level)
     if held:
         cluster = flags.setdefault("cluster", {})
         cluster["held"] = True
         cluster.setdefault("raft", {})["peers"] = []
     settings = _load(config, flags)
-    # The node pulls in everything; checking settings should not. These objects live as long as the
-    # process, and looking for garbage among them would take a quarter of the start-up time.
+    # Import the node's many modules only here, so that checking settings stays fast. These objects
+    # live as long as the process, and garbage collection among them would take a quarter of the
+    # start-up time.
     gc.disable()
     from app.observe.logs import set_up_logging
     from app.process import serve as run_node
@@ -114,7 +120,7 @@ def check_config(
     peer: Peer = None,
     log_level: LogLevel = None,
 ) -> None:
-    """Check the settings and print what would be in force, secrets hidden."""
+    """Validate the configuration and print the effective settings, with secrets redacted."""
     settings = _load(config, _flags(node_id, data_dir, http, raft, peer, log_level))
     document = settings.model_dump(mode="json")
     sys.stdout.write(yaml.safe_dump(shown(document), sort_keys=False))
@@ -122,13 +128,20 @@ def check_config(
 
 @app.command()
 def backup(archive: Archive, config: ConfigFile = None, data_dir: DataDir = None) -> None:
-    """Write a stopped node's data directory into one file; of a cluster, stop a follower for it."""
+    """Archive a stopped node's data directory into one file.
+
+    To back up a cluster in this way, stop one of its followers.
+    """
     folder = _load(config, _flags(None, data_dir, None, None, None, None)).cluster.data_dir
     with refusals():
         count = back_up(folder, archive, VERSION)
-    typer.echo(f"{count} files of {folder} are in {archive}; it holds what jobs say: keep it safe")
+    typer.echo(
+        f"archived {count} files of {folder} in {archive}; it contains job data, so keep it safe"
+    )
     if (folder / KEYS).exists():
-        typer.echo(f"{KEYS} opens the secrets and is not in it: keep a copy of it elsewhere")
+        typer.echo(
+            f"{KEYS} decrypts the secrets and is not in the archive: keep a copy of it elsewhere"
+        )
 
 
 @app.command()
@@ -137,35 +150,45 @@ def restore(
         str,
         typer.Argument(
             metavar="BACKUP",
-            help="A .tar.gz file; or where a cluster keeps its backup, such as "
-            "/mnt/backups/chronos or s3://bucket/chronos.",
+            help=(
+                "A .tar.gz archive, or the location of a cluster's online backup, such as "
+                "/mnt/backups/chronos or s3://bucket/chronos."
+            ),
         ),
     ],
     config: ConfigFile = None,
     data_dir: DataDir = None,
     at: Annotated[
         str,
-        typer.Option("--at", help="As it was then, such as 2026-12-24T06:00Z; else the latest."),
+        typer.Option(
+            "--at",
+            help=("Point in time to restore, such as 2026-12-24T06:00Z. Defaults to the latest."),
+        ),
     ] = "",
-    replace: Annotated[bool, typer.Option("--replace", help="Data that is there may go.")] = False,
+    replace: Annotated[
+        bool, typer.Option("--replace", help=("Overwrite existing data in the data directory."))
+    ] = False,
     new_region: Annotated[
         bool,
-        typer.Option("--new-region", help="For a further region beside the one that was copied."),
+        typer.Option(
+            "--new-region",
+            help=("Restore as an additional region alongside the cluster that was backed up."),
+        ),
     ] = False,
 ) -> None:
-    """Put a backup in the place of a data directory, once every file of it was checked."""
+    """Restore a data directory from a backup, after verifying all of the backup's files."""
     folder = _load(config, _flags(None, data_dir, None, None, None, None)).cluster.data_dir
     with refusals():
         if source.startswith(BUCKET) or Path(source).is_dir():
-            told = _restored(source, folder, at, replace=replace, is_new_region=new_region)
+            message = _restored(source, folder, at, replace=replace, is_new_region=new_region)
         elif at:
-            raise ChronosError("an archive has one moment: leave out --at")
+            raise ChronosError("an archive holds a single point in time: omit --at")
         elif new_region:
-            raise ChronosError("--new-region takes what a cluster keeps as its backup, no archive")
+            raise ChronosError("--new-region requires a cluster's online backup, not an archive")
         else:
             manifest = restore_archive(Path(source), folder, replace=replace)
-            told = f"{len(manifest['files'])} files are in {folder}"
-    typer.echo(f"{told}; start the node with the same node_id")
+            message = f"{len(manifest['files'])} files are in {folder}"
+    typer.echo(f"{message}; start the node with the same node_id")
     if not (folder / KEYS).exists():
         typer.echo(
             f"chronos: warning: {folder / KEYS} is missing, and backups do not contain it. Copy "
@@ -174,33 +197,37 @@ def restore(
         )
 
 
-def _restored(source: str, folder: Path, at: str, *, replace: bool, is_new_region: bool) -> str:
-    """Restore what a cluster has kept, and say which moment that is."""
+def _restored(
+    source: str, folder: Path, time_text: str, *, replace: bool, is_new_region: bool
+) -> str:
+    """Restore from an online backup, and return a message with the restored time."""
     from app.backups.asked import Place
     from app.backups.restoring import restore
     from app.backups.storage import Storage
 
     now_us = SystemClock().now_us()
-    until_us = parse_moment(at, None, now_us) if at else None
+    until_us = parse_moment(time_text, None, now_us) if time_text else None
     with placed(folder, replace=replace) as fresh:
         if source.startswith(BUCKET):
-            # Who logs in there, AWS's own variables and files say.
+            # Credentials come from the standard AWS environment variables and files.
             endpoint = os.environ.get("AWS_ENDPOINT_URL", "")
-            place = Place(path=source.removeprefix(BUCKET).rstrip("/"), endpoint=endpoint)
+            location = Place(path=source.removeprefix(BUCKET).rstrip("/"), endpoint=endpoint)
         else:
-            place = Place(path=str(Path(source).resolve()))
-        storage = Storage(place, fresh)
+            location = Place(path=str(Path(source).resolve()))
+        storage = Storage(location, fresh)
         restored = restore(storage, fresh, until_us, is_new_region=is_new_region)
     return f"{folder} is as of {rfc3339(restored.at_us)}"
 
 
 @contextlib.contextmanager
 def refusals() -> Iterator[None]:
-    """Say why it cannot be done, instead of a traceback."""
+    """Print expected errors as messages and exit, instead of showing a traceback."""
     try:
         yield
     except DataDirTaken as error:
-        typer.echo(f"chronos: {error}; name another, or allow it with --replace", err=True)
+        typer.echo(
+            f"chronos: {error}; choose another directory, or overwrite it with --replace", err=True
+        )
     except OSError as error:
         reason = (error.strerror or str(error)).lower()
         typer.echo(f"chronos: {error.filename or 'the system'}: {reason}", err=True)
@@ -213,7 +240,9 @@ def refusals() -> Iterator[None]:
 
 @app.command()
 def openapi(
-    output: Annotated[Path | None, typer.Option("--output", help="A file; else stdout.")] = None,
+    output: Annotated[
+        Path | None, typer.Option("--output", help=("File to write. Defaults to standard output."))
+    ] = None,
 ) -> None:
     """Print the OpenAPI document of the REST API."""
     text = openapi_text()
@@ -225,14 +254,17 @@ def openapi(
 
 
 def openapi_text() -> str:
-    """The document as it is checked in: keys in order of the code, two spaces, one newline."""
-    from app.api.main import describe_app  # all routes, and what they need
+    """Return the OpenAPI document as checked in: keys in code order, indented by two spaces.
+
+    The text ends with a single newline.
+    """
+    from app.api.main import describe_app  # imports all routes and their dependencies
 
     return json.dumps(describe_app().openapi(), indent=2, ensure_ascii=False) + "\n"
 
 
 def shown(document: Any) -> Any:
-    """Settings as people write them: durations as text, secrets struck out."""
+    """Convert settings to the form in which users write them, with secrets redacted."""
     from engine.core.durations import format_duration
     from engine.model.redaction import redacted_url
 
@@ -243,7 +275,7 @@ def shown(document: Any) -> Any:
                 result[key] = SHOWN_INSTEAD
             elif key in ("proxy", "endpoint"):
                 result[key] = redacted_url(value)
-            elif key == "headers":  # some backends know a key by a name of its own
+            elif key == "headers":  # some backends expect their API key in a custom header
                 result[key] = dict.fromkeys(value, SHOWN_INSTEAD)
             elif key.endswith("_days"):
                 result[key.removesuffix("_days")] = FOREVER if value is None else f"{value}d"
@@ -265,7 +297,7 @@ def _flags(
     peers: list[str] | None,
     log_level: str | None,
 ) -> dict[str, Any]:
-    """The settings that flags name, nested like the YAML; what is not given is left out."""
+    """Convert command-line flags to nested settings, omitting flags that were not given."""
     raft_settings: dict[str, Any] = {}
     if raft is not None:
         raft_settings["address"] = raft
@@ -298,7 +330,7 @@ def _load(path: Path | None, flags: dict[str, Any]) -> Config:
 
 
 def arguments(given: Sequence[str]) -> list[str]:
-    """The arguments with `serve` put in front where flags stand alone.
+    """Prepend `serve` to the command-line arguments if they start with a flag.
 
     >>> arguments(["--http", "127.0.0.1:0"]), arguments(["check-config"]), arguments(["--help"])
     (['serve', '--http', '127.0.0.1:0'], ['check-config'], ['--help'])
@@ -309,7 +341,7 @@ def arguments(given: Sequence[str]) -> list[str]:
 
 
 def main() -> None:
-    """The program `chronos`."""
+    """Run the `chronos` program."""
     app(arguments(sys.argv[1:]))
 
 

@@ -1,4 +1,4 @@
-"""The client of one call of `chronosctl`, and how its troubles become exit codes."""
+"""Creates the API client for a `chronosctl` command, and maps its errors to exit codes."""
 
 from __future__ import annotations
 
@@ -25,36 +25,48 @@ NOT_REACHABLE: Final = 3
 
 Url = Annotated[
     str | None,
-    typer.Option("--url", help="A node's URL; else CHRONOS_URL, else http://127.0.0.1:8080."),
+    typer.Option(
+        "--url", help=("URL of a node. Defaults to CHRONOS_URL, or else http://127.0.0.1:8080.")
+    ),
 ]
 ApiKey = Annotated[
-    str | None, typer.Option("--api-key", help="Else CHRONOS_API_KEY, else what login got.")
+    str | None,
+    typer.Option(
+        "--api-key",
+        help=(
+            "API key to authenticate with. Defaults to CHRONOS_API_KEY, or else your login session."
+        ),
+    ),
 ]
 
 Confirmed = Annotated[
-    bool, typer.Option("--confirmed", help="See all that was acknowledged before, on any node.")
+    bool,
+    typer.Option(
+        "--confirmed",
+        help=("Use linearizable reads, which see all earlier acknowledged writes on any node."),
+    ),
 ]
 
 
 def remember(context: typer.Context, url: str | None, api_key: str | None, confirmed: bool) -> None:
-    """Keep where to go, and how to ask there, for the command that follows."""
+    """Store the node URL, credentials and read consistency for the command about to run."""
     try:
         default_url, default_key = client_environment()
     except InvalidDocument as error:
         refuse(str(error.problems[0]), WRONG_USAGE)
-    where = url or default_url
-    context.obj = (where, api_key or default_key or token_of(where), confirmed)
+    node_url = url or default_url
+    context.obj = (node_url, api_key or default_key or token_of(node_url), confirmed)
 
 
 @contextmanager
 def connected(
     context: typer.Context, *, patience_s: float = 0.0, confirmed: bool = False
 ) -> Iterator[Client]:
-    """A client; what it raises is said in words and becomes the exit code.
+    """Provide an API client, and turn its errors into messages and exit codes.
 
     Args:
-        context: of the command.
-        patience_s: seconds that an answer may take beyond the usual.
+        context: the context of the command.
+        patience_s: extra seconds to wait for a response, beyond the usual timeout.
         confirmed: behave as with `--confirmed`.
     """
     url, api_key, is_asked_for = context.find_root().obj
@@ -63,14 +75,14 @@ def connected(
     try:
         with (
             closing(Client(url, api_key, timeout_s=timeout_s, confirmed=confirmed)) as client,
-            hearing() as heard,
+            hearing() as violations,
         ):
             yield client
-        for one in heard:
-            say(f"warning: {warning_words(one)}")
+        for violation in violations:
+            say(f"warning: {warning_words(violation)}")
     except ApiError as error:
         is_unknown = error.code == "UNAUTHENTICATED" and not api_key
-        message = f"nobody is logged in at {url}" if is_unknown else error.message
+        message = f"you are not logged in at {url}" if is_unknown else error.message
         say(f"{message} [{error.code}]")
         for line in _faults(error):
             say(f"  {line}")
@@ -83,16 +95,16 @@ def connected(
         for problem in error.problems:
             say(str(problem))
         if isinstance(error, NotUnicode):
-            say("  chronosctl --encoding cp1252 ... reads it, if that is its encoding")
+            say(" if the file is in another encoding, name it: chronosctl --encoding cp1252 ...")
         raise typer.Exit(WRONG_USAGE) from None
     except ValueError as error:
-        # The address or the document is such that no request can be written.
-        say(f"cannot ask {url}: {error}")
+        # The URL or the document is so malformed that no request can be built.
+        say(f"cannot send a request to {url}: {error}")
         raise typer.Exit(WRONG_USAGE) from None
 
 
 def _faults(error: ApiError) -> Iterator[str]:
-    """What the message does not say already."""
+    """Yield the details and hints of an API error that its message does not include."""
     if error.is_forbidden or error.code == "UNAUTHENTICATED":
         yield error.remedy
         return
@@ -102,7 +114,7 @@ def _faults(error: ApiError) -> Iterator[str]:
 
 
 def remedy(reason: str) -> str:
-    """What helps somebody whom no node answered.
+    """Return a hint for the user when no node could be reached.
 
     >>> remedy("[SSL: CERTIFICATE_VERIFY_FAILED] self-signed certificate")
     'set CHRONOS_CA_FILE to the file of the authority that issued its certificate'
@@ -111,15 +123,15 @@ def remedy(reason: str) -> str:
         return "set CHRONOS_CA_FILE to the file of the authority that issued its certificate"
     if "certificate required" in reason.lower().replace("_", " "):
         return "set CHRONOS_CLIENT_CERT and CHRONOS_CLIENT_KEY to the files of your certificate"
-    return "start one, or set CHRONOS_URL to the address that its terminal shows"
+    return "start a node, or set CHRONOS_URL to the address that a running node prints"
 
 
 def say(text: str) -> None:
-    """One line to standard error."""
+    """Write one line to standard error, prefixed with the program's name."""
     sys.stderr.write(f"chronosctl: {text}\n")
 
 
 def refuse(text: str, code: int = REFUSED) -> NoReturn:
-    """Say why not, and end."""
+    """Print an error message and exit with the given code."""
     say(text)
     raise typer.Exit(code)

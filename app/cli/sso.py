@@ -1,7 +1,7 @@
-"""A session by the identity provider, for a terminal.
+"""Single sign-on login from a terminal.
 
-The browser brings the answer to a port on this machine, as RFC 8252 has it. Where there is no
-browser, the person opens the address elsewhere and types the code that is shown there.
+The browser delivers the result to a port on this machine, as in RFC 8252. If there is no browser,
+the user opens the URL elsewhere and types in the code that is shown there.
 """
 
 from __future__ import annotations
@@ -32,30 +32,30 @@ _HEADERS: Final = {
 
 
 def log_in(client: Client, *, by_browser: bool) -> Json:
-    """The session that a person gets, and whose it is; or the end of the program."""
+    """Log in through the identity provider and return the session, or exit on failure."""
     provider = client.identity_provider()
     if provider is None:
-        refuse("this node knows no identity provider; auth.oidc in its configuration names one")
+        refuse("this node has no identity provider; set one in auth.oidc of its configuration")
     code, verifier = (_by_browser if by_browser else _by_hand)(provider["login_url"])
     return client.exchange_code(code, verifier)
 
 
 def _by_hand(login_url: str) -> tuple[str, str]:
-    asked = question(login_url)
-    say(f"open this address in any browser: {asked.url}")
-    return typer.prompt("Code", err=True).strip(), asked.verifier
+    login = question(login_url)
+    say(f"open this address in any browser: {login.url}")
+    return typer.prompt("Code", err=True).strip(), login.verifier
 
 
 def _by_browser(login_url: str) -> tuple[str, str]:
-    said: queue.Queue[dict[str, str]] = queue.Queue()
+    results: queue.Queue[dict[str, str]] = queue.Queue()
 
     class Handler(BaseHTTPRequestHandler):
-        """Takes the answer of one login; browsers ask for icons and the like, too."""
+        """Receives the result of one login, ignoring other browser requests such as for icons."""
 
         timeout = 10
 
         def do_GET(self) -> None:
-            """Note what the node says."""
+            """Respond to the browser, and pass on the login code or error from the redirect."""
             query = dict(parse_qsl(urlsplit(self.path).query))
             is_answer = bool(query.keys() & {"code", "error"})
             text = WHY.get(query.get("error", ""), "You are logged in. You can close this page.")
@@ -67,22 +67,22 @@ def _by_browser(login_url: str) -> tuple[str, str]:
             self.end_headers()
             self.wfile.write(body)
             if is_answer:
-                said.put(query)
+                results.put(query)
 
         def log_message(self, *_: object) -> None:
-            """Nothing: the address has a code in it."""
+            """Log nothing, because the request URL contains the login code."""
 
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        asked = question(login_url, f"http://127.0.0.1:{server.server_port}/")
+        login = question(login_url, f"http://127.0.0.1:{server.server_port}/")
         threading.Thread(target=server.serve_forever, args=(0.1,), daemon=True).start()
         try:
-            webbrowser.open(asked.url)
-            say(f"log in there; if no browser opens, open {asked.url}")
-            answer = said.get(timeout=WAIT_S)
+            webbrowser.open(login.url)
+            say(f"log in using your browser; if none opens, open {login.url}")
+            result = results.get(timeout=WAIT_S)
         except queue.Empty:
-            refuse(f"nobody logged in within {WAIT_S // 60} minutes")
+            refuse(f"the login was not completed within {WAIT_S // 60} minutes")
         finally:
             server.shutdown()
-    if "code" not in answer:
-        refuse(WHY.get(answer["error"], WHY["refused"]))
-    return answer["code"], asked.verifier
+    if "code" not in result:
+        refuse(WHY.get(result["error"], WHY["refused"]))
+    return result["code"], login.verifier

@@ -1,4 +1,4 @@
-"""A stepper in a terminal: reads commands line by line, and shows where each one leads."""
+"""Interactive terminal stepper that reads commands and moves through a recorded run."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ DETAIL_WIDTH: Final = 100
 LISTED: Final = 40
 SPEED_MAX: Final = 1000
 HELP: Final = (
-    ("n, next, empty line", "one step on"),
-    ("b, back", "one step back"),
-    ("c, continue", "on to the next breakpoint, or the end"),
-    ("p [N], play [N]", "the same step by step, N a second (2); Ctrl+C pauses"),
-    ("g N, goto N", "right after step N; 0 is before the first"),
-    ("r, restart", "before the first step"),
-    ("l, list", "the steps around, the current one marked; l all lists every step"),
-    ("s, state", "what is known here, request and response in full"),
+    ("n, next, empty line", "go forward one step"),
+    ("b, back", "go back one step"),
+    ("c, continue", "continue to the next breakpoint, or to the end"),
+    ("p [N], play [N]", "continue step by step, N steps per second (default 2); Ctrl+C pauses"),
+    ("g N, goto N", "go to just after step N; 0 is before the first step"),
+    ("r, restart", "go back to before the first step"),
+    ("l, list", "list nearby steps, marking the current one; l all lists every step"),
+    ("s, state", "show the current state, with the full request and response"),
     ("break WHERE", "add a breakpoint: 5, kind response, error, or a condition"),
     ("w EXPR, watch EXPR", "add a watch, such as detail.status"),
     ("q, quit", "leave"),
@@ -34,12 +34,12 @@ HELP: Final = (
 
 
 class Stepper:
-    """Walks a session on a person's word.
+    """Moves through a replay session in response to the user's commands.
 
     Args:
-        session: where it begins.
-        write: takes each line to show.
-        wait: lets so many seconds pass between two steps while it plays.
+        session: the initial session.
+        write: called with each line of output.
+        wait: sleeps for the given number of seconds between steps during playback.
     """
 
     def __init__(
@@ -53,7 +53,7 @@ class Stepper:
         self._wait = wait
 
     def run(self, lines: Iterable[str], *, prompt: bool) -> None:
-        """Carry out one command a line until `q` or the end of the lines."""
+        """Execute one command per line until `q` or the end of the input."""
         self._head()
         self._show()
         if prompt:
@@ -65,14 +65,14 @@ class Stepper:
                 self._say(PROMPT)
 
     def show_all(self) -> None:
-        """Every step, and where it ends: for when nobody can be asked."""
+        """Print every step and the final state, for use when there is no interactive input."""
         self._head()
         self._list(self.session.recording.steps)
         self.session = self.session.go_to(len(self.session.recording))
         self._show()
 
     def do(self, line: str) -> bool:
-        """Carry out a command; False when it was to leave."""
+        """Execute one stepper command. Return False if it was the command to quit."""
         word, _, rest = line.partition(" ")
         match word.lower():
             case "q" | "quit" | "exit":
@@ -101,7 +101,7 @@ class Stepper:
             case "h" | "?" | "help":
                 self._help()
             case _:
-                self._say(f"{word[:40]!r} is no command; help lists them")
+                self._say(f"{word[:40]!r} is not a command; help lists them")
         return True
 
     def _move(self, session: Session) -> None:
@@ -113,9 +113,11 @@ class Stepper:
         self._show()
 
     def _play(self, speed: str) -> None:
-        """Show each step in its turn until a breakpoint, the end, or Ctrl+C."""
+        """Show each step in turn until a breakpoint, the end, or Ctrl+C."""
         if not (speed.isdecimal() and 1 <= int(speed[:5]) <= SPEED_MAX):
-            self._say(f"{speed[:40]!r} is no speed; steps a second, from 1 to {SPEED_MAX}")
+            self._say(
+                f"{speed[:40]!r} is not a valid speed; give steps per second, from 1 to {SPEED_MAX}"
+            )
             return
         session = self.session.play()
         if not session.playing:
@@ -136,16 +138,16 @@ class Stepper:
             self.session = self.session.go_to(int(text))
             self._show()
         else:
-            self._say(f"{text[:40]!r} is no step; a number from 0 to {total}")
+            self._say(f"{text[:40]!r} is not a step; give a number from 0 to {total}")
 
     def _add_breakpoint(self, text: str) -> None:
         try:
-            found: Breakpoint = parse_breakpoint(text)
+            parsed: Breakpoint = parse_breakpoint(text)
         except InvalidDocument as error:
             self._say(str(error))
             return
-        self.session = replace(self.session, breakpoints=(*self.session.breakpoints, found))
-        self._say(f"stops at: {found.text}")
+        self.session = replace(self.session, breakpoints=(*self.session.breakpoints, parsed))
+        self._say(f"stops at: {parsed.text}")
 
     def _add_watch(self, text: str) -> None:
         if text:
@@ -157,10 +159,10 @@ class Stepper:
             self._say(line)
 
     def _say(self, text: str) -> None:
-        """Show text that others wrote, without what would steer the terminal."""
+        """Print untrusted text, replacing control characters that could affect the terminal."""
         self._write("".join(c if c.isprintable() or c == "\n" else "\ufffd" for c in text))
 
-    # ---- what is shown --------------------------------------------------------------------------
+    # ---- output ---------------------------------------------------------------------------------
 
     def _head(self) -> None:
         facts = self.session.recording.execution
@@ -171,34 +173,39 @@ class Stepper:
     def _show(self) -> None:
         session = self.session
         step, state = session.step, session.state
-        place = f"step {session.cursor}/{len(session.recording)}"
+        position = f"step {session.cursor}/{len(session.recording)}"
         if step is None:
-            self._say(f"{place}  {session.status.value}")
+            self._say(f"{position}  {session.status.value}")
         else:
             offset = f"{step.offset_ms:+.1f}ms"
             self._say(
-                f"{place}  attempt {step.attempt}  {step.kind}  {offset}  {session.status.value}"
+                f"{position}  attempt {step.attempt}  {step.kind}  {offset}  {session.status.value}"
             )
             self._say(f"  {_line(dict(step.detail))}")
-            known = {"outcome": session.view.outcome, "status": state.status, "error": state.error}
-            known |= {"failures": state.failures or None, "retries": state.retries or None}
-            told = "  ".join(f"{name}={cell(value)}" for name, value in known.items() if value)
-            self._say(f"  {told}")
+            summary = {
+                "outcome": session.view.outcome,
+                "status": state.status,
+                "error": state.error,
+            }
+            summary |= {"failures": state.failures or None, "retries": state.retries or None}
+            text = "  ".join(f"{name}={cell(value)}" for name, value in summary.items() if value)
+            self._say(f"  {text}")
             if changes := session.changes:
-                told = ", ".join(
-                    f"{one.name} {cell(one.before)} → {cell(one.after)}" for one in changes
+                text = ", ".join(
+                    f"{change.name} {cell(change.before)} → {cell(change.after)}"
+                    for change in changes
                 )
-                self._say(f"  changed: {told}")
+                self._say(f"  changed: {text}")
         for hit in session.hits:
-            fault = f": {hit.fault}" if hit.fault is not None else ""
-            self._say(f"  stops at: {hit.breakpoint.text}{fault}")
+            error = f": {hit.fault}" if hit.fault is not None else ""
+            self._say(f"  stops at: {hit.breakpoint.text}{error}")
         self._watches()
 
     def _watches(self) -> None:
-        for one in self.session.watched():
-            fault = one.fault
-            value = _line(one.document()["value"]) if fault is None else str(fault)
-            self._say(f"  {one.expression} = {value}" if fault is None else f"  {value}")
+        for watch in self.session.watched():
+            error = watch.fault
+            value = _line(watch.document()["value"]) if error is None else str(error)
+            self._say(f"  {watch.expression} = {value}" if error is None else f"  {value}")
 
     def _list(self, steps: Sequence[Step]) -> None:
         head = ["", "STEP", "ATTEMPT", "KIND", "AFTER", "DETAIL"]

@@ -1,4 +1,4 @@
-"""`chronos worker`: runs commands of a cluster on this machine."""
+"""The `chronos worker` command, which runs a cluster's commands on this machine."""
 
 from __future__ import annotations
 
@@ -23,31 +23,56 @@ _NOT_IN_NAMES: Final = re.compile(r"[^A-Za-z0-9._-]+")
 Labels = Annotated[
     list[str] | None,
     typer.Option(
-        "--labels", help="By which jobs name it, such as host=db1,region=eu; else host=HOSTNAME."
+        "--labels",
+        help=(
+            "Labels by which jobs select this worker, such as host=db1,region=eu. Defaults "
+            "to host=HOSTNAME."
+        ),
     ),
 ]
 Nodes = Annotated[
     list[str] | None,
-    typer.Option("--node", help="A node's URL, once for each; else CHRONOS_URL."),
+    typer.Option(
+        "--node", help=("URL of a node. Repeat it for each node. Defaults to CHRONOS_URL.")
+    ),
 ]
-Name = Annotated[str | None, typer.Option("--name", help="Its own; else this machine's.")]
+Name = Annotated[
+    str | None, typer.Option("--name", help=("Name of this worker. Defaults to the host name."))
+]
 Commands = Annotated[
     str | None,
-    typer.Option("--commands", help="dispatcher.commands.modes: host, sandbox or both."),
+    typer.Option(
+        "--commands",
+        help=("How commands may run (dispatcher.commands.modes): host, sandbox or both."),
+    ),
 ]
 Users = Annotated[
     str | None,
-    typer.Option("--users", help="dispatcher.commands.users; * is anybody."),
+    typer.Option(
+        "--users",
+        help=("Users as whom commands may run (dispatcher.commands.users). * allows any user."),
+    ),
 ]
-Places = Annotated[int, typer.Option("--places", min=1, help="So many commands run at once.")]
+Places = Annotated[
+    int, typer.Option("--places", min=1, help=("Maximum number of commands to run concurrently."))
+]
 DataDir = Annotated[
-    Path, typer.Option("--data-dir", help="Keeps results until the cluster has them.")
+    Path,
+    typer.Option(
+        "--data-dir",
+        help=("Directory in which results are stored until the cluster has received them."),
+    ),
 ]
 Grace = Annotated[
-    str, typer.Option("--grace", help="So long commands may go on once the worker is to stop.")
+    str,
+    typer.Option(
+        "--grace",
+        help=("How long running commands may continue after the worker is asked to stop."),
+    ),
 ]
 ConfigFile = Annotated[
-    Path | None, typer.Option("--config", help="A YAML file of settings, as a node's.")
+    Path | None,
+    typer.Option("--config", help=("YAML configuration file, in the same format as a node's.")),
 ]
 
 
@@ -62,31 +87,32 @@ def worker(
     grace: Grace = "30s",
     config: ConfigFile = None,
 ) -> None:
-    """Run commands of a cluster on this machine, until it is told to stop by SIGTERM or SIGINT.
+    """Run a cluster's commands on this machine until SIGTERM or SIGINT is received.
 
-    Its key is CHRONOS_API_KEY or what the file CHRONOS_API_KEY_FILE holds, or its certificate.
+    The worker authenticates with CHRONOS_API_KEY, the key in the file CHRONOS_API_KEY_FILE, or its
+    client certificate.
     """
     try:
         allowed = load_config(config, _flags(commands, users))
         url, key = client_environment()
         host = socket.gethostname()
-        own = _NOT_IN_NAMES.sub("-", host).strip("-.") or "worker"
-        known = _labels(labels or []) or {"host": own}
+        hostname = _NOT_IN_NAMES.sub("-", host).strip("-.") or "worker"
+        worker_labels = _labels(labels or []) or {"host": hostname}
         grace_us = parse_duration(grace, "--grace")
         _must_allow(allowed)
     except InvalidDocument as error:
         for problem in error.problems:
             typer.echo(f"chronos: {problem}", err=True)
         raise typer.Exit(WRONG_USAGE) from None
-    # What runs commands is not needed to say what is wrong with the flags.
+    # Imported late, because validating the flags does not need the code that runs commands.
     from app.observe.logs import set_up_logging
     from app.worker.main import Wanted, serve
 
     set_up_logging(allowed.logging, data_dir)
-    wanted = Wanted(
-        name=name or own,
-        labels=known,
-        urls=[one if "://" in one else f"http://{one}" for one in node or [url]],
+    settings = Wanted(
+        name=name or hostname,
+        labels=worker_labels,
+        urls=[address if "://" in address else f"http://{address}" for address in node or [url]],
         api_key=key,
         places=places,
         grace_s=grace_us / 1e6,
@@ -94,7 +120,7 @@ def worker(
         config=allowed,
     )
     try:
-        code = serve(wanted)
+        code = serve(settings)
     except (ChronosError, OSError) as error:
         typer.echo(f"chronos: {error}", err=True)
         code = REFUSED
@@ -102,38 +128,40 @@ def worker(
 
 
 def _flags(commands: str | None, users: str | None) -> dict[str, Any]:
-    given = {"modes": commands, "users": users}
-    said = {name: value for name, value in given.items() if value is not None}
-    return {"dispatcher": {"commands": said}} if said else {}
+    options = {"modes": commands, "users": users}
+    overrides = {name: value for name, value in options.items() if value is not None}
+    return {"dispatcher": {"commands": overrides}} if overrides else {}
 
 
 def _must_allow(config: Config) -> None:
-    """Refuse to start a worker that would refuse each command.
+    """Refuse to start a worker that is not allowed to run any commands.
 
     Raises:
-        InvalidDocument: it may run none.
+        InvalidDocument: no command mode is enabled.
     """
     if not config.dispatcher.commands.modes:
         hint = "--commands host, sandbox or host,sandbox"
         raise InvalidDocument([Problem("--commands", "this machine runs no commands yet", hint)])
 
 
-def _labels(given: Sequence[str]) -> dict[str, str]:
-    """Labels as they are written, several with commas.
+def _labels(values: Sequence[str]) -> dict[str, str]:
+    """Parse worker labels, given as comma-separated name=value pairs.
 
     >>> _labels(["host=db1,region=eu", "disk=ssd"])
     {'host': 'db1', 'region': 'eu', 'disk': 'ssd'}
 
     Raises:
-        InvalidDocument: one has no value.
+        InvalidDocument: a label has no value.
     """
-    found = {}
-    for part in ",".join(given).split(","):
+    parsed = {}
+    for part in ",".join(values).split(","):
         if not part.strip():
             continue
         name, mark, value = part.strip().partition("=")
         if not (name and mark and value):
-            problem = Problem("--labels", f"{part[:60]!r} is no label", "such as host=db1")
+            problem = Problem(
+                "--labels", f"{part[:60]!r} is not a name=value label", "such as host=db1"
+            )
             raise InvalidDocument([problem])
-        found[name] = value
-    return found
+        parsed[name] = value
+    return parsed

@@ -1,4 +1,4 @@
-"""`chronosctl auth`: who one is, and who may do what."""
+"""The `chronosctl auth` commands, which show identities and permissions."""
 
 from __future__ import annotations
 
@@ -11,31 +11,36 @@ from app.cli.logins import keep
 from app.cli.output import Form, Output, columns_of, show, write
 from app.cli.session import REFUSED, connected
 
-app = typer.Typer(help="Who you are, and who may do what.", no_args_is_help=True)
+app = typer.Typer(
+    help="Show your identity, check permissions and set passwords.", no_args_is_help=True
+)
 
-Permission = Annotated[str, typer.Argument(metavar="PERMISSION", help="Such as job:delete.")]
+Permission = Annotated[
+    str, typer.Argument(metavar="PERMISSION", help=("The permission to check, such as job:delete."))
+]
 Namespace = Annotated[
-    str, typer.Option("--namespace", "-n", help="Where; in the whole cluster if none is named.")
+    str,
+    typer.Option("--namespace", "-n", help=("Namespace to check. Defaults to the whole cluster.")),
 ]
 
 
 @app.command()
 def whoami(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """Show who calls, and where each permission holds."""
+    """Show your identity and the namespaces in which you have each permission."""
     with connected(context) as client:
-        found = client.whoami()
-    rows = [[one, _where(places)] for one, places in found["permissions"].items()]
-    show(found, output, [found["name"], *columns_of([["PERMISSION", "WHERE"], *rows])])
+        identity = client.whoami()
+    rows = [[permission, _where(scope)] for permission, scope in identity["permissions"].items()]
+    show(identity, output, [identity["name"], *columns_of([["PERMISSION", "WHERE"], *rows])])
 
 
 @app.command("can-i")
 def can_i(context: typer.Context, permission: Permission, namespace: Namespace = "") -> None:
-    """Say whether you may do something; exit code 1 if not."""
+    """Check whether you have a permission. Exits with code 1 if you do not."""
     with connected(context) as client:
-        found = client.can_i(permission, namespace)
-    if not found["allowed"]:
-        ask = ", ".join(found["ask"]) or "whoever has admin:users"
-        write(f"no; {ask} can grant it")
+        decision = client.can_i(permission, namespace)
+    if not decision["allowed"]:
+        granters = ", ".join(decision["ask"]) or "a user with admin:users"
+        write(f"no; {granters} can grant it")
         raise typer.Exit(REFUSED)
     write("yes")
 
@@ -47,19 +52,21 @@ def who_can(
     namespace: Namespace = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """List the people and keys that may do something."""
+    """List the users and API keys that have a permission."""
     with connected(context) as client:
-        found = client.who_can(permission, namespace)
-    names = [*found["users"], *(f"key:{name}" for name in found["keys"])]
-    show(found, output, names or ["(none)"])
+        holders = client.who_can(permission, namespace)
+    names = [*holders["users"], *(f"key:{name}" for name in holders["keys"])]
+    show(holders, output, names or ["(none)"])
 
 
 @app.command()
 def password(
     context: typer.Context,
-    user: Annotated[str | None, typer.Argument(help="Yourself if nobody is named.")] = None,
+    user: Annotated[
+        str | None, typer.Argument(help=("The user whose password to set. Defaults to yourself."))
+    ] = None,
 ) -> None:
-    """Set a password, which ends all sessions that there are."""
+    """Set a user's password. This ends all of the user's existing sessions."""
     with connected(context) as client:
         name = str(client.whoami()["name"])
         is_own = user in (None, name)
@@ -68,11 +75,11 @@ def password(
         session = client.set_password(user or name, new, old)
         if session["token"]:
             keep(client.url, session)
-    write(f"{user or name} has another password")
+    write(f"password of {user or name} changed")
 
 
-def _where(places: dict[str, Any]) -> str:
-    if not places.get("everywhere"):
-        return ", ".join(places["namespaces"])
-    but = ", ".join(places.get("except") or [])
-    return f"everywhere but in {but}" if but else "everywhere"
+def _where(scope: dict[str, Any]) -> str:
+    if not scope.get("everywhere"):
+        return ", ".join(scope["namespaces"])
+    but = ", ".join(scope.get("except") or [])
+    return f"everywhere except {but}" if but else "everywhere"

@@ -1,4 +1,4 @@
-"""`chronosctl advice` and `chronosctl balance`."""
+"""The `chronosctl advice` and `chronosctl balance` commands."""
 
 from __future__ import annotations
 
@@ -18,88 +18,107 @@ _SLOTS_SHOWN: Final = 5
 
 def advice(
     context: typer.Context,
-    job: Annotated[str, typer.Argument(help="Id, or namespace/name.")],
+    job: Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")],
     preview: Annotated[
-        bool, typer.Option("--preview", help="The last 30 days with the suggestion.")
+        bool,
+        typer.Option(
+            "--preview", help=("Simulate the last 30 days with the recommended schedule.")
+        ),
     ] = False,
-    apply: Annotated[bool, typer.Option("--apply", help="Follow it in a new version.")] = False,
-    part: Annotated[str, typer.Option(help="With --apply: all, schedule or retry.")] = "all",
-    note: Annotated[str, typer.Option(help="With --apply: why; kept with the version.")] = "",
+    apply: Annotated[
+        bool,
+        typer.Option("--apply", help=("Apply the recommendation as a new version of the job.")),
+    ] = False,
+    part: Annotated[
+        str, typer.Option(help=("With --apply, the part to apply: all, schedule or retry."))
+    ] = "all",
+    note: Annotated[
+        str, typer.Option(help=("With --apply, a comment to store with the new job version."))
+    ] = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """Say what a job's past advises about its schedule and its retries."""
+    """Recommend a schedule and retry policy for a job, based on its run history."""
     if preview and apply:
         raise typer.BadParameter("choose one", param_hint="--preview or --apply")
     with connected(context) as client:
         if apply:
             done = client.apply_recommendations(job, part, note)
-            told = f"version {done['new_version']}: {done['job']['schedule']}"
+            summary = f"version {done['new_version']}: {done['job']['schedule']}"
             undo = f"chronosctl job rollback {done['job']['id']} {done['previous_version']}"
-            show(done, output, [told, f"undo it with: {undo}"])
+            show(done, output, [summary, f"undo it with: {undo}"])
         elif preview:
-            found = client.preview_recommendations(job)
-            show(found, output, _preview(found))
+            result = client.preview_recommendations(job)
+            show(result, output, _preview(result))
         else:
-            found = client.recommendations(job)
-            show(found, output, _advice(found))
+            result = client.recommendations(job)
+            show(result, output, _advice(result))
 
 
-def _advice(found: dict[str, Any]) -> list[str]:
-    suggested = found["suggested_schedule"] or "none"
+def _advice(result: dict[str, Any]) -> list[str]:
+    suggested = result["suggested_schedule"] or "none"
     lines = [
-        f"schedule:   {found['schedule']} ({found['timezone']}), {found['runs']} runs",
-        f"suggested:  {suggested}: {found['why']}",
-        f"confidence: {found['confidence']:.2f}",
-        f"retries:    {found['retry']['why']}",
+        f"schedule:   {result['schedule']} ({result['timezone']}), {result['runs']} runs",
+        f"suggested:  {suggested}: {result['why']}",
+        f"confidence: {result['confidence']:.2f}",
+        f"retries:    {result['retry']['why']}",
     ]
-    if test := found["backtest"]:
+    if test := result["backtest"]:
         held = "held" if test["holds"] else "did not hold"
         lines.append(
             f"back-test:  {held} on {test['judged']} later runs: time {test['time_saved']:+.1%}, "
             f"failures {test['failures_saved']:+.1%} saved"
         )
-    lines += [f"* {text}" for text in found["insights"]]
-    return lines + rows(_rounded(found["optimal_time_slots"][:_SLOTS_SHOWN]), SLOTS)
+    lines += [f"* {text}" for text in result["insights"]]
+    return lines + rows(_rounded(result["optimal_time_slots"][:_SLOTS_SHOWN]), SLOTS)
 
 
 def _rounded(slots: list[dict[str, Any]]) -> list[dict[str, Any]]:
     return [
         {
             name: round(value, 3) if isinstance(value, float) else value
-            for name, value in one.items()
+            for name, value in slot.items()
         }
-        for one in slots
+        for slot in slots
     ]
 
 
-def _preview(found: dict[str, Any]) -> list[str]:
-    sides = [found["today"], *([found["suggested"]] if found["suggested"] else [])]
+def _preview(result: dict[str, Any]) -> list[str]:
+    sides = [result["today"], *([result["suggested"]] if result["suggested"] else [])]
     lines = rows(_rounded(sides), ("schedule", "fires", "failing", "turnaround_ms"))
-    lines.append(f"{len(found['gone'])} fires go, {len(found['added'])} come: {found['why']}")
+    lines.append(
+        f"{len(result['gone'])} fire times removed, {len(result['added'])} added: {result['why']}"
+    )
     return lines
 
 
 def balance(
     context: typer.Context,
-    apply: Annotated[bool, typer.Option("--apply", help="Move the jobs.")] = False,
+    apply: Annotated[
+        bool, typer.Option("--apply", help=("Apply the proposed changes to the jobs' start times."))
+    ] = False,
     job: Annotated[
-        list[str] | None, typer.Option("--job", help="With --apply: only this job's id; repeat it.")
+        list[str] | None,
+        typer.Option(
+            "--job", help=("With --apply, move only the job with this ID. Can be repeated.")
+        ),
     ] = None,
-    undo: Annotated[str | None, typer.Option(help="Take this batch back, e.g. bal_...")] = None,
+    undo: Annotated[
+        str | None, typer.Option(help=("Undo the batch of moves with this ID, such as bal_..."))
+    ] = None,
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
     switched_off: Annotated[
-        bool, typer.Option("--switched-off", help="Count jobs that are switched off, too.")
+        bool, typer.Option("--switched-off", help="Include disabled jobs in the calculation.")
     ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Show how full the minutes of the coming week are, and which jobs could thin them out."""
+    """Show the busiest minutes of the coming week, and which jobs to move to spread load."""
     if apply and undo:
         raise typer.BadParameter("choose one", param_hint="--apply or --undo")
     with connected(context) as client:
         if undo:
             _told(client.undo_balance(undo), output)
         elif apply:
-            chosen = [{"id": one} for one in job] if job else None
+            chosen = [{"id": job_id} for job_id in job] if job else None
             done = client.apply_balance(chosen, switched_off=switched_off, namespace=namespace)
             _told(done, output)
             if done["changed"]:
@@ -107,12 +126,13 @@ def balance(
         else:
             plan = client.balance(switched_off=switched_off, namespace=namespace)
             moves = [
-                one | {"job": f"{one['namespace']}/{one['job_name']}"} for one in plan["moves"]
+                move | {"job": f"{move['namespace']}/{move['job_name']}"} for move in plan["moves"]
             ]
             before, after = plan["before"], plan["after"]
             head = (
-                f"fullest minute: {before['starts']} starts, {after['starts']} after "
-                f"{len(moves)} moves; most under way: {before['load']}, then {after['load']}"
+                f"busiest minute: {before['starts']} starts, {after['starts']} after "
+                f"{len(moves)} moves; peak concurrent runs: {before['load']}, then "
+                f"{after['load']}"
             )
             show(plan, output, [head, *(rows(moves, MOVES) if moves else [plan["why"]])])
 
@@ -120,4 +140,4 @@ def balance(
 def _told(done: dict[str, Any], output: Output) -> None:
     show(done, output, rows([*done["changed"], *done["skipped"]], DONE))
     if output is Output.TABLE:
-        write(f"{done['batch']}: {len(done['changed'])} changed, {len(done['skipped'])} left alone")
+        write(f"{done['batch']}: {len(done['changed'])} changed, {len(done['skipped'])} skipped")

@@ -1,4 +1,4 @@
-"""`chronosctl ask`, `troubleshoot` and `suggest`: jobs, questions and repairs in plain words."""
+"""The natural-language commands `chronosctl ask`, `troubleshoot` and `suggest`."""
 
 from __future__ import annotations
 
@@ -15,8 +15,12 @@ from app.cli.session import REFUSED, connected, refuse
 from app.client.client import Client
 
 SLOTS: Final = ("schedule", "description", "use_case", "starts")
-Yes = Annotated[bool, typer.Option("--yes", help="Write it without asking.")]
-Zone = Annotated[str | None, typer.Option(help="By whose clock, where the sentence names none.")]
+Yes = Annotated[
+    bool, typer.Option("--yes", help=("Apply the change without asking for confirmation."))
+]
+Zone = Annotated[
+    str | None, typer.Option(help=("Time zone to use if the sentence does not specify one."))
+]
 
 
 def ask(
@@ -24,109 +28,125 @@ def ask(
     sentence: Annotated[
         list[str],
         typer.Argument(
-            help="Such as: call https://example.com/run every weekday at 9am; or: which jobs "
-            "failed last night?"
+            help=(
+                "A job description or a question, such as: call https://example.com/run "
+                "every weekday at 9am; or: which jobs failed last night?"
+            )
         ),
     ],
     timezone: Zone = None,
     namespace: Annotated[
-        str | None, typer.Option("--namespace", "-n", help="Of the job, where none is said.")
+        str | None,
+        typer.Option(
+            "--namespace",
+            "-n",
+            help=("Namespace of the job, if the sentence does not specify one."),
+        ),
     ] = None,
     yes: Yes = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Plan a job from a sentence, and write it if you say yes; or answer a question.
+    """Create a job from a sentence, or answer a question about past runs.
 
-    With `-o json` the plan is printed, and nothing written.
+    A job is only saved after you confirm it. With `-o json`, the plan is printed and nothing is
+    saved.
     """
     text = " ".join(sentence)
     with connected(context) as client:
-        found = client.parse_sentence(text, timezone, namespace)
-        if found["about"] == "past":
+        parsed = client.parse_sentence(text, timezone, namespace)
+        if parsed["about"] == "past":
             _answer(client, text, timezone, output)
-        elif found["about"] == "failure":
+        elif parsed["about"] == "failure":
             _repairs(client.suggest_fix(text), output)
         elif output is not Output.TABLE:
-            show(found, output, ())
+            show(parsed, output, ())
         else:
-            _refuse_unclear(found)
-            if found["provider"] != "grammar":
-                write(f"# read by {found['provider']}: look at it twice")
-            decide(client, found["plan"], yes=yes)
+            _refuse_unclear(parsed)
+            if parsed["provider"] != "grammar":
+                write(f"# interpreted by {parsed['provider']}: review it carefully")
+            decide(client, parsed["plan"], yes=yes)
 
 
-def _refuse_unclear(found: dict[str, Any]) -> None:
-    """Ask about what is open, and end."""
-    if not (found["message"] or found["missing"]):
+def _refuse_unclear(parsed: dict[str, Any]) -> None:
+    """If a sentence is ambiguous or incomplete, print what to add and exit."""
+    if not (parsed["message"] or parsed["missing"]):
         return
-    typer.echo(found["message"] or f"say its {' and its '.join(found['missing'])}, too", err=True)
-    for choice in found.get("choices", ()):
-        typer.echo(f'  say also "{choice}"', err=True)
+    typer.echo(
+        parsed["message"] or f"also specify the job's {' and '.join(parsed['missing'])}", err=True
+    )
+    for choice in parsed.get("choices", ()):
+        typer.echo(f'add "{choice}"', err=True)
     raise typer.Exit(REFUSED)
 
 
 def _answer(client: Client, question: str, timezone: str | None, output: Output) -> None:
-    """The SQL of a question, and its rows."""
-    found = client.ask_history(question, timezone)
-    _refuse_unclear({"missing": (), **found})
-    typer.echo(found["sql"], err=True)
-    if found["query"]:
-        show_answer(client.run_query(found["query"]), output)
+    """Translate a question into SQL, then print the SQL and its result."""
+    statement = client.ask_history(question, timezone)
+    _refuse_unclear({"missing": (), **statement})
+    typer.echo(statement["sql"], err=True)
+    if statement["query"]:
+        show_answer(client.run_query(statement["query"]), output)
     else:
-        show_answer(client.sql(found["sql"]), output)
+        show_answer(client.sql(statement["sql"]), output)
 
 
 def troubleshoot(
     context: typer.Context,
-    job: Annotated[str, typer.Argument(help="Id, or namespace/name.")],
+    job: Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")],
     fix: Annotated[
-        int, typer.Option(min=0, help="Plan the repair of this number, and make it if you agree.")
+        int,
+        typer.Option(
+            min=0, help=("Preview the suggested fix with this number, and apply it if you confirm.")
+        ),
     ] = 0,
     yes: Yes = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Say why a job fails and what would mend it, from its own history."""
+    """Explain why a job is failing and suggest fixes, based on its run history."""
     with connected(context) as client:
-        found = client.troubleshoot(job_ref(job))
+        diagnosis = client.troubleshoot(job_ref(job))
         if not fix:
-            _repairs(found, output)
+            _repairs(diagnosis, output)
             return
-        chosen = found["suggestions"][fix - 1 : fix]
+        chosen = diagnosis["suggestions"][fix - 1 : fix]
         if not chosen:
-            refuse(f"there are {len(found['suggestions'])} repairs")
+            refuse(f"there are only {len(diagnosis['suggestions'])} suggested fixes")
         if version := chosen[0]["rollback_to"]:
-            refuse(f"look at it first: chronosctl job rollback {found['job']} {version}")
+            refuse(
+                f"review this fix, then run: chronosctl job rollback {diagnosis['job']} {version}"
+            )
         if not chosen[0]["change"]:
-            refuse(f"a person has to do that: {chosen[0]['description']}")
-        decide(client, client.plan_job(chosen[0]["change"], found["job_id"]), yes=yes)
+            refuse(f"this fix must be applied manually: {chosen[0]['description']}")
+        decide(client, client.plan_job(chosen[0]["change"], diagnosis["job_id"]), yes=yes)
 
 
-def _repairs(found: dict[str, Any], output: Output) -> None:
-    show(found, output, _repair_lines(found))
+def _repairs(diagnosis: dict[str, Any], output: Output) -> None:
+    show(diagnosis, output, _repair_lines(diagnosis))
 
 
-def _repair_lines(found: dict[str, Any]) -> Iterator[str]:
-    if found["job"]:
-        yield f"{found['job']}: {found['failures']} failures in {found['days']} days"
-    if not found["suggestions"]:
-        yield "nothing to mend"
-    for number, one in enumerate(found["suggestions"], 1):
-        yield f"{number}. {one['title']}: {one['description']}"
-        if one["change"]:
-            yield f"   chronosctl troubleshoot {found['job']} --fix {number}"
-        if one["rollback_to"]:
-            yield f"   chronosctl job rollback {found['job']} {one['rollback_to']}"
+def _repair_lines(diagnosis: dict[str, Any]) -> Iterator[str]:
+    if diagnosis["job"]:
+        yield f"{diagnosis['job']}: {diagnosis['failures']} failures in {diagnosis['days']} days"
+    if not diagnosis["suggestions"]:
+        yield "no fixes to suggest"
+    for number, suggestion in enumerate(diagnosis["suggestions"], 1):
+        yield f"{number}. {suggestion['title']}: {suggestion['description']}"
+        if suggestion["change"]:
+            yield f"   chronosctl troubleshoot {diagnosis['job']} --fix {number}"
+        if suggestion["rollback_to"]:
+            yield f"   chronosctl job rollback {diagnosis['job']} {suggestion['rollback_to']}"
 
 
 def suggest(
     context: typer.Context,
     description: Annotated[
-        list[str], typer.Argument(help="What the job does: nightly backup of the orders.")
+        list[str],
+        typer.Argument(help=("What the job does, such as: nightly backup of the orders.")),
     ],
     timezone: Zone = None,
     output: Form = Output.TABLE,
 ) -> None:
-    """Suggest when a job should run, by the kind of its work and when few others start."""
+    """Suggest a schedule for a job, based on its type of work and on quiet times."""
     with connected(context) as client:
-        found = client.suggest_schedule(" ".join(description), timezone)
-    show(found, output, rows(found["suggestions"], SLOTS))
+        result = client.suggest_schedule(" ".join(description), timezone)
+    show(result, output, rows(result["suggestions"], SLOTS))

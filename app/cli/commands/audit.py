@@ -1,4 +1,4 @@
-"""Who did what: search, export, and proof that nothing of it was changed."""
+"""The `chronosctl audit` commands, which search, export and verify the audit log."""
 
 from __future__ import annotations
 
@@ -16,26 +16,31 @@ from app.client.errors import ApiError
 from engine.proof.check import Checker, Remembered, check
 from engine.proof.record import count_records
 
-app = typer.Typer(help="The audit: who did what, and its proof.", no_args_is_help=True)
+app = typer.Typer(help="Search, export and verify the audit log.", no_args_is_help=True)
 
 COLUMNS: Final = (
     *("timestamp", "user_id", "action", "what", "namespace", "ip_address", "success", "times"),
     "changed",
 )
 SHOWN_MAX: Final = 4
-User = Annotated[str, typer.Option("--user", help="Who did it.")]
-Action = Annotated[str, typer.Option("--action", help="Such as update_job.")]
+User = Annotated[str, typer.Option("--user", help="Only records of actions by this user.")]
+Action = Annotated[
+    str, typer.Option("--action", help=("Only records of this action, such as update_job."))
+]
 Resource = Annotated[
-    str, typer.Option("--on", help="What it was about: a job, an execution, a secret.")
+    str, typer.Option("--on", help="Only records about this job, run or resource.")
 ]
 Namespace = Annotated[str, typer.Option("--namespace", "-n")]
-Address = Annotated[str, typer.Option("--ip", help="Where the call came from.")]
+Address = Annotated[
+    str, typer.Option("--ip", help=("Only records of requests from this IP address."))
+]
 Refused = Annotated[
-    bool | None, typer.Option("--refused/--done", help="Only what was refused, or was not.")
+    bool | None,
+    typer.Option("--refused/--done", help=("Only refused requests, or only successful ones.")),
 ]
 Since = Annotated[str, typer.Option("--since", help="RFC 3339.")]
 Until = Annotated[str, typer.Option("--until", help="RFC 3339.")]
-Words = Annotated[str, typer.Option("-q", help="Words that stand in it.")]
+Words = Annotated[str, typer.Option("-q", help="Only records that contain these words.")]
 
 
 def _filters(
@@ -47,9 +52,9 @@ def _filters(
     refused: bool | None,
     since: str,
     until: str,
-    words: str,
+    search: str,
 ) -> dict[str, Any]:
-    given = {
+    filters = {
         "user_id": user,
         "action": action,
         "resource": resource,
@@ -58,9 +63,9 @@ def _filters(
         "success": None if refused is None else "false" if refused else "true",
         "start_time": since,
         "end_time": until,
-        "q": words,
+        "q": search,
     }
-    return {name: value for name, value in given.items() if value}
+    return {name: value for name, value in filters.items() if value}
 
 
 @app.command("list")
@@ -78,36 +83,49 @@ def list_records(
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 50,
     output: Form = Output.TABLE,
 ) -> None:
-    """List what was done, refused or read, the latest first."""
-    given = _filters(user, action, resource, namespace, address, refused, since, until, words)
+    """List audit records of changes, refused requests and reads, newest first."""
+    filters = _filters(user, action, resource, namespace, address, refused, since, until, words)
     with connected(context) as client:
-        found = client.audit(**given, limit=limit)
+        page = client.audit(**filters, limit=limit)
     table = [
-        one | {"what": one["resource_name"] or one["resource"], "changed": _changed(one)}
-        for one in found["records"]
+        record
+        | {"what": record["resource_name"] or record["resource"], "changed": _changed(record)}
+        for record in page["records"]
     ]
-    show(found, output, rows(table, COLUMNS))
+    show(page, output, rows(table, COLUMNS))
 
 
 def _changed(record: dict[str, Any]) -> str:
-    """What was changed, in a few words; or why it was not."""
+    """Summarize the changes in an audit record, or the reason why it was refused."""
     if record["error"]:
         return str(record["error"])
-    found = [
-        f"{one['field']}: {one['before']} → {one['after']}" if one["before"] else one["field"]
-        for one in record["changes"]
+    changes = [
+        f"{change['field']}: {change['before']} → {change['after']}"
+        if change["before"]
+        else change["field"]
+        for change in record["changes"]
     ]
-    more = f" and {len(found) - SHOWN_MAX} more" if len(found) > SHOWN_MAX else ""
-    return ", ".join(found[:SHOWN_MAX]) + more
+    suffix = f" and {len(changes) - SHOWN_MAX} more" if len(changes) > SHOWN_MAX else ""
+    return ", ".join(changes[:SHOWN_MAX]) + suffix
 
 
 @app.command()
 def export(
     context: typer.Context,
     form: Annotated[
-        str, typer.Option("--format", help="jsonl, csv, ocsf; proof: all, to verify elsewhere.")
+        str,
+        typer.Option(
+            "--format",
+            help=(
+                "Export format: jsonl, csv, ocsf, or proof (the whole log, for offline "
+                "verification)."
+            ),
+        ),
     ] = "jsonl",
-    file: Annotated[Path | None, typer.Option("--file", "-f", help="Else standard output.")] = None,
+    file: Annotated[
+        Path | None,
+        typer.Option("--file", "-f", help=("File to write. Defaults to standard output.")),
+    ] = None,
     user: User = "",
     action: Action = "",
     resource: Resource = "",
@@ -118,10 +136,10 @@ def export(
     until: Until = "",
     words: Words = "",
 ) -> None:
-    """Export records, the oldest first."""
-    given = _filters(user, action, resource, namespace, address, refused, since, until, words)
+    """Export audit records, oldest first."""
+    filters = _filters(user, action, resource, namespace, address, refused, since, until, words)
     with connected(context) as client:
-        lines = client.audit_lines(form, **given)
+        lines = client.audit_lines(form, **filters)
         if file is None:
             _copy(lines, sys.stdout.buffer)
             return
@@ -141,29 +159,40 @@ def _copy(lines: Iterable[bytes], target: Any) -> None:
 def verify(
     context: typer.Context,
     file: Annotated[
-        Path | None, typer.Argument(help="An export with --format proof; else the node is asked.")
+        Path | None,
+        typer.Argument(
+            help=("A file exported with --format proof. By default, the log is read from the node.")
+        ),
     ] = None,
     remember: Annotated[
         Path | None,
         typer.Option(
-            help="Keeps what was verified, away from the cluster: the next time only what is new "
-            "is read, and must go on from there."
+            help=(
+                "File that stores the verified state outside the cluster. The next check "
+                "reads only new records, which must continue from that state."
+            )
         ),
     ] = None,
     key: Annotated[
-        list[str] | None, typer.Option(help="Fingerprint of a key that may sign; any else.")
+        list[str] | None,
+        typer.Option(
+            help=("Fingerprint of a trusted signing key. By default, any key is accepted.")
+        ),
     ] = None,
 ) -> None:
-    """Name the records that were changed, added or removed, and what cannot be verified."""
-    known = _remembered(remember)
+    """Verify the audit log, listing records that were changed, added or removed.
+
+    Records that cannot be verified are listed too.
+    """
+    remembered = _remembered(remember)
     if file is not None:
-        checker = Checker(None, key or (), earlier=known)
+        checker = Checker(None, key or (), earlier=remembered)
         with file.open("rb") as lines:
             _verify(lines, checker, str(file))
     else:
-        checker = Checker(known, key or ())
+        checker = Checker(remembered, key or ())
         with connected(context, patience_s=600) as client:
-            after = known.size if known else 0
+            after = remembered.size if remembered else 0
             _verify(client.audit_lines("proof", after=after), checker, client.url)
             _add_cluster_status(client, checker)
     _report(checker)
@@ -174,9 +203,9 @@ def verify(
 
 
 def _add_cluster_status(client: Any, checker: Checker) -> None:
-    """Add what the other nodes found, and unresolved alarms."""
+    """Add the other nodes' audit results and any unresolved alarms to a verification."""
     try:
-        # A thorough check makes the node raise its own alarm about what was just found.
+        # A thorough check makes the node raise its own alarm about the problems just found.
         status = client.audit_status(thorough=bool(checker.faults))
     except ApiError as error:
         checker.unverified.append(f"the other nodes were not checked: {error}")
@@ -193,19 +222,19 @@ def _remembered(path: Path | None) -> Remembered | None:
     try:
         return msgspec.json.decode(path.read_bytes(), type=Remembered)
     except msgspec.DecodeError as error:
-        refuse(f"{path} does not say what was verified: {error}")
+        refuse(f"{path} is not a valid --remember file: {error}")
 
 
 def _verify(lines: Iterable[bytes], checker: Checker, source: str) -> None:
     try:
         check(lines, checker)
     except (ValueError, msgspec.DecodeError) as error:
-        refuse(f"{source} is no export that can be verified: {error}")
+        refuse(f"{source} is not an audit export in proof format: {error}")
 
 
 def _report(checker: Checker) -> None:
-    for fault in checker.faults:
-        write(f"WRONG  {fault}")
+    for problem in checker.faults:
+        write(f"WRONG  {problem}")
     for text in checker.unverified:
         write(f"UNVERIFIED  {text}")
     size = checker.frontier.size
@@ -214,8 +243,8 @@ def _report(checker: Checker) -> None:
     write(f"{count_records(size)}{new}; {checker.signed:,} signed, by {heads}")
     if checker.erased:
         write(f"{checker.erased:,} had personal data that was erased since")
-    for found in checker.keys.values():
-        write(f"signed by the key {found}")
+    for fingerprint in checker.keys.values():
+        write(f"signed by the key {fingerprint}")
     if checker.faults:
         write("something is wrong")
     elif not checker.signed:
@@ -227,22 +256,28 @@ def _report(checker: Checker) -> None:
 @app.command()
 def resolve(
     context: typer.Context,
-    reason: Annotated[str, typer.Option(help="What happened and what was done about it.")],
+    reason: Annotated[
+        str, typer.Option(help=("What happened and what was done about it, for the audit log."))
+    ],
     restart_signing: Annotated[
         bool,
         typer.Option(
-            "--restart-signing", help="Give up the earlier signatures, if no node matches them."
+            "--restart-signing",
+            help=("Discard the earlier signatures, if no node's log matches them."),
         ),
     ] = False,
     accept_old_erasures: Annotated[
         bool,
         typer.Option(
             "--accept-old-erasures",
-            help="Accept the records that erasures by an earlier release blanked as they are now.",
+            help=(
+                "Accept, in their current state, records that an erasure in an earlier "
+                "release blanked."
+            ),
         ),
     ] = False,
 ) -> None:
-    """Close the alarms about an altered audit log. This is recorded in the log."""
+    """Resolve the alarms about an altered audit log. This is itself recorded in the log."""
     with connected(context) as client:
         status = client.resolve_audit_alarm(
             reason, restart_signing=restart_signing, accept_old_erasures=accept_old_erasures
@@ -253,15 +288,15 @@ def resolve(
 
 @app.command()
 def head(context: typer.Context, output: Form = Output.YAML) -> None:
-    """Show what was signed last; keep it elsewhere to compare."""
+    """Show the audit log's latest signed tree head. Save it elsewhere to compare later."""
     with connected(context) as client:
-        found = client.audit_head()
-    show(found, output, _lines(found))
+        state = client.audit_head()
+    show(state, output, _lines(state))
 
 
-def _lines(found: dict[str, Any]) -> Iterator[str]:
-    signed = found["head"]
-    yield count_records(found["size"])
+def _lines(state: dict[str, Any]) -> Iterator[str]:
+    signed = state["head"]
+    yield count_records(state["size"])
     if signed:
         yield f"{signed['size']:,} signed at {signed['signed_at']} by {signed['fingerprint']}"
 
@@ -269,12 +304,17 @@ def _lines(found: dict[str, Any]) -> Iterator[str]:
 @app.command()
 def erase(
     context: typer.Context,
-    person: Annotated[str, typer.Argument(help="The name, as the audit shows it.")],
-    yes: Annotated[bool, typer.Option("--yes", help="Do not ask.")] = False,
+    person: Annotated[
+        str, typer.Argument(help=("The person's name, as it appears in the audit log."))
+    ],
+    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
 ) -> None:
-    """Replace a person's name with a pseudonym, and list where it may remain."""
+    """Replace a person's name in the audit log with a pseudonym.
+
+    The output lists the locations where the name may remain.
+    """
     if not yes:
-        typer.confirm(f"Nobody can tell afterwards what {person} did. Erase?", abort=True)
+        typer.confirm(f"After this, nobody can trace what {person} did. Erase?", abort=True)
     with connected(context, patience_s=600) as client:
         done = client.erase_person(person)
     matched = done.get("matched_records")  # an earlier release does not report it
@@ -282,11 +322,11 @@ def erase(
         write(f"No audit record names {person}: check the spelling, or it was erased before.")
         write(f"Any mention elsewhere, such as in a comment, is now {done['person']}")
     else:
-        where = f" in {count_records(matched)} of the audit log" if matched else ""
-        write(f"{person} was replaced with {done['person']}{where}")
+        suffix = f" in {count_records(matched)} of the audit log" if matched else ""
+        write(f"{person} was replaced with {done['person']}{suffix}")
     if keys := done.get("matched_keys"):
         write(f"Also erased: {', '.join(keys)}")
     if remains := done.get("remains"):
         write("The name may remain in:")
-        for place in remains:
-            write(f"  - {place}")
+        for location in remains:
+            write(f"  - {location}")

@@ -1,4 +1,4 @@
-"""Backfills: past fire times that are run now; and what was missed."""
+"""Commands that backfill past fire times and list missed ones."""
 
 from __future__ import annotations
 
@@ -10,33 +10,38 @@ from app.cli.moments import TIME
 from app.cli.output import Form, Output, rows, show
 from app.cli.session import connected
 
-app = typer.Typer(help="Run past fire times of a job.", no_args_is_help=True)
+app = typer.Typer(help="Run a job for past fire times.", no_args_is_help=True)
 
 COLUMNS: Final = (
     *("id", "job_name", "state", "from", "until", "total", "begun", "succeeded", "failed"),
     *("parallel", "by", "note", "reason"),
 )
 WHICH: Final = (
-    "undone: skipped, or failed without a later success; skipped; failed; "
-    "or all that today's schedule names."
+    "Which fire times to run: undone (skipped, or failed without a later success), "
+    "skipped, failed, or all (every fire time of the current schedule)."
 )
 MISSED: Final = ("namespace", "job_name", "fires", "first", "last", "reason")
-Identity = Annotated[str, typer.Argument(metavar="BACKFILL", help="The id of a backfill.")]
+Identity = Annotated[str, typer.Argument(metavar="BACKFILL", help="ID of the backfill.")]
 
 
 @app.command()
 def start(
     context: typer.Context,
-    ref: Annotated[str, typer.Argument(metavar="JOB", help="An id, or namespace/name.")],
-    since: Annotated[str, typer.Option("--from", help="The first moment.", **TIME)],
-    until: Annotated[str, typer.Option(help="Excluded; else now.", **TIME)] = "",
+    ref: Annotated[str, typer.Argument(metavar="JOB", help="The job, by ID or as namespace/name.")],
+    since: Annotated[str, typer.Option("--from", help="Start of the period to backfill.", **TIME)],
+    until: Annotated[
+        str, typer.Option(help="End of the period (exclusive). Defaults to now.", **TIME)
+    ] = "",
     which: Annotated[str, typer.Option(help=WHICH)] = "undone",
-    parallel: Annotated[int, typer.Option(help="Runs at once.")] = 1,
+    parallel: Annotated[int, typer.Option(help="Number of runs to execute at the same time.")] = 1,
     note: str = "",
-    dry_run: Annotated[bool, typer.Option("--dry-run", help="Only tell what it means.")] = False,
+    dry_run: Annotated[
+        bool,
+        typer.Option("--dry-run", help=("Show what would run, without starting the backfill.")),
+    ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Run past fire times, a few at a time, within the job's concurrency."""
+    """Run a job for past fire times, a few at a time, within its concurrency limits."""
     document: dict[str, Any] = {"from": since, "which": which, "parallel": parallel, "note": note}
     document |= {"until": until} if until else {}
     with connected(context) as client:
@@ -44,18 +49,18 @@ def start(
     if not dry_run:
         show(data, output, rows([data], COLUMNS))
         return
-    lasts = f"about {data['lasts']}" if data["lasts"] else "a time that nobody knows"
-    words = f"{data['total']:,} fire times in {data['stretches']} stretches, in {lasts}"
-    show(data, output, [words, *data["first"], *(["..."] if data["total"] > 20 else [])])
+    lasts = f"about {data['lasts']}" if data["lasts"] else "an unknown time"
+    summary = f"{data['total']:,} fire times in {data['stretches']} ranges, taking {lasts}"
+    show(data, output, [summary, *data["first"], *(["..."] if data["total"] > 20 else [])])
 
 
 @app.command("list")
 def list_backfills(
     context: typer.Context,
-    job: Annotated[str, typer.Option(help="Of one job.")] = "",
+    job: Annotated[str, typer.Option(help="Only backfills of this job.")] = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """List backfills, the newest first."""
+    """List backfills, newest first."""
     with connected(context) as client:
         data = client.backfills(job)
     show(data, output, rows(data["backfills"], COLUMNS))
@@ -63,7 +68,7 @@ def list_backfills(
 
 @app.command()
 def get(context: typer.Context, identity: Identity, output: Form = Output.TABLE) -> None:
-    """Show how far a backfill is."""
+    """Show the progress of a backfill."""
     with connected(context) as client:
         data = client.backfill(identity)
     show(data, output, rows([data], COLUMNS))
@@ -71,7 +76,7 @@ def get(context: typer.Context, identity: Identity, output: Form = Output.TABLE)
 
 @app.command()
 def cancel(context: typer.Context, identity: Identity, output: Form = Output.TABLE) -> None:
-    """Begin no more of a backfill; what runs goes on."""
+    """Cancel a backfill. Runs that have already started continue."""
     with connected(context) as client:
         data = client.cancel_backfill(identity)
     show(data, output, rows([data], COLUMNS))
@@ -79,11 +84,13 @@ def cancel(context: typer.Context, identity: Identity, output: Form = Output.TAB
 
 def missed(
     context: typer.Context,
-    since: Annotated[str, typer.Option(help="Else a week ago.", **TIME)] = "",
-    job: Annotated[str, typer.Option(help="Of one job.")] = "",
+    since: Annotated[
+        str, typer.Option(help="Start of the period. Defaults to one week ago.", **TIME)
+    ] = "",
+    job: Annotated[str, typer.Option(help="Only missed fire times of this job.")] = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """List the fire times that nobody could decide in time and that were not made up for."""
+    """List the fire times that the cluster missed and did not catch up on."""
     with connected(context) as client:
         data = client.missed(since, job)
     show(data, output, rows(data["missed"], MISSED))

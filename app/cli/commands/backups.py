@@ -1,4 +1,4 @@
-"""`chronosctl backup`: copies of the cluster, made while it runs."""
+"""The `chronosctl backup` commands, which manage online backups of the cluster."""
 
 from __future__ import annotations
 
@@ -14,21 +14,26 @@ app = commands_of(
     "backup",
     "backups",
     ("place", "every", "keep", "enabled"),
-    "Backups: copies of the cluster, made while it runs. `chronos restore` puts them back.",
+    "Manage online backups of the cluster. Use `chronos restore` to restore one.",
 )
 COLUMNS: Final = ("backup", "state", "since", "through", "checked_at", "fault")
 
 
-add_status(app, "backup", COLUMNS, "Say from when to when the cluster can be restored.")
+add_status(
+    app,
+    "backup",
+    COLUMNS,
+    "Show the time range to which the cluster can be restored from each backup.",
+)
 
 
 @app.command()
 def run(
     context: typer.Context,
-    name: Annotated[str, typer.Argument(help="Of the backup.")],
+    name: Annotated[str, typer.Argument(help="Name of the backup.")],
     output: Form = Output.TABLE,
 ) -> None:
-    """Copy the state now, and compare the copy."""
+    """Take a full snapshot for a backup now, and verify it."""
     with connected(context) as client:
-        answer = client.run_backup(name)
-    show(answer, output, [f"{name} is being made"])
+        response = client.run_backup(name)
+    show(response, output, [f"backup {name} started"])

@@ -1,4 +1,4 @@
-"""`chronosctl baseline`: what clusters of the fleet have in common."""
+"""The `chronosctl baseline` commands, which manage configuration shared across a fleet."""
 
 from __future__ import annotations
 
@@ -14,20 +14,23 @@ app = commands_of(
     "baseline",
     "baselines",
     ("clusters", "drift", "updated_by"),
-    "Baselines: what clusters of the fleet have in common.",
+    "Manage baselines: configuration shared by the clusters of a fleet.",
 )
-Name = Annotated[str, typer.Argument(help="Of the baseline.")]
+Name = Annotated[str, typer.Argument(help="Name of the baseline.")]
 PLANNED: Final = ("cluster", "result", "thing")
 KEPT: Final = ("cluster", "state", "why", "drifted")
 
 
 @app.command()
 def plan(context: typer.Context, name: Name, output: Form = Output.TABLE) -> None:
-    """Show what a push would change on each cluster; exit code 1 if one would refuse it."""
+    """Show what pushing a baseline would change on each cluster.
+
+    Exits with code 1 if any cluster would refuse it.
+    """
     with connected(context) as client:
-        found = client.baseline_plan(name)
-    show(found, output, _table(found))
-    if refusing := _refusing(found):
+        planned = client.baseline_plan(name)
+    show(planned, output, _table(planned))
+    if refusing := _refusing(planned):
         refuse(f"{name} would be refused by {refusing}")
 
 
@@ -35,46 +38,53 @@ def plan(context: typer.Context, name: Name, output: Form = Output.TABLE) -> Non
 def push(
     context: typer.Context,
     name: Name,
-    yes: Annotated[bool, typer.Option("--yes", "-y", help="Do not ask.")] = False,
+    yes: Annotated[bool, typer.Option("--yes", "-y", help="Do not ask for confirmation.")] = False,
     force: Annotated[
-        bool, typer.Option("--force", help="Push even if a cluster would refuse it.")
+        bool, typer.Option("--force", help="Push even if a cluster would refuse the baseline.")
     ] = False,
 ) -> None:
-    """Show the plan, ask, and enforce the baseline on the clusters in the plan."""
+    """Show a baseline's plan and, after confirmation, enforce it on the planned clusters."""
     with connected(context) as client:
-        found = client.baseline_plan(name)
-        for line in _table(found):
+        planned = client.baseline_plan(name)
+        for line in _table(planned):
             write(line)
-        if (refusing := _refusing(found)) and not force:
+        if (refusing := _refusing(planned)) and not force:
             refuse(f"{name} was not pushed: {refusing} would refuse it. Fix that, or use --force")
         if not yes:
-            typer.confirm(f"Push {name} to {len(found['clusters'])} clusters?", abort=True)
-        client.push_baseline(name, found["version"], plan_id=found.get("plan_id"))
-    write(f"{name} pushed; see how far it is: chronosctl baseline status {name}")
+            typer.confirm(f"Push {name} to {len(planned['clusters'])} clusters?", abort=True)
+        client.push_baseline(name, planned["version"], plan_id=planned.get("plan_id"))
+    write(f"{name} pushed; check its progress with: chronosctl baseline status {name}")
 
 
 @app.command()
 def status(context: typer.Context, name: Name, output: Form = Output.TABLE) -> None:
-    """Show whether each cluster matches the last push."""
+    """Show whether each cluster matches the last push of a baseline."""
     with connected(context) as client:
-        found = client.baseline_status(name)
-    lines = [one | {"drifted": ", ".join(one["drifted"])} for one in found["clusters"]]
-    show(found, output, rows(lines, KEPT, whole=["why", "drifted"]))
+        report = client.baseline_status(name)
+    lines = [cluster | {"drifted": ", ".join(cluster["drifted"])} for cluster in report["clusters"]]
+    show(report, output, rows(lines, KEPT, whole=["why", "drifted"]))
 
 
-def _refusing(found: dict[str, Any]) -> str:
-    """The names of the clusters that refuse a plan. An older node does not report them."""
-    return ", ".join(one["cluster"] for one in found["clusters"] if one.get("refused"))
+def _refusing(planned: dict[str, Any]) -> str:
+    """Return the names of the clusters that would refuse a baseline's plan.
+
+    Nodes on older releases do not report refusals.
+    """
+    return ", ".join(
+        cluster["cluster"] for cluster in planned["clusters"] if cluster.get("refused")
+    )
 
 
-def _table(found: dict[str, Any]) -> list[str]:
-    """A line for each change, and for each cluster without one."""
+def _table(planned: dict[str, Any]) -> list[str]:
+    """Format a plan with one line per change, and one for each cluster without changes."""
     lines = []
-    for one in found["clusters"]:
-        if one["fault"]:
-            result = "refused" if one.get("refused") else "unknown"
-            lines.append({"cluster": one["cluster"], "result": result, "thing": one["fault"]})
-        elif not one["changes"]:
-            lines.append({"cluster": one["cluster"], "result": "unchanged"})
-        lines += [{"cluster": one["cluster"], **change} for change in one["changes"]]
+    for cluster in planned["clusters"]:
+        if cluster["fault"]:
+            result = "refused" if cluster.get("refused") else "unknown"
+            lines.append(
+                {"cluster": cluster["cluster"], "result": result, "thing": cluster["fault"]}
+            )
+        elif not cluster["changes"]:
+            lines.append({"cluster": cluster["cluster"], "result": "unchanged"})
+        lines += [{"cluster": cluster["cluster"], **change} for change in cluster["changes"]]
     return rows(lines, PLANNED, whole=["thing"])

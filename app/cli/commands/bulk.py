@@ -1,4 +1,4 @@
-"""`chronosctl bulk`: one thing done to many jobs."""
+"""The `chronosctl bulk` commands, which apply one action to many jobs."""
 
 from __future__ import annotations
 
@@ -11,19 +11,31 @@ from app.cli.output import Form, Output, rows, show
 from app.cli.session import WRONG_USAGE, connected, refuse
 from engine.core.errors import InvalidDocument
 
-app = typer.Typer(help="Do one thing to many jobs, and take it back.", no_args_is_help=True)
+app = typer.Typer(
+    help="Apply one action to many jobs, or undo such an action.", no_args_is_help=True
+)
 
 COLUMNS: Final = ("job", "field", "before", "after")
 JOBS_MAX: Final = 1_000
 
 Refs = Annotated[
-    list[str] | None, typer.Argument(metavar="[JOB]...", help="Ids, or namespace/name.")
+    list[str] | None,
+    typer.Argument(metavar="[JOB]...", help=("The jobs, each by ID or as namespace/name.")),
 ]
-Namespace = Annotated[str | None, typer.Option("--namespace", "-n", help="All of it.")]
-Tags = Annotated[list[str] | None, typer.Option("--tag", help="All with key:value.")]
-Words = Annotated[str | None, typer.Option("-q", help="All in which this text is found.")]
-DryRun = Annotated[bool, typer.Option("--dry-run", help="Only show what it would do.")]
-Note = Annotated[str, typer.Option(help="Why; kept with each version.")]
+Namespace = Annotated[
+    str | None, typer.Option("--namespace", "-n", help=("Select all jobs in this namespace."))
+]
+Tags = Annotated[
+    list[str] | None,
+    typer.Option("--tag", help=("Select all jobs with this tag, given as key:value.")),
+]
+Words = Annotated[
+    str | None, typer.Option("-q", help=("Select all jobs that match this search text."))
+]
+DryRun = Annotated[
+    bool, typer.Option("--dry-run", help=("Show what would change, without changing anything."))
+]
+Note = Annotated[str, typer.Option(help="Comment to store with each new job version.")]
 
 
 @app.command()
@@ -32,7 +44,10 @@ def change(
     fields: Annotated[
         list[str],
         typer.Option(
-            "--set", help="FIELD=VALUE, such as timezone=Europe/Berlin or tags.team=data."
+            "--set",
+            help=(
+                "Field to set, as FIELD=VALUE, such as timezone=Europe/Berlin or tags.team=data."
+            ),
         ),
     ],
     jobs: Refs = None,
@@ -43,7 +58,7 @@ def change(
     dry_run: DryRun = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Change fields of many jobs; null resets one."""
+    """Change fields of many jobs. The value null resets a field."""
     try:
         request = {"do": "change", "change": patch_of(fields), "note": note}
     except InvalidDocument as error:
@@ -54,12 +69,12 @@ def change(
 @app.command("do")
 def act(
     context: typer.Context,
-    what: Annotated[str, typer.Argument(help="run, enable, disable, pause or delete.")],
+    what: Annotated[str, typer.Argument(help="The action: run, enable, disable, pause or delete.")],
     jobs: Refs = None,
     namespace: Namespace = None,
     tag: Tags = None,
     q: Words = None,
-    length: Annotated[str, typer.Option("--for", help="Of a pause, such as 2h.")] = "",
+    length: Annotated[str, typer.Option("--for", help="Duration of the pause, such as 2h.")] = "",
     note: Note = "",
     dry_run: DryRun = False,
     output: Form = Output.TABLE,
@@ -73,20 +88,20 @@ def act(
 
 @app.command("list")
 def list_batches(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """List the changes that can be taken back, the newest first."""
+    """List the bulk changes that can be undone, newest first."""
     with connected(context) as client:
-        found = client.bulk_changes()["batches"]
-    show(found, output, rows(found, ("batch", "at", "by", "note", "changed", "undoable")))
+        batches = client.bulk_changes()["batches"]
+    show(batches, output, rows(batches, ("batch", "at", "by", "note", "changed", "undoable")))
 
 
 @app.command()
 def undo(
     context: typer.Context,
-    batch: Annotated[str, typer.Argument(help="As `bulk list` shows it.")],
+    batch: Annotated[str, typer.Argument(help="ID of the batch, as shown by `bulk list`.")],
     dry_run: DryRun = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Take back what was changed together; jobs that were edited since are left alone."""
+    """Undo a bulk change. Jobs that have been edited since are skipped."""
     with connected(context) as client:
         done = client.act_on_jobs({"do": "undo", "batch": batch}, dry_run=dry_run)
     show(done, output, _told(done, "would be taken back" if dry_run else "taken back"))
@@ -101,13 +116,15 @@ def _act(
     output: Output,
 ) -> None:
     if not jobs and not any(filters.values()):
-        refuse("name jobs, or say which by --tag, --namespace or -q", 2)
+        refuse("name the jobs, or select them with --tag, --namespace or -q", 2)
     with connected(context) as client:
         chosen = list(jobs or [])
         if any(filters.values()):
             page = client.jobs(limit=JOBS_MAX, **filters)
             if page["next_cursor"]:
-                refuse(f"{page['total']:,} jobs match; {JOBS_MAX:,} are changed at once at most")
+                refuse(
+                    f"{page['total']:,} jobs match, but at most {JOBS_MAX:,} can be changed at once"
+                )
             chosen += [job["id"] for job in page["jobs"]]
         if not chosen:
             refuse("no job matches")
@@ -115,11 +132,11 @@ def _act(
     show(done, output, _told(done, f"would {request['do']}" if dry_run else request["do"]))
 
 
-def _told(done: dict[str, Any], what: str) -> list[str]:
-    apart = [{"job": one["job"], **row} for one in done["changed"] for row in one["differences"]]
-    lines = list(rows(apart, COLUMNS)) if apart else [one["job"] for one in done["changed"]]
-    lines += [f"{one['job']} left alone: {one['reason']}" for one in done["skipped"]]
-    lines.append(f"{what}: {len(done['changed'])} jobs, {len(done['skipped'])} left alone")
+def _told(done: dict[str, Any], action: str) -> list[str]:
+    apart = [{"job": job["job"], **row} for job in done["changed"] for row in job["differences"]]
+    lines = list(rows(apart, COLUMNS)) if apart else [job["job"] for job in done["changed"]]
+    lines += [f"{job['job']} skipped: {job['reason']}" for job in done["skipped"]]
+    lines.append(f"{action}: {len(done['changed'])} jobs, {len(done['skipped'])} skipped")
     if (done["undo"] or {}).get("batch"):
-        lines.append(f"take it back: chronosctl bulk undo {done['undo']['batch']}")
+        lines.append(f"undo it with: chronosctl bulk undo {done['undo']['batch']}")
     return lines

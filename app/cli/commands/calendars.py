@@ -1,4 +1,7 @@
-"""Business calendars: when jobs must not run. The year of what ran is `chronosctl calendar`."""
+"""Commands for business calendars, which define when jobs must not run.
+
+They are unrelated to `chronosctl calendar`, which shows a year of past runs.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,9 @@ from app.cli.output import Form, Output, rows, show, write
 from app.cli.session import connected
 from app.client.errors import ApiError
 
-app = typer.Typer(help="Business calendars: when jobs must not run.", no_args_is_help=True)
+app = typer.Typer(
+    help="Manage business calendars, which define when jobs must not run.", no_args_is_help=True
+)
 
 COLUMNS: Final = ("name", "weekend", "country", "subdivision", "through", "version", "jobs")
 Name = Annotated[str, typer.Argument(metavar="CALENDAR")]
@@ -21,12 +26,12 @@ Name = Annotated[str, typer.Argument(metavar="CALENDAR")]
 
 @app.command("list")
 def list_calendars(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """List calendars, and which jobs observe them."""
+    """List business calendars and the number of jobs that use each one."""
     with connected(context) as client:
         data = client.business_calendars()
     lines = [
-        one | {"weekend": " ".join(one["weekend"]), "jobs": len(one["jobs"])}
-        for one in data["calendars"]
+        calendar | {"weekend": " ".join(calendar["weekend"]), "jobs": len(calendar["jobs"])}
+        for calendar in data["calendars"]
     ]
     show(data, output, rows(lines, COLUMNS))
 
@@ -35,16 +40,20 @@ def list_calendars(context: typer.Context, output: Form = Output.TABLE) -> None:
 def get(
     context: typer.Context,
     name: Name,
-    year: Annotated[int | None, typer.Option(help="Only what it closes in this year.")] = None,
+    year: Annotated[int | None, typer.Option(help="Only show closures in this year.")] = None,
     output: Form = Output.TABLE,
 ) -> None:
-    """Show a calendar and what it closes."""
+    """Show a business calendar and its closed days and times."""
     with connected(context) as client:
         data = client.business_calendar(name)
     closed = [
-        {"from": one["from"], "to": one.get("to") or one["until"], "label": one["label"]}
-        for one in [*data["closed"], *data["spans"]]
-        if year is None or one["from"].startswith(f"{year:04}-")
+        {
+            "from": closure["from"],
+            "to": closure.get("to") or closure["until"],
+            "label": closure["label"],
+        }
+        for closure in [*data["closed"], *data["spans"]]
+        if year is None or closure["from"].startswith(f"{year:04}-")
     ]
     weekend = " ".join(data["weekend"]) or "none"
     head = f"{data['name']}: weekend {weekend}, known through {data['through']}"
@@ -54,11 +63,20 @@ def get(
 @app.command()
 def apply(
     context: typer.Context,
-    file: Annotated[Path, typer.Option("--file", "-f", help="YAML or JSON; - reads input.")],
-    ics: Annotated[Path | None, typer.Option(help="A file in iCalendar for its `ics`.")] = None,
-    dry_run: Annotated[bool, typer.Option("--dry-run", help="Only check it.")] = False,
+    file: Annotated[
+        Path,
+        typer.Option(
+            "--file", "-f", help=("YAML or JSON file with the calendars. Use - for standard input.")
+        ),
+    ],
+    ics: Annotated[
+        Path | None, typer.Option(help=("An iCalendar file to use as the calendar's `ics` field."))
+    ] = None,
+    dry_run: Annotated[
+        bool, typer.Option("--dry-run", help=("Validate the calendars without saving them."))
+    ] = False,
 ) -> None:
-    """Create the calendars of a file, or bring them to it."""
+    """Create or update the business calendars defined in a file."""
     with connected(context) as client:
         documents = read_documents(file, "calendar", "name:, weekend:, country:, dates:")
         text = read_events(ics) if ics is not None else None
@@ -66,26 +84,26 @@ def apply(
             if text is not None:
                 document["ics"] = text
             if dry_run:
-                shown = client.create_business_calendar(document, dry_run=True)
-                days, hours = len(shown["closed"]), len(shown["spans"])
-                write(f"{shown['name']} would close {days} stretches of days and {hours} of hours")
+                preview = client.create_business_calendar(document, dry_run=True)
+                days, hours = len(preview["closed"]), len(preview["spans"])
+                write(f"{preview['name']} would close {days} date ranges and {hours} time ranges")
                 continue
             try:
-                known = client.business_calendar(str(document.get("name", "")) or "-")
+                existing = client.business_calendar(str(document.get("name", "")) or "-")
             except ApiError as error:
                 if error.code != "NOT_FOUND":
                     raise
                 client.create_business_calendar(document)
                 write(f"{document['name']} created")
             else:
-                version = f'"{known["version"]}"'
-                client.update_business_calendar(known["name"], document, if_match=version)
-                write(f"{document['name']} updated; {len(known['jobs'])} jobs observe it")
+                version = f'"{existing["version"]}"'
+                client.update_business_calendar(existing["name"], document, if_match=version)
+                write(f"{document['name']} updated; {len(existing['jobs'])} jobs observe it")
 
 
 @app.command()
 def delete(context: typer.Context, name: Name) -> None:
-    """Forget a calendar that no job observes."""
+    """Delete a business calendar that no job uses."""
     with connected(context) as client:
         client.delete_business_calendar(name)
     write(f"{name} deleted")
@@ -94,16 +112,18 @@ def delete(context: typer.Context, name: Name) -> None:
 @app.command()
 def countries(
     context: typer.Context,
-    q: Annotated[str, typer.Option("-q", help="Words of the name, or the code.")] = "",
+    q: Annotated[
+        str, typer.Option("-q", help=("Filter by part of the country's name, or by its code."))
+    ] = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """List the countries whose public holidays are known, and the codes of their parts."""
+    """List the countries whose public holidays are available, with their subdivision codes."""
     with connected(context) as client:
         data = client.countries()
-    word = q.casefold()
-    found = [
-        one | {"subdivisions": " ".join(one["subdivisions"])}
-        for one in data["countries"]
-        if word in one["name"].casefold() or word == one["code"].casefold()
+    term = q.casefold()
+    matches = [
+        country | {"subdivisions": " ".join(country["subdivisions"])}
+        for country in data["countries"]
+        if term in country["name"].casefold() or term == country["code"].casefold()
     ]
-    show(data, output, rows(found, ("code", "name", "subdivisions")))
+    show(data, output, rows(matches, ("code", "name", "subdivisions")))

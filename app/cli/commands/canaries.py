@@ -1,4 +1,4 @@
-"""`chronosctl canary`: a new version of a job on a share of its fires."""
+"""The `chronosctl canary` commands, which try a new job version on some of its runs."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from app.cli.output import Form, Output, rows, show, write
 from app.cli.session import connected
 
 app = typer.Typer(
-    help="Try a new version of a job or workflow on a share of its fires.", no_args_is_help=True
+    help="Try a new version of a job or workflow on a percentage of its runs.", no_args_is_help=True
 )
-Ref = Annotated[str, typer.Argument(metavar="JOB", help="An id, or namespace/name.")]
+Ref = Annotated[str, typer.Argument(metavar="JOB", help="The job, by ID or as namespace/name.")]
 _EXAMPLE: Final = "timeout: 2m"
-Reason = Annotated[str, typer.Option(help="Why; everybody reads it.")]
+Reason = Annotated[str, typer.Option(help="Reason for the change, visible to other users.")]
 
 
 @app.command()
@@ -28,34 +28,59 @@ def start(
     ref: Ref,
     changes: Annotated[
         list[str] | None,
-        typer.Argument(metavar="FIELD=VALUE...", help="What is new, as in job set."),
+        typer.Argument(
+            metavar="FIELD=VALUE...",
+            help=("The fields that the new version changes, as in `job set`."),
+        ),
     ] = None,
     file: Annotated[
-        Path | None, typer.Option("--file", "-f", help="The same as a document of these fields.")
+        Path | None,
+        typer.Option("--file", "-f", help=("A file with the fields that the new version changes.")),
     ] = None,
     steps: Annotated[
-        str, typer.Option(metavar="PERCENT,...", help="The shares that it takes in turn; then all.")
+        str,
+        typer.Option(
+            metavar="PERCENT,...",
+            help=("Percentage of runs that use the new version at each step, before all runs do."),
+        ),
     ] = "10",
     after_runs: Annotated[
-        int, typer.Option(help="So many runs that went well end a step; 0: by hand, or --after.")
+        int,
+        typer.Option(
+            help=(
+                "Advance a step after this many successful runs. With 0, advance manually or by "
+                "--after."
+            )
+        ),
     ] = 0,
-    after: Annotated[str, typer.Option(help="What ends a step, too, such as 24h.")] = "",
+    after: Annotated[
+        str, typer.Option(help=("Also advance a step after this much time, such as 24h."))
+    ] = "",
     roll_back: Annotated[
-        bool, typer.Option(help="Take it back by itself once it is clearly worse.")
+        bool, typer.Option(help="Roll back automatically once the new version is clearly worse.")
     ] = True,
     may_take: Annotated[
-        float, typer.Option(help="It is worse if it takes so many times as long; 0: never.")
+        float,
+        typer.Option(
+            help=(
+                "The new version counts as worse if it takes this many times as long. 0 disables "
+                "this check."
+            )
+        ),
     ] = 1.2,
-    comment: Annotated[str, typer.Option(help="Kept with the version.")] = "",
+    comment: Annotated[str, typer.Option(help="Comment to store with the new job version.")] = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """Make a new version that takes a share of the fires; the present one takes the rest."""
+    """Start a canary: a new job version handles a percentage of the runs.
+
+    The current version handles the rest.
+    """
     new: dict[str, Any] = {}
     for document in read_objects(file, _EXAMPLE) if file else ():
         new |= document
     request: dict[str, Any] = {
         "changes": new | patch_of(changes or ()),
-        "steps": [int(one) if one.strip().isdecimal() else one for one in steps.split(",")],
+        "steps": [int(step) if step.strip().isdecimal() else step for step in steps.split(",")],
         "after_runs": after_runs,
         "roll_back": roll_back,
         "may_take": may_take,
@@ -69,12 +94,12 @@ def start(
 
 def _shared(job: dict[str, Any]) -> str:
     trial = job["canary"]
-    return f"{reference(job)}: version {trial['version']} takes {trial['percent']} % of the fires"
+    return f"{reference(job)}: version {trial['version']} takes {trial['percent']} % of the runs"
 
 
 @app.command()
 def get(context: typer.Context, ref: Ref, output: Form = Output.TABLE) -> None:
-    """Compare both versions by their runs since the new one began."""
+    """Compare the old and new versions of a job by their runs since the canary started."""
     with connected(context) as client:
         data = client.canary(ref)
     show(data, output, _compared(data))
@@ -87,28 +112,28 @@ def _compared(data: dict[str, Any]) -> Iterator[str]:
     )
     sides = [
         {
-            "version": one["version"],
-            "runs": one["runs"],
-            "failed": one["failed"],
-            "success": _interval(one["success_rate"], 100, "%"),
-            "median": _interval(one["median_ms"], 1, "ms"),
+            "version": side["version"],
+            "runs": side["runs"],
+            "failed": side["failed"],
+            "success": _interval(side["success_rate"], 100, "%"),
+            "median": _interval(side["median_ms"], 1, "ms"),
         }
-        for one in (data["before"], data["new"])
+        for side in (data["before"], data["new"])
     ]
     yield from rows(sides, ("version", "runs", "failed", "success", "median"))
     yield data["words"]
 
 
-def _interval(one: dict[str, float] | None, times: int, unit: str) -> str:
-    if one is None:
+def _interval(interval: dict[str, float] | None, times: int, unit: str) -> str:
+    if interval is None:
         return "not known"
-    value, low, high = (f"{one[name] * times:.0f}" for name in ("value", "low", "high"))
+    value, low, high = (f"{interval[name] * times:.0f}" for name in ("value", "low", "high"))
     return f"{value} {unit} ({low} to {high})"
 
 
 @app.command("next")
 def go_on(context: typer.Context, ref: Ref, reason: Reason = "") -> None:
-    """Give the new version its next share, without waiting for the rule."""
+    """Advance a canary to its next percentage without waiting for its conditions."""
     with connected(context) as client:
         job = client.raise_canary(ref, reason)
     write(_shared(job))
@@ -116,7 +141,7 @@ def go_on(context: typer.Context, ref: Ref, reason: Reason = "") -> None:
 
 @app.command()
 def promote(context: typer.Context, ref: Ref, reason: Reason = "") -> None:
-    """Give all runs to the new version."""
+    """End a canary by using the new job version for all runs."""
     with connected(context) as client:
         job = client.promote_canary(ref, reason)
     write(f"{reference(job)}: version {job['version']} takes all runs")
@@ -124,7 +149,7 @@ def promote(context: typer.Context, ref: Ref, reason: Reason = "") -> None:
 
 @app.command()
 def rollback(context: typer.Context, ref: Ref, reason: Reason = "") -> None:
-    """Give all runs to the version before again; it becomes the newest."""
+    """End a canary by restoring the previous job version as the newest one."""
     with connected(context) as client:
         job = client.roll_back_canary(ref, reason)
     write(f"{reference(job)}: rolled back, as version {job['version']}")

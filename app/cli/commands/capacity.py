@@ -1,4 +1,4 @@
-"""`chronosctl capacity`, `chronosctl scaler`: how many workers are needed when."""
+"""The `chronosctl capacity` and `chronosctl scaler` commands, for planning worker counts."""
 
 from __future__ import annotations
 
@@ -12,14 +12,12 @@ from app.cli.output import Form, Output, columns_of, rows, show
 from app.cli.session import connected
 from app.client.transport import Json
 
-app = typer.Typer(
-    help="Capacity: how many workers are needed in the next day.", no_args_is_help=True
-)
+app = typer.Typer(help="Plan how many workers are needed over the next day.", no_args_is_help=True)
 scalers = commands_of(
     "scaler",
     "scalers",
     ("strategy", "min_workers", "max_workers", "enabled"),
-    "Scalers: have as many workers there as jobs need.",
+    "Manage autoscalers, which adjust the number of workers to what jobs need.",
 )
 COLUMNS: Final = ("scaler", "state", "strategy", "workers", "planned", "needed", "told", "fault")
 RESULTS: Final = {
@@ -30,12 +28,28 @@ RESULTS: Final = {
     "changes": "changes",
 }
 JOBS_SHOWN: Final = 3
-Scaler = Annotated[str | None, typer.Argument(help="Name, or namespace/name; else all jobs.")]
-Namespace = Annotated[list[str] | None, typer.Option("--namespace", "-n", help="Repeat for more.")]
-Tag = Annotated[list[str] | None, typer.Option(help="key:value; jobs with one of these.")]
-Size = Annotated[int | None, typer.Option(min=1, help="Runs that a worker takes at once.")]
+Scaler = Annotated[
+    str | None,
+    typer.Argument(
+        help=("Autoscaler to plan for, by name or as namespace/name. Defaults to all jobs.")
+    ),
+]
+Namespace = Annotated[
+    list[str] | None,
+    typer.Option("--namespace", "-n", help=("Only jobs in this namespace. Can be repeated.")),
+]
+Tag = Annotated[
+    list[str] | None,
+    typer.Option(
+        help=("Only jobs with this tag, given as key:value. If repeated, any tag may match.")
+    ),
+]
+Size = Annotated[
+    int | None,
+    typer.Option(min=1, help=("Number of runs that one worker can execute concurrently.")),
+]
 
-add_status(scalers, "scaler", COLUMNS, "Say how many workers scalers ask for.")
+add_status(scalers, "scaler", COLUMNS, "Show how many workers each autoscaler requests.")
 
 
 @app.command()
@@ -47,23 +61,23 @@ def plan(
     runs_per_worker: Size = None,
     output: Form = Output.TABLE,
 ) -> None:
-    """Say how many workers the next 24 hours need, and what runs then."""
+    """Show how many workers are needed in the next 24 hours, and which jobs run when."""
     with connected(context) as client:
-        found = client.capacity_plan(
+        capacity = client.capacity_plan(
             scaler=scaler, namespace=namespace, tag=tag, runs_per_worker=runs_per_worker
         )
-    cost = f", {found['cost']:.2f}" if found["cost"] is not None else ""
+    cost = f", {capacity['cost']:.2f}" if capacity["cost"] is not None else ""
     lines = [
-        f"{counted(found['runs'], 'run')} of {counted(found['jobs'], 'job')}: "
-        f"{found['worker_hours']:.1f} worker-hours{cost}, {found['most']} workers at most",
+        f"{counted(capacity['runs'], 'run')} of {counted(capacity['jobs'], 'job')}: "
+        f"{capacity['worker_hours']:.1f} worker-hours{cost}, {capacity['most']} workers at most",
         "",
-        *columns_of([["FROM", "WORKERS", "RUNS", "MOST WORK"], *map(_hour, found["hours"])]),
+        *columns_of([["FROM", "WORKERS", "RUNS", "MOST WORK"], *map(_hour, capacity["hours"])]),
     ]
-    show(found, output, lines)
+    show(capacity, output, lines)
 
 
 def _hour(hour: Json) -> list[str]:
-    names = [f"{one['namespace']}/{one['job_name']}" for one in hour["jobs"][:JOBS_SHOWN]]
+    names = [f"{job['namespace']}/{job['job_name']}" for job in hour["jobs"][:JOBS_SHOWN]]
     return [hour["at"], str(hour["workers"]), str(hour["runs"]), ", ".join(names) or "-"]
 
 
@@ -74,23 +88,25 @@ def backtest(
     namespace: Namespace = None,
     tag: Tag = None,
     runs_per_worker: Size = None,
-    days: Annotated[int, typer.Option(min=1, max=14, help="Whole days at most.")] = 7,
+    days: Annotated[
+        int, typer.Option(min=1, max=14, help=("Maximum number of complete days to simulate."))
+    ] = 7,
     output: Form = Output.TABLE,
 ) -> None:
-    """Play the last days through: by the plan, and by what runs and waits."""
+    """Simulate recent days to compare planned scaling with reactive scaling."""
     with connected(context) as client:
-        found = client.capacity_backtest(
+        result = client.capacity_backtest(
             scaler=scaler, namespace=namespace, tag=tag, runs_per_worker=runs_per_worker, days=days
         )
-    lines = [found["why"]]
-    if found["planned"]:
+    lines = [result["why"]]
+    if result["planned"]:
         compared: list[dict[str, Any]] = [
             {
-                "measure": words,
-                "reactive": found["reactive"][name],
-                "planned": found["planned"][name],
+                "measure": label,
+                "reactive": result["reactive"][name],
+                "planned": result["planned"][name],
             }
-            for name, words in RESULTS.items()
+            for name, label in RESULTS.items()
         ]
         lines += ["", *rows(compared, ("measure", "reactive", "planned"))]
-    show(found, output, lines)
+    show(result, output, lines)

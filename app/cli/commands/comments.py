@@ -1,4 +1,4 @@
-"""`chronosctl comment`."""
+"""The `chronosctl comment` commands, for comments on jobs, runs and anomalies."""
 
 from __future__ import annotations
 
@@ -10,17 +10,20 @@ import typer
 from app.cli.output import Form, Output, rows, show, write
 from app.cli.session import connected
 
-app = typer.Typer(help="What people say of jobs, runs and findings.", no_args_is_help=True)
+app = typer.Typer(help="Read and write comments on jobs, runs and anomalies.", no_args_is_help=True)
 
 COLUMNS: Final = ("id", "at", "by", "text")
 _BEGINNINGS: Final = {"exe_": "run", "fin_": "finding"}
 About = Annotated[
-    str, typer.Argument(metavar="THING", help="A job's namespace/name, or an id of anything.")
+    str,
+    typer.Argument(
+        metavar="THING", help=("A job's namespace/name, or the ID of a job, run or anomaly.")
+    ),
 ]
 
 
 def about(thing: str) -> str:
-    """The name of what people call by its id or name.
+    """Convert a job name or an ID into the reference that the comments API expects.
 
     >>> about("etl/nightly"), about("exe_1"), about("finding/fin_1")
     ('job/etl/nightly', 'run/exe_1', 'finding/fin_1')
@@ -32,34 +35,42 @@ def about(thing: str) -> str:
 
 @app.command("list")
 def list_comments(context: typer.Context, thing: About, output: Form = Output.TABLE) -> None:
-    """Show what people said, the oldest first."""
+    """List the comments on a job, run or anomaly, oldest first."""
     with connected(context) as client:
-        found = client.comments(about(thing))["comments"]
-    show(found, output, rows(found, COLUMNS))
+        comments = client.comments(about(thing))["comments"]
+    show(comments, output, rows(comments, COLUMNS))
 
 
 @app.command("add")
 def add_comment(
     context: typer.Context,
     thing: About,
-    text: Annotated[str, typer.Argument(help="@NAME calls that channel or rota; - reads it.")],
+    text: Annotated[
+        str,
+        typer.Argument(
+            help=(
+                "Text of the comment, or - for standard input. @NAME notifies that channel or "
+                "on-call schedule."
+            )
+        ),
+    ],
 ) -> None:
-    """Say something, and call those who are mentioned."""
-    said = sys.stdin.read() if text == "-" else text
+    """Add a comment to a job, run or anomaly, and notify those mentioned in it."""
+    content = sys.stdin.read() if text == "-" else text
     with connected(context) as client:
-        answer = client.add_comment(about(thing), said)
-    write(f"said on {answer['about']}: {answer['comments'][-1]['id']}")
-    for name in answer["not_reached"]:
-        write(f"nobody is called by @{name}: there is no channel or rota of that name")
+        response = client.add_comment(about(thing), content)
+    write(f"comment added to {response['about']}: {response['comments'][-1]['id']}")
+    for name in response["not_reached"]:
+        write(f"@{name} was not notified: there is no channel or on-call schedule with that name")
 
 
 @app.command("remove")
 def remove_comment(
     context: typer.Context,
     thing: About,
-    identity: Annotated[str, typer.Argument(metavar="COMMENT", help="Its id.")],
+    identity: Annotated[str, typer.Argument(metavar="COMMENT", help="ID of the comment.")],
 ) -> None:
-    """Take a comment back."""
+    """Delete a comment from a job, run or anomaly."""
     with connected(context) as client:
         client.remove_comment(about(thing), identity)
     write(f"removed {identity}")

@@ -1,4 +1,4 @@
-"""`chronosctl compliance`."""
+"""The `chronosctl compliance` command, which evaluates compliance controls."""
 
 from __future__ import annotations
 
@@ -17,9 +17,15 @@ INCONCLUSIVE: Final = 4
 
 def compliance(
     context: typer.Context,
-    framework: Annotated[str, typer.Argument(help="Such as soc2; all if none is named.")] = "",
+    framework: Annotated[
+        str,
+        typer.Argument(help=("Compliance framework to evaluate, such as soc2. Defaults to all.")),
+    ] = "",
     file: Annotated[
-        Path | None, typer.Option("--file", "-f", help="Write a report: .html, .pdf, .xlsx, .csv.")
+        Path | None,
+        typer.Option(
+            "--file", "-f", help=("Write a report to this file: .html, .pdf, .xlsx or .csv.")
+        ),
     ] = None,
     check: Annotated[
         bool,
@@ -29,7 +35,7 @@ def compliance(
     ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Evaluate the controls of a framework."""
+    """Evaluate the controls of a compliance framework."""
     if file is not None and not framework:
         raise typer.BadParameter("name a framework, such as soc2", param_hint="--file")
     with connected(context) as client:
@@ -49,7 +55,7 @@ def compliance(
 
 
 def _lines(result: dict[str, Any]) -> Iterator[str]:
-    """A table of statuses, then the full evidence of each control that did not pass."""
+    """Yield a table of control statuses, then the evidence of each that did not pass."""
     controls = result["controls"]
     yield from rows(controls, ("control_id", "status", "control_name", "evidence"))
     for control in controls:

@@ -1,4 +1,4 @@
-"""Connections: servers that jobs reach, and whether they can."""
+"""Commands that manage and test connections, which describe the servers that jobs use."""
 
 from __future__ import annotations
 
@@ -15,16 +15,19 @@ app = commands_of(
     "connection",
     "connections",
     ("url", "username", "description", "updated_by"),
-    "Connections: servers that jobs reach, and how to log in there.",
+    "Manage connections: the addresses and credentials of servers that jobs use.",
 )
 
-Ref = Annotated[str, typer.Argument(metavar="CONNECTION", help="Its name, or namespace/name.")]
+Ref = Annotated[
+    str,
+    typer.Argument(metavar="CONNECTION", help=("The connection, by name or as namespace/name.")),
+]
 
 
 @app.command("set")
 @with_fields_of("connection")
 def set_connection(context: typer.Context, ref: Ref, **given: Any) -> None:
-    """Create a connection, or change what is said; all else stays as it is."""
+    """Create a connection, or update the given fields and leave the others unchanged."""
     with connected(context) as client:
         saved = client.set_resource("connections", ref, said_of("connection", given))
     name = f"{saved['namespace']}/{saved['name']}"
@@ -33,7 +36,10 @@ def set_connection(context: typer.Context, ref: Ref, **given: Any) -> None:
 
 @app.command("test")
 def test_connection(context: typer.Context, ref: Ref) -> None:
-    """Have the node that is asked connect to the server and log in; exit code 1 if it cannot."""
+    """Test that the node can connect and log in to a connection's server.
+
+    Exits with code 1 if it cannot.
+    """
     with connected(context) as client:
         tried = client.test_connection(ref)
     write(f"{tried['connection']} works from {tried['node']}, in {tried['took_ms']:.0f} ms")

@@ -1,4 +1,4 @@
-"""`chronosctl cost`: what runs cost, and why that changed."""
+"""The `chronosctl cost` commands, which show what runs cost and why that changed."""
 
 from __future__ import annotations
 
@@ -16,11 +16,13 @@ from app.cli.output import Form, Output, columns_of, rows, show, write
 from app.cli.session import connected
 from app.client.bills import read_bill
 
-app = typer.Typer(help="Costs: what runs cost, and why that changed.", no_args_is_help=True)
+app = typer.Typer(help="Show what runs cost, and why the cost changed.", no_args_is_help=True)
 
-PERIOD: Final = "day, week, month, quarter or year, so far; or such as 2026-11 or 2026."
+PERIOD: Final = (
+    "The current day, week, month, quarter or year, or a specific period such as 2026-11 or 2026."
+)
 Period = Annotated[str, typer.Option("--period", "-p", help=PERIOD)]
-Zone = Annotated[str, typer.Option("--timezone", help="Whose days count.")]
+Zone = Annotated[str, typer.Option("--timezone", help="Time zone in which days start and end.")]
 
 
 @app.command("show")
@@ -30,21 +32,24 @@ def show_cost(
     timezone: Zone = "UTC",
     output: Form = Output.TABLE,
 ) -> None:
-    """Say what a period cost, and of what."""
+    """Show the total cost of a period and its breakdown."""
     with connected(context) as client:
-        found = client.cost_summary(period=period, timezone=timezone)
-    trend, runs = found["trend"], counted(found["execution_count"], "run")
+        summary = client.cost_summary(period=period, timezone=timezone)
+    trend, runs = summary["trend"], counted(summary["execution_count"], "run")
     lines = [
-        f"{found['period']}: {dollars(found['total_cost'])} for {runs}, "
-        f"{dollars(trend['change'], signed=True)} beside as much of {trend['previous_period']}",
-        *columns_of([[name, dollars(cost)] for name, cost in found["breakdown"].items() if cost]),
+        (
+            f"{summary['period']}: {dollars(summary['total_cost'])} for {runs}, "
+            f"{dollars(trend['change'], signed=True)} compared with the same part of "
+            f"{trend['previous_period']}"
+        ),
+        *columns_of([[name, dollars(cost)] for name, cost in summary["breakdown"].items() if cost]),
     ]
-    if found["unpriced_jobs"]:
+    if summary["unpriced_jobs"]:
         lines.append(
-            f"{counted(found['unpriced_jobs'], 'job')} without a price, as no rate covers them: "
-            "chronosctl explain rate"
+            f"{counted(summary['unpriced_jobs'], 'job')} without a price, because no rate "
+            "applies; see: chronosctl explain rate"
         )
-    show(found, output, lines)
+    show(summary, output, lines)
 
 
 @app.command("why")
@@ -54,76 +59,87 @@ def why(
     timezone: Zone = "UTC",
     output: Form = Output.TABLE,
 ) -> None:
-    """Say why a period is dearer, or cheaper, than as long a part of the one before."""
+    """Explain why a period cost more or less than the same part of the previous period."""
     with connected(context) as client:
-        found = client.cost_reasons(period=period, timezone=timezone)
+        result = client.cost_reasons(period=period, timezone=timezone)
     first = (
-        f"{found['period']} costs {dollars(found['total_cost'])}, as much of "
-        f"{found['previous_period']} {dollars(found['previous_cost'])}"
+        f"{result['period']} costs {dollars(result['total_cost'])}; the same part of "
+        f"{result['previous_period']} cost {dollars(result['previous_cost'])}"
     )
     table = [
-        [dollars(one["change"], signed=True), job_of(one), one["words"]] for one in found["reasons"]
+        [dollars(reason["change"], signed=True), job_of(reason), reason["words"]]
+        for reason in result["reasons"]
     ]
-    if found["others"]["count"]:
-        others = found["others"]
+    if result["others"]["count"]:
+        others = result["others"]
         table.append([dollars(others["change"], signed=True), f"{others['count']:,} others", ""])
-    show(found, output, [first, *columns_of([["CHANGE", "JOB", "WHY"], *table])])
+    show(result, output, [first, *columns_of([["CHANGE", "JOB", "WHY"], *table])])
 
 
 @app.command("by")
 def by_group(
     context: typer.Context,
-    group: Annotated[str, typer.Argument(help="job, team, namespace, target, rate or tag:KEY.")],
+    group: Annotated[
+        str,
+        typer.Argument(help=("What to group by: job, team, namespace, target, rate or tag:KEY.")),
+    ],
     period: Period = "month",
     timezone: Zone = "UTC",
     output: Form = Output.TABLE,
 ) -> None:
-    """Say what each group cost; together they are the whole."""
+    """Break down a period's total cost by group of jobs."""
     with connected(context) as client:
-        found = client.chargeback(group, period=period, timezone=timezone)
+        report = client.chargeback(group, period=period, timezone=timezone)
     table = [
         [
-            dollars(one["cost"]),
-            f"{one['percentage']:.1f} %",
-            f"{one['execution_count']:,}",
-            one["name"],
+            dollars(entry["cost"]),
+            f"{entry['percentage']:.1f} %",
+            f"{entry['execution_count']:,}",
+            entry["name"],
         ]
-        for one in found["entries"]
+        for entry in report["entries"]
     ]
-    total = [dollars(found["total_cost"]), "", "", "together"]
-    show(found, output, columns_of([["COST", "SHARE", "RUNS", group.upper()], *table, total]))
+    total = [dollars(report["total_cost"]), "", "", "together"]
+    show(report, output, columns_of([["COST", "SHARE", "RUNS", group.upper()], *table, total]))
 
 
 @app.command("budgets")
 def budgets(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """Say where each budget stands, and on which day it will be exceeded."""
+    """Show each budget's spending, and the day on which it will be exceeded."""
     with connected(context) as client:
-        found = client.budget_states()
+        states = client.budget_states()
     columns = ("name", "state", "amount", "current_spend", "forecast_spend", "exceeded_on")
-    show(found, output, rows(found, columns))
+    show(states, output, rows(states, columns))
 
 
 @app.command("savings")
 def savings(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """Say what would have saved how much in the last 28 days."""
+    """List recommendations and how much they would have saved in the last 28 days."""
     with connected(context) as client:
-        found = client.savings()
-    table = [[dollars(one["saves"]), job_of(one), one["words"], one["tested"]] for one in found]
+        suggestions = client.savings()
+    table = [
+        [dollars(saving["saves"]), job_of(saving), saving["words"], saving["tested"]]
+        for saving in suggestions
+    ]
     lines = columns_of([["SAVES", "JOB", "HOW", "TEST"], *table])
-    show(found, output, lines if found else ["(none that also held on a later part of the past)"])
+    show(
+        suggestions,
+        output,
+        lines if suggestions else [("(no saving was confirmed by a backtest on later runs)")],
+    )
 
 
 @app.command("run")
 def run(
     context: typer.Context,
-    execution: Annotated[str, typer.Argument(help="Id of an execution that is over.")],
+    execution: Annotated[str, typer.Argument(help="ID of a finished run.")],
     output: Form = Output.TABLE,
 ) -> None:
-    """Say what one execution cost, and of what."""
+    """Show the cost of one run and its breakdown."""
     with connected(context) as client:
-        found = client.execution_cost(execution)
-    parts = [[name, dollars(cost)] for name, cost in found["breakdown"].items() if cost]
-    show(found, output, columns_of([["total", dollars(found["total_cost"])], *parts]))
+        result = client.execution_cost(execution)
+    parts = [[name, dollars(cost)] for name, cost in result["breakdown"].items() if cost]
+    show(result, output, columns_of([["total", dollars(result["total_cost"])], *parts]))
 
 
 @app.command("export")
@@ -132,10 +148,11 @@ def export(
     period: Period = "month",
     timezone: Zone = "UTC",
     file: Annotated[
-        Path | None, typer.Option("--output", "-o", help="A file; else standard output.")
+        Path | None,
+        typer.Option("--output", "-o", help=("File to write. Defaults to standard output.")),
     ] = None,
 ) -> None:
-    """Write a period as FOCUS 1.2, which FinOps tools read: a CSV file."""
+    """Export a period's costs as a CSV file in FOCUS 1.2 format, for FinOps tools."""
     with connected(context) as client:
         content = client.export_costs(period=period, timezone=timezone)
     if file is None:
@@ -147,27 +164,34 @@ def export(
 @app.command("calibrate")
 def calibrate(
     context: typer.Context,
-    rate: Annotated[str, typer.Argument(help="Whose runs the bill is for.")],
-    file: Annotated[Path, typer.Argument(help="FOCUS, or AWS' Cost and Usage Report.")],
+    rate: Annotated[
+        str, typer.Argument(help=("Name of the price (`rate`) whose runs the bill covers."))
+    ],
+    file: Annotated[
+        Path, typer.Argument(help=("The bill, in FOCUS format or as an AWS Cost and Usage Report."))
+    ],
     where: Annotated[
         list[str] | None,
-        typer.Option(metavar="COLUMN=TEXT", help="Only such rows; repeatable, with * for any."),
+        typer.Option(
+            metavar="COLUMN=TEXT",
+            help=("Use only the bill's rows that match. Can be repeated, and * is a wildcard."),
+        ),
     ] = None,
-    yes: Annotated[bool, typer.Option("--yes", "-y", help="Do not ask.")] = False,
+    yes: Annotated[bool, typer.Option("--yes", "-y", help="Do not ask for confirmation.")] = False,
 ) -> None:
-    """Compare a bill with what runs cost here, and have the rate follow it."""
+    """Compare a cloud bill with the computed costs, and adjust the price's discount to match."""
     with connected(context) as client:
         with opened(file) as stream:
             charge = read_bill(stream, file.name, where or (), encoding())
-        found = client.calibration(rate, charge)
+        calibration = client.calibration(rate, charge)
         days = f"{charge.since:%Y-%m-%d %H:%M} to {charge.until:%Y-%m-%d %H:%M} UTC"
-        write(f"{days}: {found['words']}.")
-        discount = found["suggested_discount"]
+        write(f"{days}: {calibration['words']}.")
+        discount = calibration["suggested_discount"]
         if discount is None:
             return
         if not yes:
             typer.confirm(
-                f"Change the discount from {found['discount']} to {discount}?", abort=True
+                f"Change the discount from {calibration['discount']} to {discount}?", abort=True
             )
         client.patch_resource("rates", rate, {"discount": discount})
         write(f"{rate} has a discount of {discount} percent")
@@ -175,13 +199,13 @@ def calibrate(
 
 @app.command("prices")
 def prices(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """List the services whose published prices a rate can name."""
+    """List the cloud services whose published prices a `rate` can use."""
     with connected(context) as client:
-        found = client.prices()
-    show(found, output, rows(found, ("name", "title", "since")))
+        services = client.prices()
+    show(services, output, rows(services, ("name", "title", "since")))
 
 
 def job_of(reason: Mapping[str, Any]) -> str:
-    """What people call the job of a reason."""
+    """Return the display name of the job in a cost entry."""
     namespace = reason["namespace"]
     return f"{namespace}/{reason['job_name']}" if namespace else str(reason["job_name"])

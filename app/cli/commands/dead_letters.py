@@ -1,4 +1,4 @@
-"""`chronosctl dead-letter`."""
+"""The `chronosctl dead-letter` commands, which list and rerun permanently failed runs."""
 
 from __future__ import annotations
 
@@ -10,7 +10,9 @@ from app.cli.moments import TIME
 from app.cli.output import Form, Output, rows, show
 from app.cli.session import connected
 
-app = typer.Typer(help="Runs that failed for good, and sending them again.", no_args_is_help=True)
+app = typer.Typer(
+    help="List dead letters (permanently failed runs) and run them again.", no_args_is_help=True
+)
 
 TARGETS: Final = ("target", "runs", "jobs", "first", "last", "error")
 RUNS: Final = (
@@ -19,14 +21,22 @@ RUNS: Final = (
 )
 REDRIVES: Final = ("id", "state", "total", "begun", "left", "per_minute", "lasts", "by", "note")
 
-Target = Annotated[str, typer.Option(help="Host and port, or a connection.")]
+Target = Annotated[
+    str,
+    typer.Option(help=("Only runs for this target, given as host and port or as a connection.")),
+]
 Namespace = Annotated[str, typer.Option("--namespace", "-n")]
-JobOption = Annotated[str, typer.Option("--job", help="An id, or namespace/name.")]
-Since = Annotated[str, typer.Option(help="Ended since then; else a week ago.", **TIME)]
-Until = Annotated[str, typer.Option(help="Ended before then.", **TIME)]
+JobOption = Annotated[
+    str, typer.Option("--job", help=("Only runs of this job, given by ID or as namespace/name."))
+]
+Since = Annotated[
+    str,
+    typer.Option(help=("Only runs that ended after this time. Defaults to one week ago."), **TIME),
+]
+Until = Annotated[str, typer.Option(help="Only runs that ended before this time.", **TIME)]
 Recovered = Annotated[
     bool | None,
-    typer.Option(help="Only those whose jobs have gone well since, or have not."),
+    typer.Option(help="Only runs whose job has, or has not, been succeeding since."),
 ]
 
 
@@ -39,11 +49,13 @@ def list_dead_letters(
     since: Since = "",
     until: Until = "",
     recovered: Recovered = None,
-    by_target: Annotated[bool, typer.Option("--by-target", help="Only count them.")] = False,
+    by_target: Annotated[
+        bool, typer.Option("--by-target", help=("Only show the number of dead letters per target."))
+    ] = False,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
     output: Form = Output.TABLE,
 ) -> None:
-    """List runs that failed and were not run again, the newest first."""
+    """List runs that failed permanently and were not run again, newest first."""
     with connected(context) as client:
         data = client.dead_letters(
             target=target,
@@ -64,7 +76,10 @@ def list_dead_letters(
 def redrive(
     context: typer.Context,
     executions: Annotated[
-        list[str] | None, typer.Argument(help="Their ids; or choose them by what follows.")
+        list[str] | None,
+        typer.Argument(
+            help=("IDs of the runs to redrive. Alternatively, select them with the options.")
+        ),
     ] = None,
     target: Target = "",
     namespace: Namespace = "",
@@ -72,13 +87,20 @@ def redrive(
     since: Since = "",
     until: Until = "",
     recovered: Recovered = None,
-    per_minute: Annotated[int, typer.Option(help="So many are sent a minute, at most.")] = 60,
+    per_minute: Annotated[
+        int, typer.Option(help="Maximum number of runs to start per minute.")
+    ] = 60,
     note: str = "",
-    dry_run: Annotated[bool, typer.Option("--dry-run", help="Only tell what it means.")] = False,
+    dry_run: Annotated[
+        bool,
+        typer.Option(
+            "--dry-run", help=("Show how many runs would be sent and how long it would take.")
+        ),
+    ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Send such runs again, the oldest first, each as its job is now."""
-    given: dict[str, Any] = {
+    """Run dead letters again, oldest first, using each job's current version."""
+    filters: dict[str, Any] = {
         "executions": executions or None,
         "target": target,
         "namespace": namespace,
@@ -88,7 +110,7 @@ def redrive(
         "recovered": recovered,
         "note": note,
     }
-    request = {name: value for name, value in given.items() if value not in (None, "")}
+    request = {name: value for name, value in filters.items() if value not in (None, "")}
     with connected(context) as client:
         data = client.start_redrive(request | {"per_minute": per_minute}, dry_run=dry_run)
     if dry_run:
@@ -100,7 +122,7 @@ def redrive(
 
 @app.command()
 def redrives(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """List redrives, the newest first: how far they are, or were."""
+    """List redrives of dead letters and their progress, newest first."""
     with connected(context) as client:
         data = client.redrives()
     show(data["redrives"], output, rows(data["redrives"], REDRIVES))
@@ -109,10 +131,10 @@ def redrives(context: typer.Context, output: Form = Output.TABLE) -> None:
 @app.command()
 def cancel(
     context: typer.Context,
-    identity: Annotated[str, typer.Argument(metavar="REDRIVE", help="The id of a redrive.")],
+    identity: Annotated[str, typer.Argument(metavar="REDRIVE", help="ID of the redrive.")],
     output: Form = Output.TABLE,
 ) -> None:
-    """Begin no more of a redrive; what was begun goes on."""
+    """Cancel a redrive. Runs that have already started continue."""
     with connected(context) as client:
         data = client.cancel_redrive(identity)
     show(data, output, rows([data], REDRIVES))

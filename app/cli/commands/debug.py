@@ -1,4 +1,4 @@
-"""`chronosctl debug`: steps through recorded runs in an editor."""
+"""The `chronosctl debug` command, which steps through recorded runs in an editor."""
 
 from __future__ import annotations
 
@@ -21,17 +21,19 @@ def debug(
     context: typer.Context,
     port: Annotated[
         int | None,
-        typer.Option(min=0, max=65535, help="Wait for editors there, on this machine only."),
+        typer.Option(min=0, max=65535, help="Listen for editors on this port, on localhost only."),
     ] = None,
     vscode: Annotated[
         Path | None,
-        typer.Option(metavar="FILE.vsix", help="Write the extension that VS Code needs, and end."),
+        typer.Option(
+            metavar="FILE.vsix", help=("Write the VS Code extension to this file and exit.")
+        ),
     ] = None,
 ) -> None:
-    """Step through recorded runs in an editor, forth and back.
+    """Step forward and backward through recorded runs in an editor.
 
-    The editor starts this program, and speaks the Debug Adapter Protocol on its standard input and
-    output.
+    The editor starts this command and talks to it over standard input and output, using the Debug
+    Adapter Protocol.
     """
     if vscode is not None:
         try:
@@ -44,14 +46,20 @@ def debug(
     key = root.params["api_key"] or client_environment()[1]
 
     def connect(url: str) -> Client:
-        """A key goes nowhere but to its own node, whatever the settings of a folder say."""
-        where = url or usual
-        own = key if where == usual else None
-        return Client(where, own or token_of(where), confirmed=confirmed)
+        """Create a client, sending the API key only to the node that it was configured for.
+
+        An editor's folder settings must not be able to redirect the key to another URL.
+        """
+        node_url = url or usual
+        node_key = key if node_url == usual else None
+        return Client(node_url, node_key or token_of(node_url), confirmed=confirmed)
 
     if port is None:
         if sys.stdin.isatty():
-            say("waits for an editor, which starts this program by itself; Ctrl+C ends it")
+            say(
+                "waiting for an editor (editors normally start this command themselves); "
+                "press Ctrl+C to stop"
+            )
         converse(sys.stdin.buffer, sys.stdout.buffer, connect)
         return
     try:
@@ -59,5 +67,5 @@ def debug(
     except OSError as error:
         refuse(f"cannot listen on port {port}: {error.strerror}")
     with server:
-        say(f"editors reach it at {HOST}:{server.server_address[1]}; Ctrl+C ends it")
+        say(f"listening for editors at {HOST}:{server.server_address[1]}; press Ctrl+C to stop")
         server.serve_forever()

@@ -1,4 +1,4 @@
-"""`chronosctl demo`."""
+"""The `chronosctl demo` commands, which load and remove example jobs."""
 
 from __future__ import annotations
 
@@ -11,18 +11,21 @@ from app.cli.session import connected
 
 HISTORY_PATIENCE_S: Final = 120.0
 
-demo = typer.Typer(help="A workspace to look around in.", no_args_is_help=True)
+demo = typer.Typer(help="Load or remove example jobs for exploring Chronos.", no_args_is_help=True)
 
 
 @demo.command()
 def load(
     context: typer.Context,
     history: Annotated[
-        bool, typer.Option("--history", help="A synthetic past too, of --days days.")
+        bool,
+        typer.Option(
+            "--history", help=("Also import a synthetic run history covering --days days.")
+        ),
     ] = False,
     days: Annotated[int, typer.Option(min=1, max=90)] = 90,
 ) -> None:
-    """Create the demo's jobs, in the namespace `demo`."""
+    """Create the example jobs in the namespace `demo`."""
     with connected(context, patience_s=HISTORY_PATIENCE_S) as client:
         data = client.load_demo(f"{days}d" if history else None)
     write(f"{data['created']} jobs created in namespace {data['namespace']}")
@@ -33,7 +36,7 @@ def load(
 
 @demo.command()
 def clear(context: typer.Context) -> None:
-    """Delete the demo's jobs and nothing else; their history stays."""
+    """Delete only the example jobs. Their run history is retained."""
     with connected(context) as client:
         data = client.clear_demo()
     write(f"{data['deleted']} jobs deleted; their history stays")

@@ -1,4 +1,4 @@
-"""`chronosctl depot`: where the attempts of old runs are."""
+"""The `chronosctl depot` commands, which manage cold storage for attempts of old runs."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ app = commands_of(
     "depot",
     "depots",
     ("place", "after", "enabled"),
-    "Depots: buckets or folders to which the attempts of old runs move.",
+    "Manage cold storage: buckets or directories that archive the attempts of old runs.",
 )
 COLUMNS: Final = ("depot", "state", "first_day", "last_day", "attempts", "size_bytes", "fault")
 
 
-add_status(app, "depot", COLUMNS, "Say which days are there.")
+add_status(app, "depot", COLUMNS, "Show which days are archived in each cold storage location.")

@@ -1,4 +1,4 @@
-"""`chronosctl edit`: a thing of any kind in one's own editor."""
+"""The `chronosctl edit` command, which opens a job or resource in the user's editor."""
 
 from __future__ import annotations
 
@@ -33,17 +33,19 @@ BAD_REQUEST: Final = 400
 
 
 def edit(context: typer.Context, kind: Kind, ref: Ref) -> None:
-    """Open a thing in $VISUAL or $EDITOR, and save what was written there.
+    """Edit a job or resource in $VISUAL or $EDITOR, and save the result.
 
-    It is refused where somebody else saved a version meanwhile; the text is kept then.
+    If someone else saved a new version in the meantime, the save is refused and your text is kept
+    in a file.
     """
     plural = plural_of(kind)
     with connected(context) as client:
         stored, save = _opened(client, plural, ref)
         head = f"{HEAD}{kind} {ref}, version {stored['version']}; '***' keeps a secret as it is\n"
-        shown = {key: value for key, value in stored.items() if key not in SET_BY_CHRONOS}
-        text = text_of(stored) if plural in WORKFLOW else write_yaml(shown)
-        handle, path = tempfile.mkstemp(prefix="chronos-", suffix=".yaml")  # for its owner only
+        editable = {key: value for key, value in stored.items() if key not in SET_BY_CHRONOS}
+        text = text_of(stored) if plural in WORKFLOW else write_yaml(editable)
+        # readable only by its owner
+        handle, path = tempfile.mkstemp(prefix="chronos-", suffix=".yaml")
         os.close(handle)
         file = Path(path)
         file.write_text(head + text, encoding="utf-8")
@@ -53,7 +55,7 @@ def edit(context: typer.Context, kind: Kind, ref: Ref) -> None:
 
 
 def _opened(client: Client, plural: str, ref: str) -> tuple[Json, Callable[[Json], Json]]:
-    """A thing as it can be edited, and what saves it where it is still at that version."""
+    """Return an editable document, and a function that saves it if its version is unchanged."""
     if plural in JOB:
         job = client.job(job_ref(ref))
         tag = f'"{job["version"]}"'
@@ -64,15 +66,18 @@ def _opened(client: Client, plural: str, ref: str) -> tuple[Json, Callable[[Json
         return workflow, lambda document: client.update_workflow(
             workflow["id"], document, if_match=tag
         )
-    found = client.resource(plural, ref)
-    version = found["version"]
-    return as_written(found) | {"version": version}, lambda document: client.replace_resource(
+    resource = client.resource(plural, ref)
+    version = resource["version"]
+    return as_written(resource) | {"version": version}, lambda document: client.replace_resource(
         plural, ref, document, version=version
     )
 
 
 def _until_saved(file: Path, save: Callable[[Json], Json]) -> int:
-    """The new version; 0 where nothing was changed. What is at fault is shown in the editor."""
+    """Reopen the editor until the document saves, showing errors at the top of the file.
+
+    Returns the new version, or 0 if nothing was changed.
+    """
     is_faulty = False
     while True:
         before = file.read_text(encoding="utf-8")
@@ -85,17 +90,19 @@ def _until_saved(file: Path, save: Callable[[Json], Json]) -> int:
         try:
             return int(save(_document(text))["version"])
         except InvalidDocument as error:
-            faults = [str(problem) for problem in error.problems]
+            errors = [str(problem) for problem in error.problems]
         except ApiError as error:
             if error.status != BAD_REQUEST:
                 say(f"the text is in {file}")
                 raise
-            faults = [f"{one['field']}: {one['reason']}" for one in error.details]
+            errors = [f"{detail['field']}: {detail['reason']}" for detail in error.details]
         except Unreachable:
             say(f"the text is in {file}")
             raise
         is_faulty = True
-        file.write_text(_with_faults(text, faults or ["it is refused"]), encoding="utf-8")
+        file.write_text(
+            _with_faults(text, errors or ["the server refused the document"]), encoding="utf-8"
+        )
 
 
 def _open_editor(file: Path) -> None:
@@ -106,22 +113,24 @@ def _open_editor(file: Path) -> None:
         file.unlink()
         refuse(f"cannot start {command[0]}: {error.strerror}; set EDITOR to your editor")
     if code:
-        refuse(f"{command[0]} ended with exit code {code}; the text is in {file}")
+        refuse(f"{command[0]} exited with code {code}; the text is in {file}")
 
 
 def _document(text: str) -> Json:
-    found = parse(text, "the text")
-    if len(found) != 1 or not isinstance(found[0], dict):
-        raise InvalidDocument([Problem("the text", "is not one document", "name: ..., ...")])
-    document = found[0]
+    documents = parse(text, "the text")
+    if len(documents) != 1 or not isinstance(documents[0], dict):
+        raise InvalidDocument(
+            [Problem("the text", "must contain exactly one document", "name: ..., ...")]
+        )
+    document = documents[0]
     if document.get("kind") == KIND:
-        own = (line for line in text.splitlines(keepends=True) if not line.startswith(_OURS))
-        document[SOURCE] = "".join(own)
+        user_lines = (line for line in text.splitlines(keepends=True) if not line.startswith(_OURS))
+        document[SOURCE] = "".join(user_lines)
     return document
 
 
-def _with_faults(text: str, faults: Iterable[str]) -> str:
-    """The text below what is wrong with it, without what was said of it before."""
+def _with_faults(text: str, errors: Iterable[str]) -> str:
+    """Prepend errors to the text as comments, replacing those of the previous attempt."""
     lines = [line for line in text.splitlines() if not line.startswith(FAULT)]
-    told = [FAULT + " ".join(fault.split()) for fault in faults]
-    return "\n".join([*told, *lines]) + "\n"
+    comments = [FAULT + " ".join(error.split()) for error in errors]
+    return "\n".join([*comments, *lines]) + "\n"

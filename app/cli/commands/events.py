@@ -1,4 +1,4 @@
-"""`chronosctl events`."""
+"""The `chronosctl events` command, which shows and follows cluster events."""
 
 from __future__ import annotations
 
@@ -21,38 +21,45 @@ _HEAD: Final = ("AT", "KIND", "JOB", "STATUS", "WHAT")
 def events(
     context: typer.Context,
     follow: Annotated[
-        bool, typer.Option("--follow", "-f", help="Go on until interrupted.")
+        bool, typer.Option("--follow", "-f", help="Keep printing new events until interrupted.")
     ] = False,
     kind: Annotated[
-        str | None, typer.Option(help="One or several, with commas: ended,retrying.")
+        str | None,
+        typer.Option(
+            help=("Only events of these kinds, separated by commas, such as ended,retrying.")
+        ),
     ] = None,
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
-    text: Annotated[str | None, typer.Option("-q", help="In the job's name or the text.")] = None,
-    after: Annotated[str | None, typer.Option(help="An event's id: only what follows it.")] = None,
+    text: Annotated[
+        str | None, typer.Option("-q", help=("Only events whose job name or text contains this."))
+    ] = None,
+    after: Annotated[
+        str | None, typer.Option(help="Only events after the event with this ID.")
+    ] = None,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
     output: Form = Output.TABLE,
 ) -> None:
-    """Show the newest events, and with --follow all that come, oldest first."""
+    """Show the latest cluster events, oldest first. With --follow, also stream new ones."""
     filters = {"kind": kind, "namespace": namespace, "q": text}
     with connected(context) as client:
         page = client.recent_events(after, limit=limit, **filters)
-        found = list(reversed(page["events"]))
+        recent = list(reversed(page["events"]))
         if not follow:
-            show(found, output, columns_of([_HEAD, *(_cells(event) for event in found)]))
+            show(recent, output, columns_of([_HEAD, *(_cells(event) for event in recent)]))
             return
         with suppress(KeyboardInterrupt):
-            for event in chain(found, client.follow_events(page["newest"], **filters)):
+            for event in chain(recent, client.follow_events(page["newest"], **filters)):
                 write(_line(event, output))
-                sys.stdout.flush()  # the next one may be long in coming
+                sys.stdout.flush()  # the next event may not arrive for a long time
 
 
 def _line(event: Mapping[str, Any], output: Output) -> str:
-    """One event on one line: for programs JSON, which is YAML too."""
+    """Format an event as one line: table cells, or JSON (which is also valid YAML)."""
     if output is not Output.TABLE:
         return json.dumps(event, ensure_ascii=False)
-    *cells, what = _cells(event)
+    *cells, description = _cells(event)
     padded = [text.ljust(width) for text, width in zip(cells, WIDTHS, strict=True)]
-    return "  ".join([*padded, what]).rstrip()
+    return "  ".join([*padded, description]).rstrip()
 
 
 def _cells(event: Mapping[str, Any]) -> tuple[str, ...]:

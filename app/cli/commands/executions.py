@@ -1,4 +1,4 @@
-"""`chronosctl execution`."""
+"""The `chronosctl execution` commands, which inspect, cancel and replay runs."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from app.cli.output import Form, Output, duration_words, fields, rows, show, wri
 from app.cli.session import REFUSED, connected, say
 from app.client.answered import answer_words, is_call, progress_words, runs_a_command
 
-app = typer.Typer(help="Executions: what ran, and how it went.", no_args_is_help=True)
+app = typer.Typer(help="List, inspect, cancel and replay runs of jobs.", no_args_is_help=True)
 
 COLUMNS: Final = (
     *("id", "namespace", "job_name", "status", "trigger"),
@@ -32,21 +32,31 @@ COLUMNS: Final = (
 OPEN: Final = ("pending", "running")
 _ELSEWHERE: Final = frozenset({"attempts_detail", "response"})
 
-Id = Annotated[str, typer.Argument(help="The execution's id.")]
+Id = Annotated[str, typer.Argument(help="ID of the run.")]
 
 
 @app.command("list")
 def list_executions(
     context: typer.Context,
-    job: Annotated[str | None, typer.Option("--job", help="Id, or namespace/name.")] = None,
-    status: Annotated[str | None, typer.Option(help="One or several, with commas.")] = None,
+    job: Annotated[
+        str | None,
+        typer.Option("--job", help=("Only runs of this job, given by ID or as namespace/name.")),
+    ] = None,
+    status: Annotated[
+        str | None, typer.Option(help=("Only runs with these statuses, separated by commas."))
+    ] = None,
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
-    since: Annotated[str | None, typer.Option(help="Ended or due since then.", **TIME)] = None,
-    until: Annotated[str | None, typer.Option(help="Before then.", **TIME)] = None,
+    since: Annotated[
+        str | None, typer.Option(help=("Only runs that ended or were due after this time."), **TIME)
+    ] = None,
+    until: Annotated[
+        str | None,
+        typer.Option(help=("Only runs that ended or were due before this time."), **TIME),
+    ] = None,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
     output: Form = Output.TABLE,
 ) -> None:
-    """List executions, newest first."""
+    """List runs, newest first."""
     with connected(context) as client:
         page = client.executions(
             job_id=job,
@@ -56,14 +66,14 @@ def list_executions(
             until=until,
             limit=limit,
         )
-    found = page["executions"]
-    table = [{**row, "took": duration_words(row["duration"])} for row in found]
-    show(found, output, rows(table, COLUMNS))
+    executions = page["executions"]
+    table = [{**row, "took": duration_words(row["duration"])} for row in executions]
+    show(executions, output, rows(table, COLUMNS))
 
 
 @app.command()
 def get(context: typer.Context, identity: Id, output: Form = Output.TABLE) -> None:
-    """Show an execution with its attempts and their recorded steps."""
+    """Show a run with its attempts and their recorded steps."""
     with connected(context) as client:
         execution = client.execution(identity)
     show(execution, output, _lines(execution))
@@ -78,8 +88,8 @@ def _lines(execution: Mapping[str, Any]) -> Iterator[str]:
     yield from fields(plain)
     for attempt in execution.get("attempts_detail") or []:
         yield ""
-        answered = answer_words(attempt, is_http=is_call(execution)).removeprefix("HTTP ")
-        outcome = f"{attempt['outcome']} ({answered or 'no status'}) {attempt['error']}"
+        status_text = answer_words(attempt, is_http=is_call(execution)).removeprefix("HTTP ")
+        outcome = f"{attempt['outcome']} ({status_text or 'no status'}) {attempt['error']}"
         yield f"attempt {attempt['attempt']}: {outcome}".rstrip()
         for step in attempt["steps"]:
             moment = f"  {step['offset_ms']:>10.3f} ms  {step['kind']:<10}"
@@ -94,11 +104,13 @@ def _lines(execution: Mapping[str, Any]) -> Iterator[str]:
 def output(
     context: typer.Context,
     identity: Id,
-    follow: Annotated[bool, typer.Option("--follow", "-f", help="Go on until it is over.")] = False,
+    follow: Annotated[
+        bool, typer.Option("--follow", "-f", help=("Keep printing output until the run ends."))
+    ] = False,
 ) -> None:
-    """Print what a command has written, also while it runs.
+    """Print the output of a command, even while it is still running.
 
-    With --follow, exit code 1 if it did not end well.
+    With --follow, exits with code 1 if the run does not succeed.
     """
     with connected(context) as client:
         written = client.execution_output(identity)
@@ -110,14 +122,17 @@ def output(
                 break
             written = client.execution_output(identity, written["next"], "20s")
     if written["status"] in OPEN and not written["text"]:
-        say(f"nothing yet; only the node that runs it knows: {written['node_id'] or 'none so far'}")
+        say(
+            "no output yet; live output is only available from the node that runs it: "
+            f"{written['node_id'] or 'none so far'}"
+        )
     if follow and written["status"] != "success":
         raise typer.Exit(REFUSED)
 
 
 @app.command()
 def cancel(context: typer.Context, identity: Id) -> None:
-    """End an open execution."""
+    """Cancel a run that has not finished."""
     with connected(context) as client:
         execution = client.cancel_execution(identity)
     write(f"{execution['id']} {execution['status']}")
@@ -135,7 +150,7 @@ def replay(
     assignments: Options = None,
     dry_run: DryRun = False,
 ) -> None:
-    """Run a finished execution's job again, as it is or with a change for this run only."""
+    """Run the job of a finished run again, optionally with changes for this run only."""
     with connected(context) as client:
         change = change_of(url, method, headers, body, timeout, assignments)
         job = client.execution(identity)["job_id"]

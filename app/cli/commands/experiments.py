@@ -1,4 +1,4 @@
-"""`chronosctl experiment`: faults on purpose, and what held all the same."""
+"""The `chronosctl experiment` commands, which run chaos experiments."""
 
 from __future__ import annotations
 
@@ -18,26 +18,26 @@ app = commands_of(
     "experiment",
     "experiments",
     ("fault", "duration", "schedule", "enabled"),
-    "Experiments: faults on purpose, and whether jobs do well all the same.",
+    "Manage chaos experiments, which inject faults to check that jobs still succeed.",
 )
 COLUMNS: Final = ("experiment", "state", "begun_at", "ended_at")
 POLL_S: Final = 1.0
 OUTAGE_S: Final = 3_900.0
-"""How long `--wait` tolerates a node that does not serve: longer than any fault lasts."""
-Name = Annotated[str, typer.Argument(help="Of the experiment.")]
+"""Seconds for which `--wait` tolerates an unavailable node: longer than any fault lasts."""
+Name = Annotated[str, typer.Argument(help="Name of the chaos experiment.")]
 
 
-def _lines(one: Json) -> list[str]:
-    """One of them, for people."""
-    known = {
-        **{column: one[column] for column in (*COLUMNS[:3], "ends_at", *COLUMNS[3:])},
-        "before": _words(one["before"]),
-        "during": _words(one["during"]),
+def _lines(status: Json) -> list[str]:
+    """Format the status of one chaos experiment for display."""
+    summary = {
+        **{column: status[column] for column in (*COLUMNS[:3], "ends_at", *COLUMNS[3:])},
+        "before": _words(status["before"]),
+        "during": _words(status["during"]),
     }
-    return [*fields(known), "", *rows(one["notes"], ("at", "text"))]
+    return [*fields(summary), "", *rows(status["notes"], ("at", "text"))]
 
 
-add_status(app, "experiment", COLUMNS, "Say how experiments went.", _lines)
+add_status(app, "experiment", COLUMNS, "Show the status and results of chaos experiments.", _lines)
 
 
 @app.command()
@@ -45,17 +45,22 @@ def run(
     context: typer.Context,
     name: Name,
     wait: Annotated[
-        bool, typer.Option("--wait", help="Wait for the result; exit code 1 unless it is held.")
+        bool,
+        typer.Option(
+            "--wait",
+            help=("Wait for the result, and exit with code 1 unless it is `held` (passed)."),
+        ),
     ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Start an experiment."""
+    """Start a chaos experiment."""
     if not wait:
         with connected(context) as client:
-            answer = client.run_experiment(name)
-        show(answer, output, [f"{name} begins; chronosctl experiment stop ends it"])
+            response = client.run_experiment(name)
+        show(response, output, [f"{name} is starting; to end it, run: chronosctl experiment stop"])
         return
-    # Confirmed, because a node that the experiment cuts off or restarts has an earlier result.
+    # Use linearizable reads, because a node that the experiment isolates or restarts may still have
+    # an earlier result.
     with connected(context, confirmed=True) as client:
         previous = client.experiment_status(name)["begun_at"]
         client.run_experiment(name)
@@ -68,39 +73,41 @@ def run(
 
 
 def _wait_for_result(client: Client, name: str) -> Json:
-    """Poll until the experiment has ended. Its fault may affect the node that is asked."""
-    answered = time.monotonic()
+    """Poll until an experiment ends, tolerating faults that affect the polled node."""
+    last_response = time.monotonic()
     while True:
         try:
             status = client.experiment_status(name)
         except (Unreachable, ApiError) as error:
             is_refused = isinstance(error, ApiError) and error.status < 500
-            if is_refused or time.monotonic() - answered > OUTAGE_S:
+            if is_refused or time.monotonic() - last_response > OUTAGE_S:
                 raise
         else:
             if status["state"] not in ("begins", "running"):
                 return status
-            answered = time.monotonic()
+            last_response = time.monotonic()
         time.sleep(POLL_S)
 
 
 @app.command()
 def stop(
     context: typer.Context,
-    name: Annotated[str, typer.Argument(help="Of one; without it, all end.")] = "",
+    name: Annotated[
+        str, typer.Argument(help=("Name of the experiment to stop. By default, all are stopped."))
+    ] = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """End an experiment at once, or all."""
+    """Stop one chaos experiment, or all of them, immediately."""
     with connected(context) as client:
-        answer = client.stop_experiment(name)
-    show(answer, output, [f"{name or 'every experiment'} ends"])
+        response = client.stop_experiment(name)
+    show(response, output, [f"{name or 'every experiment'} ends"])
 
 
-def _words(found: dict[str, float]) -> str:
-    """The counts of a period in one line. A node of an earlier release lacks some of them."""
+def _words(counts: dict[str, float]) -> str:
+    """Summarize a period's run counts in one line. Earlier releases omit some counts."""
     names = ("skipped", "unrecorded", "open", "excluded")
-    others = "".join(f"{found[name]} {name}, " for name in names if found.get(name))
+    extra = "".join(f"{counts[name]} {name}, " for name in names if counts.get(name))
     return (
-        f"{found['runs']} runs, {found['failed']} failed, {found['retried']} tried again, "
-        f"{found['missed']} missed, {others}99 % within {found['late_ms']:.0f} ms"
+        f"{counts['runs']} runs, {counts['failed']} failed, {counts['retried']} tried again, "
+        f"{counts['missed']} missed, {extra}99 % within {counts['late_ms']:.0f} ms"
     )

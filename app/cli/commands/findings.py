@@ -1,4 +1,4 @@
-"""`chronosctl finding`."""
+"""The `chronosctl finding` commands, which list and triage anomalies."""
 
 from __future__ import annotations
 
@@ -9,33 +9,46 @@ import typer
 from app.cli.output import Form, Output, rows, show, write
 from app.cli.session import connected
 
-app = typer.Typer(help="Findings: what is unusual about the runs of jobs.", no_args_is_help=True)
+app = typer.Typer(
+    help="List and triage anomalies detected in the runs of jobs.", no_args_is_help=True
+)
 
 COLUMNS: Final = ("id", "state", "namespace", "job_name", "title", "last_at", "evidence")
 
-Id = Annotated[str, typer.Argument(help="The finding's id.")]
-Note = Annotated[str, typer.Option(help="Why; kept with the finding.")]
+Id = Annotated[str, typer.Argument(help="ID of the anomaly.")]
+Note = Annotated[str, typer.Option(help="Comment to store with the anomaly.")]
 
 
 @app.command("list")
 def list_findings(
     context: typer.Context,
     state: Annotated[
-        str | None, typer.Option(help="open, acknowledged, muted or resolved; with commas.")
+        str | None,
+        typer.Option(
+            help=(
+                "Only anomalies in these states, separated by commas: open, acknowledged, muted "
+                "or resolved."
+            )
+        ),
     ] = "open,acknowledged",
-    job: Annotated[str | None, typer.Option("--job", help="Id, or namespace/name.")] = None,
+    job: Annotated[
+        str | None,
+        typer.Option(
+            "--job", help=("Only anomalies of this job, given by ID or as namespace/name.")
+        ),
+    ] = None,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
     output: Form = Output.TABLE,
 ) -> None:
-    """List findings, the latest first."""
+    """List anomalies, newest first."""
     with connected(context) as client:
-        found = client.findings(state=state, job_id=job, limit=limit)["findings"]
-    show(found, output, rows(found, COLUMNS))
+        findings = client.findings(state=state, job_id=job, limit=limit)["findings"]
+    show(findings, output, rows(findings, COLUMNS))
 
 
 @app.command("show")
 def show_finding(context: typer.Context, identity: Id, output: Form = Output.YAML) -> None:
-    """Show one finding: what was seen, since when, and what people made of it."""
+    """Show an anomaly: its evidence, when it started, and how users triaged it."""
     with connected(context) as client:
         finding = client.finding(identity)
     show(finding, output, (f"{name}: {value}" for name, value in finding.items()))
@@ -43,25 +56,25 @@ def show_finding(context: typer.Context, identity: Id, output: Form = Output.YAM
 
 @app.command()
 def acknowledge(context: typer.Context, identity: Id, note: Note = "") -> None:
-    """Say that somebody knows of it."""
+    """Acknowledge an anomaly, to show that someone is aware of it."""
     _judge(context, identity, "acknowledge", note)
 
 
 @app.command()
 def mute(context: typer.Context, identity: Id, note: Note = "") -> None:
-    """Keep it out of the way until it ends."""
+    """Mute an anomaly, hiding it until it ends."""
     _judge(context, identity, "mute", note)
 
 
 @app.command()
 def resolve(context: typer.Context, identity: Id, note: Note = "") -> None:
-    """Say that it is over; it is not reported anew."""
+    """Mark an anomaly as resolved. It is not reported again."""
     _judge(context, identity, "resolve", note)
 
 
 @app.command()
 def reopen(context: typer.Context, identity: Id, note: Note = "") -> None:
-    """Take back what was said."""
+    """Reopen an anomaly that was acknowledged, muted or resolved."""
     _judge(context, identity, "reopen", note)
 
 

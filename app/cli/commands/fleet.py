@@ -1,4 +1,4 @@
-"""`chronosctl fleet`: other clusters that this one looks after."""
+"""The `chronosctl fleet` commands, for the other clusters that this one manages."""
 
 from __future__ import annotations
 
@@ -15,48 +15,56 @@ app = commands_of(
     "cluster",
     "clusters",
     ("connection", "labels", "wave", "updated_by"),
-    "The fleet: other clusters that this one looks after.",
+    "Manage the fleet: other clusters that this cluster monitors.",
 )
 COLUMNS: Final = (*("cluster", "state", "since", "version", "nodes", "jobs", "failed", "why"),)
 
 PARTS: Final = ("wave", "cluster", "version", "state", "why")
 Version = Annotated[
     str | None,
-    typer.Option(help="That all should have; without it, that of the cluster that is asked."),
+    typer.Option(
+        help=(
+            "The version to upgrade to. Defaults to the version of the cluster that you are "
+            "calling."
+        )
+    ),
 ]
 
 
 @app.command()
 def status(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """Say how each cluster does, first what is wrong."""
+    """Show the health of each cluster in the fleet, unhealthy ones first."""
     with connected(context) as client:
-        found = client.fleet()
+        clusters = client.fleet()
     lines = [
-        one
-        | {"nodes": one["nodes"] and f"{one['nodes_up']}/{one['nodes']}"}
-        | {"why": "; ".join(one["why"])}
-        for one in found
+        cluster
+        | {"nodes": cluster["nodes"] and f"{cluster['nodes_up']}/{cluster['nodes']}"}
+        | {"why": "; ".join(cluster["why"])}
+        for cluster in clusters
     ]
-    show(found, output, rows(lines, COLUMNS, whole=["why"]))
+    show(clusters, output, rows(lines, COLUMNS, whole=["why"]))
 
 
 @app.command()
 def order(context: typer.Context, version: Version = None, output: Form = Output.TABLE) -> None:
-    """Say in which order clusters are upgraded, who may be now, and what the others wait for."""
+    """Show the fleet's upgrade order: which clusters are next, and what the others wait for."""
     with connected(context) as client:
-        found = client.upgrade_order(version)
-    show(found, output, rows(found["clusters"], PARTS, whole=["why"]))
+        upgrade = client.upgrade_order(version)
+    show(upgrade, output, rows(upgrade["clusters"], PARTS, whole=["why"]))
 
 
 @app.command("next")
 def next_clusters(context: typer.Context, version: Version = None) -> None:
-    """Name the clusters that may be upgraded now, one a line; exit code 1 if all must wait."""
+    """Print the clusters that can be upgraded now, one per line.
+
+    Exits with code 1 if all remaining clusters must wait.
+    """
     with connected(context) as client:
-        found = client.upgrade_order(version)
-    for name in found["next"]:
+        upgrade = client.upgrade_order(version)
+    for name in upgrade["next"]:
         write(name)
-    if not found["next"] and not found["done"]:
-        unfinished = [one for one in found["clusters"] if one["state"] != "done"]
+    if not upgrade["next"] and not upgrade["done"]:
+        unfinished = [cluster for cluster in upgrade["clusters"] if cluster["state"] != "done"]
         for line in rows(unfinished, PARTS, whole=["why"]):
             typer.echo(line, err=True)
         raise typer.Exit(REFUSED)
@@ -65,7 +73,7 @@ def next_clusters(context: typer.Context, version: Version = None) -> None:
 @app.command("set")
 @with_fields_of("cluster")
 def set_cluster(context: typer.Context, name: str, **given: Any) -> None:
-    """Add a cluster to the fleet, or change what is said; all else stays as it is."""
+    """Add a cluster to the fleet, or update the given fields and leave the others unchanged."""
     with connected(context) as client:
         saved = client.set_resource("clusters", name, said_of("cluster", given))
-    write(f"{saved['name']} is of the fleet")
+    write(f"{saved['name']} is part of the fleet")

@@ -1,4 +1,4 @@
-"""Legal holds: history that retention must not delete."""
+"""Commands for legal holds, which protect run history from deletion by retention."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ app = commands_of(
         *("reason", "namespaces", "jobs", "people", "updated_by"),
         *("protection.state", "protection.runs", "protection.unmatched"),
     ),
-    "Legal holds: what is kept until they are lifted.",
+    "Manage legal holds, which protect history from deletion until they are lifted.",
 )
 Names = list[str] | None
 
@@ -27,19 +27,33 @@ Names = list[str] | None
 def set_hold(
     context: typer.Context,
     name: str,
-    reason: Annotated[str, typer.Option(help="The case, or who asked.")] = "",
+    reason: Annotated[
+        str, typer.Option(help=("Reason for the hold, such as the case or who requested it."))
+    ] = "",
     namespace: Annotated[
-        Names, typer.Option("--namespace", "-n", help="A name, or a pattern such as pay-*.")
+        Names,
+        typer.Option(
+            "--namespace", "-n", help=("Namespace to hold, by name or as a pattern such as pay-*.")
+        ),
     ] = None,
     job: Annotated[
         Names,
-        typer.Option("--job", help="An id, a name, namespace/name, or a pattern such as etl/*."),
+        typer.Option(
+            "--job",
+            help=("Job to hold: an ID, a name, namespace/name, or a pattern such as etl/*."),
+        ),
     ] = None,
     person: Annotated[
-        Names, typer.Option("--person", help="Runs of what they changed or started.")
+        Names,
+        typer.Option(
+            "--person", help=("Hold the runs of jobs that this person changed or started.")
+        ),
     ] = None,
 ) -> None:
-    """Keep runs from retention, and people from being erased, until the hold is deleted."""
+    """Create or replace a legal hold.
+
+    Until the hold is deleted, its runs are exempt from retention and its people cannot be erased.
+    """
     document = {
         "name": name,
         "reason": reason,

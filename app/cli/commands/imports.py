@@ -1,4 +1,4 @@
-"""`chronosctl import`."""
+"""The `chronosctl import` commands, which import jobs and history from other schedulers."""
 
 from __future__ import annotations
 
@@ -38,20 +38,22 @@ SHOWN: Final = 50
 
 
 class Dates(StrEnum):
-    """Which comes first in 03/04/2026."""
+    """Whether the day or the month comes first in a date such as 03/04/2026."""
 
     DMY = "dmy"
     MDY = "mdy"
 
 
 class Sign(StrEnum):
-    """What divides fractions."""
+    """The decimal separator used in an imported file."""
 
     POINT = "."
     COMMA = ","
 
 
-app = typer.Typer(help="Bring jobs and their past over from elsewhere.", no_args_is_help=True)
+app = typer.Typer(
+    help="Import jobs and their run history from other schedulers.", no_args_is_help=True
+)
 
 
 @app.command()
@@ -60,56 +62,88 @@ def crontab(
     file: Annotated[
         Path,
         typer.Argument(
-            help="A crontab, or a folder of them such as /etc/cron.d; - is standard input."
+            help=(
+                "A crontab, or a directory of them such as /etc/cron.d. Use - for standard input."
+            )
         ),
     ],
     here: Annotated[
-        bool, typer.Option("--here", help="The node runs the lines as they stand.")
+        bool, typer.Option("--here", help="Run the crontab's commands unchanged on the node.")
     ] = False,
     host: Annotated[
-        str, typer.Option(help="The worker of this host runs them: its label host=HOST.")
+        str, typer.Option(help="Run the commands on the worker that has the label host=HOST.")
     ] = "",
     connection: Annotated[
-        str, typer.Option(help="They run by SSH, over this connection, as whom it logs in.")
+        str, typer.Option(help="Run the commands over this SSH connection, as its login user.")
     ] = "",
     user: Annotated[
-        str, typer.Option(help="Who runs lines that name nobody; else the user of node or worker.")
+        str,
+        typer.Option(
+            help=("User for lines that specify none. Defaults to the user of the node or worker.")
+        ),
     ] = "",
     url_template: Annotated[
         str,
-        typer.Option(help="E.g. 'http://host/run?cmd={command}'; also {name} {user} {line}."),
+        typer.Option(
+            help=(
+                "URL to call for each line, such as 'http://host/run?cmd={command}'. Also "
+                "accepts {name}, {user} and {line}."
+            )
+        ),
     ] = "",
     direct: Annotated[
         bool,
-        typer.Option("--direct", help="Lines that are one curl or wget call their address itself."),
+        typer.Option(
+            "--direct",
+            help=("Turn lines that are a single curl or wget command into direct HTTP calls."),
+        ),
     ] = False,
     system: Annotated[
         bool | None,
         typer.Option(
             "--system/--no-system",
-            help="A user field, as in /etc/crontab and /etc/cron.d; found out if left out.",
+            help=(
+                "Whether lines have a user field, as in /etc/crontab and /etc/cron.d. "
+                "Detected by default."
+            ),
         ),
     ] = None,
     namespace: Annotated[str, typer.Option("--namespace", "-n")] = "default",
     timezone: Annotated[
         str,
-        typer.Option(help="Of the crontab's machine. Where lines run as they stand, this one's."),
+        typer.Option(
+            help=(
+                "Time zone of the crontab's machine. If commands run unchanged, defaults to this "
+                "machine's."
+            )
+        ),
     ] = "UTC",
-    method: Annotated[str, typer.Option(help="The HTTP method.")] = "GET",
+    method: Annotated[str, typer.Option(help="HTTP method of the imported jobs.")] = "GET",
     timeout: Annotated[
         str,
-        typer.Option(help="Cron has none; a job needs one. Where lines run as they stand, 24h."),
+        typer.Option(
+            help=(
+                "Timeout of each job, as cron has none. If commands run unchanged, defaults to 24h."
+            )
+        ),
     ] = "5m",
     window: Annotated[
-        str, typer.Option(help="How long after its time each job may start, e.g. 20m.")
+        str, typer.Option(help="How long after its fire time each job may start, such as 20m.")
     ] = "0s",
-    enable: Annotated[bool, typer.Option("--enable", help="Let the jobs fire at once.")] = False,
-    dry_run: Annotated[bool, typer.Option("--dry-run", help="Report, and create nothing.")] = False,
+    enable: Annotated[
+        bool, typer.Option("--enable", help="Enable the imported jobs immediately.")
+    ] = False,
+    dry_run: Annotated[
+        bool,
+        typer.Option(
+            "--dry-run", help=("Report what would be imported, without creating anything.")
+        ),
+    ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Create one job for each line; every line is reported, none is changed in silence.
+    """Import a crontab, creating one job for each line.
 
-    Exit code 1 when a line was refused.
+    Every line is reported, and none is changed silently. Exits with code 1 if a line was refused.
     """
 
     def left_out(name: str) -> bool:
@@ -117,8 +151,10 @@ def crontab(
         return source is not None and source.name == "DEFAULT"
 
     with connected(context) as client:
-        place = connection if "/" in connection or not connection else f"{namespace}/{connection}"
-        commands = commands_of(client, here=here, host=host, connection=place, user=user)
+        connection_ref = (
+            connection if "/" in connection or not connection else f"{namespace}/{connection}"
+        )
+        commands = commands_of(client, here=here, host=host, connection=connection_ref, user=user)
         if commands is not None:
             timezone = machines_zone() if left_out("timezone") else timezone
             timeout = "24h" if left_out("timeout") else timeout
@@ -136,59 +172,87 @@ def crontab(
             commands=commands,
         )
         files = crontabs_of(file)
-        contents = [read_bytes(one) for one in files]
-        read_crontab(b"", options)  # what is wrong with the options comes before any request
+        contents = [read_bytes(path) for path in files]
+        read_crontab(b"", options)  # validate the options before sending any request
         options = replace(options, present=names_present(client, namespace, dry_run=dry_run))
         report = [
             line
-            for one, data in zip(files, contents, strict=True)
-            for line in imported(client, one, data, options, dry_run=dry_run)
+            for path, data in zip(files, contents, strict=True)
+            for line in imported(client, path, data, options, dry_run=dry_run)
         ]
     if commands is not None and left_out("timezone"):
-        say(f"the lines fire on the clock of this machine, {timezone} (--timezone)")
+        say(f"the jobs use the time zone of this machine, {timezone} (change it with --timezone)")
     if system is None and any(line["user"] for line in report):
-        say("a system's crontab: a user stands before each command (--no-system if none does)")
+        say(
+            "read as a system crontab, with a user before each command (use --no-system if "
+            "it is not)"
+        )
     counts = Counter(line["outcome"] for line in report)
     show(report, output, report_lines(report, [*map(str, files)]))
     total = ", ".join(f"{count} {outcome}" for outcome, count in sorted(counts.items()))
     say(f"{total or 'no lines'}{' (dry run: nothing was created)' if dry_run else ''}")
     if not enable and counts[IMPORTED] and not dry_run:
-        say("the jobs are disabled: stop cron for them, then chronosctl job enable")
+        say("the jobs are disabled: remove them from cron, then run chronosctl job enable")
     if counts[REFUSED]:
         raise typer.Exit(EXIT_REFUSED)
 
 
 def _declare(system: str, importer: Importer) -> None:
-    """Declare the command of an importer: all have the same flags."""
-    about = f"Make jobs of {importer.title}'s {importer.things}, all in one step."
+    """Register the import command for one source system. All share the same options."""
+    about = f"Import {importer.title} {importer.things} as jobs, all in one step."
     export = "\n\n".join(importer.export)
 
     @app.command(
-        system, help=f"{about}\n\nExit code 1 when one was refused. Export them by\n\n{export}"
+        system,
+        help=(
+            f"{about}\n\nExits with code 1 if an item was refused. To export them, run:\n\n{export}"
+        ),
     )
     def run(
         context: typer.Context,
         file: Annotated[
-            Path, typer.Argument(help="As it was exported, or a folder; - is standard input.")
+            Path,
+            typer.Argument(
+                help=("The exported file, or a directory of them. Use - for standard input.")
+            ),
         ],
-        here: Annotated[bool, typer.Option("--here", help="Commands run on the node.")] = False,
+        here: Annotated[
+            bool, typer.Option("--here", help="Run imported commands on the node.")
+        ] = False,
         host: Annotated[
-            str, typer.Option(help="Commands run by the worker of this host: its label host=HOST.")
+            str,
+            typer.Option(
+                help=("Run imported commands on the worker that has the label host=HOST.")
+            ),
         ] = "",
         connection: Annotated[
-            str, typer.Option(help="To the cluster or cloud; for commands, to a host with SSH.")
+            str,
+            typer.Option(
+                help=(
+                    "Connection to the source cluster or cloud. For commands, an SSH connection "
+                    "to a host."
+                )
+            ),
         ] = "",
-        user: Annotated[str, typer.Option(help="As whom commands run that name nobody.")] = "",
+        user: Annotated[str, typer.Option(help="User for commands that specify none.")] = "",
         namespace: Annotated[str, typer.Option("--namespace", "-n")] = "default",
-        timezone: Annotated[str, typer.Option(help="Of schedules that name none.")] = "UTC",
+        timezone: Annotated[
+            str, typer.Option(help="Time zone for schedules that specify none.")
+        ] = "UTC",
         enable: Annotated[
-            bool, typer.Option("--enable", help="Let the jobs fire at once.")
+            bool, typer.Option("--enable", help="Enable the imported jobs immediately.")
         ] = False,
         overwrite: Annotated[
-            bool, typer.Option("--overwrite", help="Take also what people changed here.")
+            bool,
+            typer.Option(
+                "--overwrite", help=("Also overwrite fields that users have changed in Chronos.")
+            ),
         ] = False,
         dry_run: Annotated[
-            bool, typer.Option("--dry-run", help="Report, and create nothing.")
+            bool,
+            typer.Option(
+                "--dry-run", help=("Report what would be imported, without creating anything.")
+            ),
         ] = False,
         output: Form = Output.TABLE,
     ) -> None:
@@ -212,52 +276,92 @@ def _declare(system: str, importer: Importer) -> None:
         show(report, output, item_lines(report["items"]))
         for remark in report["remarks"]:
             say(remark)
-        total = ", ".join(f"{count} {one}" for one, count in report["counts"].items() if count)
+        total = ", ".join(
+            f"{count} {outcome}" for outcome, count in report["counts"].items() if count
+        )
         say(f"{total}{' (dry run: nothing was written)' if dry_run else ''}")
         if report["created"] and not enable:
-            say("the jobs are disabled: stop the old ones, then chronosctl job enable")
+            say("the jobs are disabled: stop the originals, then run chronosctl job enable")
         if report["counts"]["refused"]:
             raise typer.Exit(EXIT_REFUSED)
 
 
 for _name in importers.names():
-    if _name != "crontab":  # which has more flags, and needs no node for a dry run
+    if _name != "crontab":  # crontab has its own command, with more options and an offline dry run
         _declare(_name, importers.get(_name))
 
 
 @app.command()
 def history(
     context: typer.Context,
-    file: Annotated[Path, typer.Argument(help="CSV, Parquet or JSON; - is standard input.")],
+    file: Annotated[
+        Path,
+        typer.Argument(
+            help=("A CSV, Parquet or JSON file of past runs. Use - for standard input.")
+        ),
+    ],
     form: Annotated[
-        str | None, typer.Option("--format", help="csv, parquet, jsonl or json; else by the name.")
+        str | None,
+        typer.Option(
+            "--format",
+            help=(
+                "File format: csv, parquet, jsonl or json. By default, it is inferred from the "
+                "file name."
+            ),
+        ),
     ] = None,
     mapping: Annotated[
         list[str] | None,
-        typer.Option("--map", metavar="COLUMN=FIELD", help="Repeatable; COLUMN=- leaves it out."),
+        typer.Option(
+            "--map",
+            metavar="COLUMN=FIELD",
+            help=("Map a column to a field. Can be repeated. COLUMN=- ignores the column."),
+        ),
     ] = None,
     label: Annotated[
-        str, typer.Option(help="Names the import, else the file does; the same one adds nothing.")
+        str,
+        typer.Option(
+            help=(
+                "Name of this import, by default the file name. Repeating an import under the "
+                "same name adds no duplicates."
+            )
+        ),
     ] = "",
-    job: Annotated[str, typer.Option(help="The job of every row, if no column names it.")] = "",
+    job: Annotated[
+        str, typer.Option(help=("The job that all rows belong to, if no column identifies it."))
+    ] = "",
     namespace: Annotated[
-        str, typer.Option("--namespace", "-n", help="Of jobs that come without one.")
+        str, typer.Option("--namespace", "-n", help="Namespace for jobs that specify none.")
     ] = "",
-    timezone: Annotated[str, typer.Option(help="Of times that come without one.")] = "UTC",
+    timezone: Annotated[str, typer.Option(help="Time zone for times that specify none.")] = "UTC",
     dates: Annotated[
-        Dates | None, typer.Option(help="Which comes first in 03/04/2026: day or month.")
+        Dates | None,
+        typer.Option(
+            help=(
+                "Whether the day (dmy) or the month (mdy) comes first in dates such as 03/04/2026."
+            )
+        ),
     ] = None,
-    decimal: Annotated[Sign | None, typer.Option(help="What divides fractions.")] = None,
+    decimal: Annotated[
+        Sign | None, typer.Option(help="Decimal separator used in the file.")
+    ] = None,
     status: Annotated[
         list[str] | None,
-        typer.Option(metavar="WORD=STATUS", help="What a word for how a run ended means."),
+        typer.Option(
+            metavar="WORD=STATUS", help=("Map a status word in the file to a Chronos run status.")
+        ),
     ] = None,
-    dry_run: Annotated[bool, typer.Option("--dry-run", help="Report, and write nothing.")] = False,
+    dry_run: Annotated[
+        bool,
+        typer.Option(
+            "--dry-run", help=("Report what would be imported, without writing anything.")
+        ),
+    ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Take executions that ended elsewhere into the history; every bad row is told by its line.
+    """Import runs that finished in another system into the history.
 
-    Exit code 1 when a row was refused.
+    Every invalid row is reported with its line number. Exits with code 1 if a row was refused.
     """
     with connected(context, patience_s=60) as client, opened(file) as stream:
         form = form_named(form) if form else form_of(file.name, stream)
@@ -278,13 +382,13 @@ def history(
         _say_plan(plan, reading)
         if note := zone_note(sample, plan, reading):
             say(f"  {note} (--timezone)")
-        account, told = Account(), 0
+        account, reported = Account(), 0
         for account in import_lines(client, label, sheet.lines(), plan, reading, dry_run=dry_run):
-            if account.lines - told >= PROGRESS_LINES:
-                told = account.lines
-                say(f"{told} rows read")
-    for one in account.told_words():
-        say(f"  {one['word']!r} is read as {one['status']} ({one['rows']} rows)")
+            if account.lines - reported >= PROGRESS_LINES:
+                reported = account.lines
+                say(f"{reported} rows read")
+    for entry in account.told_words():
+        say(f"  {entry['word']!r} is read as {entry['status']} ({entry['rows']} rows)")
     report = {
         "label": label,
         "dry_run": dry_run,
@@ -300,25 +404,25 @@ def history(
         raise typer.Exit(EXIT_REFUSED)
 
 
-def _mapping(given: list[str]) -> dict[str, str]:
-    said = {}
-    for text in given:
+def _mapping(assignments: list[str]) -> dict[str, str]:
+    columns = {}
+    for text in assignments:
         column, equals, target = text.rpartition("=")
         if not equals:
             problem = Problem(
                 "map", f"{text!r} is not COLUMN=FIELD", "such as --map end=completed_at"
             )
             raise InvalidDocument([problem])
-        said[column.strip()] = target.strip()
-    return said
+        columns[column.strip()] = target.strip()
+    return columns
 
 
 def _say_plan(plan: Plan, reading: Reading) -> None:
     for target, column in plan.columns.items():
         say(f"  {column} -> {target}")
     if plan.unused:
-        more = f" and {len(plan.unused) - SHOWN} more" if len(plan.unused) > SHOWN else ""
-        say(f"  not read: {', '.join(plan.unused[:SHOWN])}{more}")
+        suffix = f" and {len(plan.unused) - SHOWN} more" if len(plan.unused) > SHOWN else ""
+        say(f"  not read: {', '.join(plan.unused[:SHOWN])}{suffix}")
     for note in plan.notes:
         say(f"  {note}")
     if reading.dates:

@@ -1,4 +1,4 @@
-"""Who is told what is wrong: channels, rules, and what came of them."""
+"""Commands for notification channels, alert rules, on-call schedules and incidents."""
 
 from __future__ import annotations
 
@@ -12,32 +12,53 @@ from app.cli.output import Form, Output, rows, show, write
 from app.cli.session import connected
 
 channels = commands_of(
-    "channel", "channels", ("where", "description", "updated_by"), "Channels: where messages go."
+    "channel",
+    "channels",
+    ("where", "description", "updated_by"),
+    "Manage notification channels, to which alerts are sent.",
 )
 rules = commands_of(
-    "rule", "rules", ("on", "jobs", "tags", "channels", "enabled"), "Rules: who is told what."
+    "rule",
+    "rules",
+    ("on", "jobs", "tags", "channels", "enabled"),
+    "Manage alert rules, which decide who is notified of what.",
 )
 rotas = commands_of(
-    "rota", "rotas", ("channels", "turn", "since", "timezone"), "Rotas: who is on call."
+    "rota",
+    "rotas",
+    ("channels", "turn", "since", "timezone"),
+    "Manage on-call schedules, which decide who is on call.",
 )
-app = typer.Typer(help="Incidents: what is wrong, and who was told.", no_args_is_help=True)
+app = typer.Typer(help="List, acknowledge and resolve incidents.", no_args_is_help=True)
 
 COLUMNS: Final = ("id", "state", "opened_at", "title", "jobs_total", "cause", "by")
-Id = Annotated[str, typer.Argument(metavar="INCIDENT", help="Its id.")]
-Note = Annotated[str, typer.Option(help="Kept with the incident.")]
+Id = Annotated[str, typer.Argument(metavar="INCIDENT", help="ID of the incident.")]
+Note = Annotated[str, typer.Option(help="Comment to store with the incident.")]
 
 
 @channels.command("set")
 def set_channel(
     context: typer.Context,
-    ref: Annotated[str, typer.Argument(metavar="CHANNEL", help="Its name, or namespace/name.")],
+    ref: Annotated[
+        str, typer.Argument(metavar="CHANNEL", help=("The channel, by name or as namespace/name."))
+    ],
     address: Annotated[
         str,
-        typer.Argument(help="https://hooks.slack.com/..., smtp://host?to=...; - reads it."),
+        typer.Argument(
+            help=(
+                "Address such as https://hooks.slack.com/... or smtp://host?to=... Use - to read "
+                "it from standard input."
+            )
+        ),
     ] = "-",
-    description: Annotated[str, typer.Option(help="Who reads it.")] = "",
+    description: Annotated[
+        str, typer.Option(help=("Description of the channel, such as who reads it."))
+    ] = "",
 ) -> None:
-    """Create a channel, or give it another address; it stays out of the shell's history with -."""
+    """Create a notification channel, or change its address.
+
+    Pass - as the address to keep it out of your shell history.
+    """
     if address == "-":
         is_typed = sys.stdin.isatty()
         address = typer.prompt("Address", hide_input=True) if is_typed else sys.stdin.read().strip()
@@ -52,7 +73,7 @@ def set_channel(
 def test_channel(
     context: typer.Context, ref: Annotated[str, typer.Argument(metavar="CHANNEL")]
 ) -> None:
-    """Send a message now."""
+    """Send a test message to a notification channel now."""
     with connected(context) as client:
         client.test_channel(ref)
     write(f"{ref} took a message")
@@ -62,44 +83,58 @@ def test_channel(
 def list_incidents(
     context: typer.Context,
     state: Annotated[
-        str | None, typer.Option(help="open, acknowledged or resolved; with commas.")
+        str | None,
+        typer.Option(
+            help=(
+                "Only incidents in these states, separated by commas: open, acknowledged or "
+                "resolved."
+            )
+        ),
     ] = None,
-    job: Annotated[str | None, typer.Option("--job", help="Id, or namespace/name.")] = None,
+    job: Annotated[
+        str | None,
+        typer.Option(
+            "--job", help=("Only incidents of this job, given by ID or as namespace/name.")
+        ),
+    ] = None,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
     output: Form = Output.TABLE,
 ) -> None:
-    """List incidents, the latest first."""
+    """List incidents, newest first."""
     with connected(context) as client:
-        found = client.incidents(state=state, job_id=job, limit=limit)["incidents"]
-    show(found, output, rows(found, COLUMNS))
+        incidents = client.incidents(state=state, job_id=job, limit=limit)["incidents"]
+    show(incidents, output, rows(incidents, COLUMNS))
 
 
 @app.command("show")
 def show_incident(context: typer.Context, identity: Id, output: Form = Output.TABLE) -> None:
-    """Show an incident: its jobs, who was told, and who answered."""
+    """Show an incident with its jobs, its notifications, and who responded."""
     with connected(context) as client:
-        one = client.incident(identity)
-    jobs = ", ".join(one["jobs"][:10])
-    recovered = ", ".join(one.get("recovered", [])[:10])
+        incident = client.incident(identity)
+    jobs = ", ".join(incident["jobs"][:10])
+    recovered = ", ".join(incident.get("recovered", [])[:10])
     lines = [
-        f"{one['title']}: {one['cause']}",
-        f"{one['state']}, since {one['opened_at']}" + (f", by {one['by']}" if one["by"] else ""),
+        f"{incident['title']}: {incident['cause']}",
+        f"{incident['state']}, since {incident['opened_at']}"
+        + (f", by {incident['by']}" if incident["by"] else ""),
         *([f"jobs: {jobs}"] if jobs else []),
         *([f"recovered: {recovered}"] if recovered else []),
-        *rows(one["messages"], ("channel", "event", "state", "delivered_at", "attempts", "error")),
+        *rows(
+            incident["messages"], ("channel", "event", "state", "delivered_at", "attempts", "error")
+        ),
     ]
-    show(one, output, lines)
+    show(incident, output, lines)
 
 
 @app.command()
 def acknowledge(context: typer.Context, identity: Id, note: Note = "") -> None:
-    """Say that somebody has seen it, so that nobody else is called."""
+    """Acknowledge an incident, which stops it from being escalated to others."""
     _answer(context, identity, "acknowledge", note)
 
 
 @app.command()
 def resolve(context: typer.Context, identity: Id, note: Note = "") -> None:
-    """Say that it is over; one that lasts begins anew."""
+    """Mark an incident as resolved. If the problem persists, a new incident opens."""
     _answer(context, identity, "resolve", note)
 
 

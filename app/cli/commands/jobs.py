@@ -1,4 +1,4 @@
-"""`chronosctl job`."""
+"""The `chronosctl job` commands, which manage jobs and their schedules."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from app.client.client import Client
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
 
-app = typer.Typer(help="Jobs: what runs, and when.", no_args_is_help=True)
+app = typer.Typer(help="Create, inspect, change and run jobs.", no_args_is_help=True)
 
 COLUMNS: Final = (
     *("namespace", "name", "enabled", "schedule", "timezone"),
@@ -41,9 +41,16 @@ WEEK_COLUMNS: Final = (
 
 ANOMALY_COLUMNS: Final = ("scheduled_time", "value", "expected", "low", "high", "execution_id")
 
-Ref = Annotated[str, typer.Argument(help="The job's id, or namespace/name.")]
-File = Annotated[Path, typer.Option("-f", "--file", help="YAML or JSON; - is standard input.")]
-DryRun = Annotated[bool, typer.Option("--dry-run", help="Check, and change nothing.")]
+Ref = Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")]
+File = Annotated[
+    Path,
+    typer.Option(
+        "-f", "--file", help=("YAML or JSON file with the jobs. Use - for standard input.")
+    ),
+]
+DryRun = Annotated[
+    bool, typer.Option("--dry-run", help=("Validate the request without changing anything."))
+]
 
 
 @app.command("list")
@@ -51,45 +58,52 @@ def list_jobs(
     context: typer.Context,
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
     enabled: Annotated[bool | None, typer.Option("--enabled/--disabled")] = None,
-    tag: Annotated[list[str] | None, typer.Option(help="key:value; all must hold.")] = None,
-    q: Annotated[str | None, typer.Option("-q", help="Text to find.")] = None,
+    tag: Annotated[
+        list[str] | None,
+        typer.Option(
+            help=("Only jobs with this tag, given as key:value. If repeated, all tags must match.")
+        ),
+    ] = None,
+    q: Annotated[
+        str | None, typer.Option("-q", help="Only jobs that match this search text.")
+    ] = None,
     sort: str = "name",
     limit: Annotated[int, typer.Option(help="0 lists all.")] = 0,
     output: Form = Output.TABLE,
 ) -> None:
     """List jobs."""
     with connected(context) as client:
-        found = _all_jobs(
+        jobs = _all_jobs(
             client, limit, namespace=namespace, enabled=enabled, tag=tag, q=q, sort=sort
         )
-    show(found, output, rows(found, COLUMNS))
+    show(jobs, output, rows(jobs, COLUMNS))
 
 
 def _all_jobs(client: Client, limit: int, **filters: Any) -> list[dict[str, Any]]:
-    found: list[dict[str, Any]] = []
+    jobs: list[dict[str, Any]] = []
     cursor: str | None = None
     while True:
         page = client.jobs(
-            limit=min(limit - len(found), 1000) if limit else 1000, cursor=cursor, **filters
+            limit=min(limit - len(jobs), 1000) if limit else 1000, cursor=cursor, **filters
         )
-        found += page["jobs"]
+        jobs += page["jobs"]
         cursor = page["next_cursor"]
-        if cursor is None or (limit and len(found) >= limit):
-            return found
+        if cursor is None or (limit and len(jobs) >= limit):
+            return jobs
 
 
 @app.command()
 def groups(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """List the namespaces and tags that jobs have, the largest groups first."""
+    """List the namespaces and tags in use by jobs, largest group first."""
     with connected(context) as client:
-        found = client.groups()
-    table = [{"kind": kind[:-1], **one} for kind, some in found.items() for one in some]
-    show(found, output, rows(table, ("kind", "name", "jobs")))
+        by_kind = client.groups()
+    table = [{"kind": kind[:-1], **group} for kind, entries in by_kind.items() for group in entries]
+    show(by_kind, output, rows(table, ("kind", "name", "jobs")))
 
 
 @app.command()
 def get(context: typer.Context, ref: Ref, output: Form = Output.YAML) -> None:
-    """Show a job as the document that one can edit and apply."""
+    """Show a job as a document that you can edit and apply."""
     with connected(context) as client:
         job = client.job(ref)
     show(job, output, fields(job))
@@ -99,7 +113,7 @@ def get(context: typer.Context, ref: Ref, output: Form = Output.YAML) -> None:
 def create(
     context: typer.Context, file: File, dry_run: DryRun = False, output: Form = Output.TABLE
 ) -> None:
-    """Create the jobs of a file, all or none."""
+    """Create the jobs defined in a file. Either all are created or none."""
     with connected(context) as client:
         documents = read_jobs(file)
         if dry_run:
@@ -118,22 +132,22 @@ def create(
 def apply(
     context: typer.Context, file: File, dry_run: DryRun = False, output: Form = Output.TABLE
 ) -> None:
-    """Create the jobs of a file or bring them to it; what is equal stays untouched."""
+    """Create or update the jobs defined in a file. Jobs that already match are not touched."""
     with connected(context, patience_s=PATIENCE_S) as client:
         documents = read_jobs(file)
         refuse_twins(documents)
-        # All are checked before any is written.
+        # Validate all documents before writing any.
         plans = list(plan(client, documents))
         if not dry_run:
             write_changes(client, documents, plans)
     results = [
         {
-            "job": one["job"],
-            "result": f"would be {one['result']}"
-            if dry_run and one["result"] != "unchanged"
-            else one["result"],
+            "job": planned["job"],
+            "result": f"would be {planned['result']}"
+            if dry_run and planned["result"] != "unchanged"
+            else planned["result"],
         }
-        for one in plans
+        for planned in plans
     ]
     show(results, output, (f"{row['job']} {row['result']}" for row in results))
 
@@ -143,10 +157,13 @@ def set_fields(
     context: typer.Context,
     ref: Ref,
     assignments: Annotated[list[str], typer.Argument(metavar="FIELD=VALUE...")],
-    comment: Annotated[str, typer.Option(help="Kept with the version.")] = "",
+    comment: Annotated[str, typer.Option(help="Comment to store with the new job version.")] = "",
     dry_run: DryRun = False,
 ) -> None:
-    """Change some fields of a job and keep the rest: timeout=2m tags.team=data calendar=null."""
+    """Change some fields of a job and leave the others unchanged.
+
+    For example: timeout=2m tags.team=data calendar=null
+    """
     with connected(context) as client:
         before = client.job(ref)
         after = client.patch_job(ref, patch_of(assignments), comment=comment, dry_run=dry_run)
@@ -161,27 +178,27 @@ def set_fields(
 
 @app.command()
 def diff(context: typer.Context, file: File) -> None:
-    """Show what `apply` would change; exit code 1 when there is anything."""
+    """Show what `apply` would change. Exits with code 1 if there are differences."""
     differs = False
     with connected(context, patience_s=PATIENCE_S) as client:
         documents = read_jobs(file)
         refuse_twins(documents)
-        for one in plan(client, documents, detail=True):
-            if one["result"] == "unchanged":
+        for planned in plan(client, documents, detail=True):
+            if planned["result"] == "unchanged":
                 continue
             differs = True
-            for line in difference(one["job"], one["before"], one["after"]):
+            for line in difference(planned["job"], planned["before"], planned["after"]):
                 write(line)
-            for told in (one["effect"], one.get("cost")):
-                if told:
-                    write(f"{told['words']}.")
+            for impact in (planned["effect"], planned.get("cost")):
+                if impact:
+                    write(f"{impact['words']}.")
     if differs:
         raise typer.Exit(REFUSED)
 
 
 @app.command()
 def delete(context: typer.Context, ref: Ref) -> None:
-    """Delete a job and cancel what it has open; its history stays."""
+    """Delete a job and cancel its unfinished runs. Its history is retained."""
     with connected(context) as client:
         job = client.delete_job(ref)
     write(f"{reference(job)} deleted")
@@ -189,7 +206,7 @@ def delete(context: typer.Context, ref: Ref) -> None:
 
 @app.command()
 def enable(context: typer.Context, ref: Ref) -> None:
-    """Let a job fire by its schedule."""
+    """Enable a job, so that it runs on its schedule."""
     with connected(context) as client:
         job = client.enable_job(ref)
     write(f"{reference(job)} enabled, next run {job['next_run'] or 'never'}")
@@ -197,7 +214,7 @@ def enable(context: typer.Context, ref: Ref) -> None:
 
 @app.command()
 def disable(context: typer.Context, ref: Ref) -> None:
-    """Stop a job from firing; what runs ends, what waits for a retry is cancelled."""
+    """Disable a job. Running attempts finish, and pending retries are cancelled."""
     with connected(context) as client:
         job = client.disable_job(ref)
     write(f"{reference(job)} disabled")
@@ -207,15 +224,21 @@ def disable(context: typer.Context, ref: Ref) -> None:
 def trigger(
     context: typer.Context,
     ref: Ref,
-    wait: Annotated[str | None, typer.Option(help="Wait for the end, e.g. 30s.")] = None,
+    wait: Annotated[
+        str | None, typer.Option(help=("Wait up to this long for the run to finish, such as 30s."))
+    ] = None,
     inputs: Annotated[
         list[str] | None,
-        typer.Option("--input", "-i", metavar="NAME=VALUE", help="What its request takes."),
+        typer.Option(
+            "--input", "-i", metavar="NAME=VALUE", help=("Input value for the job's request.")
+        ),
     ] = None,
-    version: Annotated[int, typer.Option(help="Of a job that tries a new one: which.")] = 0,
+    version: Annotated[
+        int, typer.Option(help=("The job version to run, if the job has a canary in progress."))
+    ] = 0,
     output: Form = Output.TABLE,
 ) -> None:
-    """Run a job now; with --wait exit code 1 unless it succeeded by then."""
+    """Run a job now. With --wait, exits with code 1 unless the run succeeds in time."""
     with connected(context, patience_s=_patience_s(wait)) as client:
         execution = client.trigger_job(
             ref, wait=wait, inputs=patch_of(inputs or ()), version=version
@@ -226,7 +249,7 @@ def trigger(
 
 
 def _patience_s(wait: str | None) -> float:
-    """How long the answer may take; what is wrong with `wait` is for the node to say."""
+    """Return the extra seconds to allow for a response. The node validates `wait` itself."""
     try:
         return parse_duration(wait) / 1e6 if wait else 0.0
     except InvalidDocument:
@@ -238,10 +261,10 @@ def next_runs(
     context: typer.Context,
     ref: Ref,
     count: int = 10,
-    past: Annotated[int, typer.Option(help="So many that passed, too.")] = 0,
+    past: Annotated[int, typer.Option(help="Number of past fire times to show as well.")] = 0,
     output: Form = Output.TABLE,
 ) -> None:
-    """Tell the coming fire times of a job, in UTC and in its zone."""
+    """Show a job's upcoming fire times, in UTC and in the job's time zone."""
     with connected(context) as client:
         data = client.job_next(ref, count, past)
     show(data, output, [*_timing(data), *(f"passed: {fire}" for fire in data.get("past", []))])
@@ -250,27 +273,48 @@ def next_runs(
 @app.command()
 def explain(
     context: typer.Context,
-    schedule: Annotated[str, typer.Argument(help='Such as "25 2 * * 1-5" or "@every 90s".')],
+    schedule: Annotated[
+        str,
+        typer.Argument(help=('The schedule to explain, such as "25 2 * * 1-5" or "@every 90s".')),
+    ],
     timezone: str = "UTC",
     dialect: Annotated[
-        str, typer.Option(help="debian, quartz, robfig, kubernetes or aws.")
+        str, typer.Option(help="Cron dialect: debian, quartz, robfig, kubernetes or aws.")
     ] = "debian",
     dst: Annotated[
-        str, typer.Option(help="Where clocks change: debian, skip, shift or both.")
+        str,
+        typer.Option(
+            help=("How to handle daylight saving time changes: debian, skip, shift or both.")
+        ),
     ] = "debian",
-    starts_at: Annotated[str, typer.Option(help="Nothing fires before it.", **TIME)] = "",
-    ends_at: Annotated[str, typer.Option(help="Nothing fires at it or after.", **TIME)] = "",
-    calendar: Annotated[str, typer.Option(help="A calendar to keep to.")] = "",
-    on_closed: Annotated[str, typer.Option(help="skip, next or previous.")] = "skip",
-    window: Annotated[str, typer.Option(help="Start within so long after the fire time.")] = "0s",
+    starts_at: Annotated[
+        str, typer.Option(help="The schedule does not fire before this time.", **TIME)
+    ] = "",
+    ends_at: Annotated[
+        str, typer.Option(help="The schedule does not fire at or after this time.", **TIME)
+    ] = "",
+    calendar: Annotated[
+        str, typer.Option(help="Business calendar that the schedule follows.")
+    ] = "",
+    on_closed: Annotated[
+        str, typer.Option(help=("Action if the calendar is closed: skip, next or previous."))
+    ] = "skip",
+    window: Annotated[
+        str, typer.Option(help=("Start window: runs start up to this long after their fire time."))
+    ] = "0s",
     window_start: Annotated[
-        str, typer.Option(help="Where in the window: drawn or fixed.")
+        str, typer.Option(help="When in the window a run starts: drawn (at random) or fixed.")
     ] = "drawn",
-    job: Annotated[str, typer.Option("--for", help="Tell what it would change for a job.")] = "",
+    job: Annotated[
+        str, typer.Option("--for", help=("Show what the schedule would change for this job."))
+    ] = "",
     count: int = 5,
     output: Form = Output.TABLE,
 ) -> None:
-    """Put a schedule into words: its coming fires, and what the next clock change does to it."""
+    """Describe a schedule in words and list its upcoming fire times.
+
+    Also shows how the next daylight saving time change affects it.
+    """
     timing = {
         "schedule": schedule,
         "timezone": timezone,
@@ -302,7 +346,7 @@ def _timing(data: Mapping[str, Any]) -> Iterator[str]:
 
 @app.command()
 def statistics(context: typer.Context, ref: Ref, output: Form = Output.TABLE) -> None:
-    """Tell what the runs of a job came to, by hour of its week, and where it is going."""
+    """Show statistics of a job's runs: totals, by hour of the week, and trend."""
     with connected(context) as client:
         data = client.job_statistics(ref)
     quantiles = [
@@ -331,34 +375,41 @@ def anomalies(
     context: typer.Context,
     ref: Ref,
     detector: Annotated[
-        str | None, typer.Option(help="The detector that judges; left out, the best for this job.")
+        str | None,
+        typer.Option(help=("Anomaly detector to use. Defaults to the best one for this job.")),
     ] = None,
     runs: Annotated[
-        int | None, typer.Option(min=1, max=2000, help="How many of the latest.")
+        int | None, typer.Option(min=1, max=2000, help="Number of recent runs to check.")
     ] = None,
     output: Form = Output.TABLE,
 ) -> None:
-    """Judge the latest runs of a job, and list those that left the band."""
+    """Check a job's latest runs for anomalies, and list those outside the expected range."""
     with connected(context) as client:
         data = client.anomalies(ref, detector, runs)
-    title = next(one["title"] for one in data["detectors"] if one["name"] == data["detector"])
+    title = next(
+        candidate["title"]
+        for candidate in data["detectors"]
+        if candidate["name"] == data["detector"]
+    )
     judged = f"Judged by {data['detector']} ({title.lower()}), in {data['unit']}."
     if not data["enough"]:
-        had = len(data["runs"])
-        lines = [judged, f"Not enough data: it needs {data['least']} runs, not {had}."]
+        available = len(data["runs"])
+        lines = [judged, f"Not enough data: it needs {data['least']} runs, not {available}."]
     else:
-        left = [_rounded(run) for run in data["runs"] if run["flagged"]]
-        lines = [f"{data['verdict']['words']}.", judged, "", *rows(left, ANOMALY_COLUMNS)]
+        flagged = [_rounded(run) for run in data["runs"] if run["flagged"]]
+        lines = [f"{data['verdict']['words']}.", judged, "", *rows(flagged, ANOMALY_COLUMNS)]
     show(data, output, lines)
 
 
 def _rounded(run: Mapping[str, Any]) -> dict[str, Any]:
-    return {key: round(one, 1) if isinstance(one, float) else one for key, one in run.items()}
+    return {
+        key: round(value, 1) if isinstance(value, float) else value for key, value in run.items()
+    }
 
 
 @app.command()
 def history(context: typer.Context, ref: Ref, output: Form = Output.TABLE) -> None:
-    """List the versions of a job; `execution list --job` lists its runs."""
+    """List the versions of a job. To list its runs, use `execution list --job`."""
     with connected(context) as client:
         versions = client.job_versions(ref)["versions"]
     columns = ("version", "created_at", "created_by", "comment")
@@ -367,7 +418,7 @@ def history(context: typer.Context, ref: Ref, output: Form = Output.TABLE) -> No
 
 @app.command()
 def rollback(context: typer.Context, ref: Ref, version: int) -> None:
-    """Make an earlier version the newest."""
+    """Restore an earlier version of a job as its newest version."""
     with connected(context) as client:
         data = client.rollback_job(ref, version)
     write(
@@ -378,11 +429,13 @@ def rollback(context: typer.Context, ref: Ref, version: int) -> None:
 @app.command()
 def export(
     context: typer.Context,
-    form: Annotated[str, typer.Argument(help="crontab or kubernetes.")],
+    form: Annotated[str, typer.Argument(help="Export format: crontab or kubernetes.")],
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
-    tag: Annotated[list[str] | None, typer.Option(help="key:value, or key.")] = None,
+    tag: Annotated[
+        list[str] | None, typer.Option(help=("Only jobs with this tag, given as key:value or key."))
+    ] = None,
 ) -> None:
-    """Write jobs as another scheduler reads them; what it cannot do stands there as a comment."""
+    """Export jobs in another scheduler's format. Unsupported features become comments."""
     with connected(context) as client:
         text = client.export_jobs(form, namespace, tag or [])
     sys.stdout.write(text.decode())

@@ -1,4 +1,4 @@
-"""`chronosctl key`: keys by which programs call."""
+"""The `chronosctl key` commands, which manage API keys."""
 
 from __future__ import annotations
 
@@ -11,19 +11,19 @@ from app.cli.session import connected, say
 from engine.core.clock import SystemClock, rfc3339
 from engine.core.durations import parse_duration
 
-app = typer.Typer(help="API keys: how programs log in.", no_args_is_help=True)
+app = typer.Typer(help="Manage API keys, with which programs authenticate.", no_args_is_help=True)
 
 COLUMNS: Final = ("name", "roles", "namespaces", "owner", "expires_at", "last_used_at", "enabled")
-Name = Annotated[str, typer.Argument(metavar="KEY", help="Its name.")]
+Name = Annotated[str, typer.Argument(metavar="KEY", help="Name of the API key.")]
 
 
 @app.command("list")
 def list_keys(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """List the keys that you may see, with their last use."""
+    """List the API keys that you may see, and when each was last used."""
     with connected(context) as client:
-        found = client.resources("keys")
-    lines = [one | {field: _list(one[field]) for field in ("roles", "namespaces")} for one in found]
-    show({"keys": found, "total": len(found)}, output, rows(lines, COLUMNS))
+        keys = client.resources("keys")
+    lines = [key | {field: _list(key[field]) for field in ("roles", "namespaces")} for key in keys]
+    show({"keys": keys, "total": len(keys)}, output, rows(lines, COLUMNS))
 
 
 @app.command()
@@ -31,50 +31,64 @@ def create(
     context: typer.Context,
     name: Name,
     role: Annotated[
-        list[str] | None, typer.Option("--role", "-r", help="Such as viewer; once for each.")
+        list[str] | None,
+        typer.Option("--role", "-r", help=("Role to grant, such as viewer. Can be repeated.")),
     ] = None,
     namespace: Annotated[
-        list[str] | None, typer.Option("--namespace", "-n", help="Where; everywhere without.")
+        list[str] | None,
+        typer.Option(
+            "--namespace",
+            "-n",
+            help=("Namespace in which the key is valid. Defaults to all namespaces."),
+        ),
     ] = None,
-    expires: Annotated[str, typer.Option(help="After 90d, or at an RFC 3339 time.")] = "",
-    owner: Annotated[str, typer.Option(help="It never permits more than this person has.")] = "",
-    description: Annotated[str, typer.Option(help="What it is for.")] = "",
+    expires: Annotated[
+        str,
+        typer.Option(help=("When the key expires: a duration such as 90d, or an RFC 3339 time.")),
+    ] = "",
+    owner: Annotated[
+        str,
+        typer.Option(
+            help=("User who owns the key. The key never has more permissions than its owner.")
+        ),
+    ] = "",
+    description: Annotated[str, typer.Option(help="What the key is used for.")] = "",
 ) -> None:
-    """Make a key, and print what programs show: it cannot be shown again."""
+    """Create an API key and print its secret. The secret cannot be shown again."""
     document: dict[str, Any] = {"name": name, "roles": role or [], "namespaces": namespace or []}
     if expires:
         document["expires_at"] = _moment(expires)
     document |= {"owner": owner} if owner else {}
     document |= {"description": description} if description else {}
     with connected(context) as client:
-        made = client.create_key(document)
-    _print(made, "is made")
+        created = client.create_key(document)
+    _print(created, "is made")
 
 
 @app.command()
 def rotate(
     context: typer.Context,
     name: Name,
-    overlap: Annotated[str, typer.Option(help="So long the old text works, too.")] = "24h",
+    overlap: Annotated[str, typer.Option(help="How long the old secret remains valid.")] = "24h",
 ) -> None:
-    """Give a key another text, and print it."""
+    """Give an API key a new secret, and print it."""
     with connected(context) as client:
-        made = client.rotate_key(name, overlap)
-    _print(made, f"has another text; the old one works for {overlap}")
+        rotated_key = client.rotate_key(name, overlap)
+    _print(rotated_key, f"has a new secret; the old one works for {overlap}")
 
 
 @app.command()
 def delete(context: typer.Context, name: Name) -> None:
-    """Let nobody in by a key any more, at once."""
+    """Delete an API key, which revokes it immediately."""
     with connected(context) as client:
         client.delete_resource("keys", name)
     write(f"{name} deleted")
 
 
-def _print(made: dict[str, Any], what: str) -> None:
-    """The text alone to standard output, so that scripts can take it."""
-    write(made["secret"])
-    say(f"{made['name']} {what}. Keep what is printed: it cannot be shown again")
+def _print(key: dict[str, Any], outcome: str) -> None:
+    """Print a key's secret alone on standard output, so that scripts can capture it."""
+    write(key["secret"])
+    say(f"{key['name']} {outcome}. Save the printed secret: it cannot be shown again")
 
 
 def _moment(text: str) -> str:

@@ -1,4 +1,4 @@
-"""`chronosctl history` and `rollback`: what things of every kind were, and back to it."""
+"""The `chronosctl history` and `rollback` commands, for jobs and all resource kinds."""
 
 from __future__ import annotations
 
@@ -23,7 +23,10 @@ def history(
     ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """List the versions of a thing, newest first: who, when and why; also of one that is gone."""
+    """List the versions of a job or resource with author, time and comment, newest first.
+
+    This also works after the job or resource has been deleted.
+    """
     plural = plural_of(kind)
     with connected(context) as client:
         if plural in JOB:
@@ -34,27 +37,37 @@ def history(
     if patch:
         show(data, output, _patches(f"{kind} {ref}", data["versions"]))
         return
-    found = [one | {"fields": ", ".join(one.get("fields", ()))} for one in data["versions"]]
+    versions = [
+        version | {"fields": ", ".join(version.get("fields", ()))} for version in data["versions"]
+    ]
     if plural not in JOB:
         columns.append("fields")
-    show(data, output, rows(found, columns))
-    if output is Output.TABLE and (gone := data.get("deleted")):
-        write(f"deleted by {gone['by']} at {gone['at']}" + f" {gone['comment']}".rstrip())
+    show(data, output, rows(versions, columns))
+    if output is Output.TABLE and (deletion := data.get("deleted")):
+        write(
+            f"deleted by {deletion['by']} at {deletion['at']}" + f" {deletion['comment']}".rstrip()
+        )
 
 
 def _patches(name: str, versions: Sequence[dict[str, Any]]) -> Iterator[str]:
-    """The lines in which each version differs from the one before, newest first."""
-    for one, before in zip(versions, [*versions[1:], None], strict=True):
-        yield f"version {one['version']}, {one['created_at']} by {one['created_by']}"
-        if one["comment"]:
-            yield f"    {one['comment']}"
-        sides = (f"version {before['version']}" if before else "none", f"version {one['version']}")
-        yield from difference(name, before and before["config"], one["config"], sides)
+    """Yield the diff between each version and its predecessor, newest first."""
+    for version, before in zip(versions, [*versions[1:], None], strict=True):
+        yield f"version {version['version']}, {version['created_at']} by {version['created_by']}"
+        if version["comment"]:
+            yield f"    {version['comment']}"
+        sides = (
+            f"version {before['version']}" if before else "none",
+            f"version {version['version']}",
+        )
+        yield from difference(name, before and before["config"], version["config"], sides)
         yield ""
 
 
 def rollback(context: typer.Context, kind: Kind, ref: Ref, version: int) -> None:
-    """Make an earlier version of a thing the newest; it brings back one that was deleted."""
+    """Restore an earlier version of a job or resource as its newest version.
+
+    This also restores a resource that was deleted.
+    """
     plural = plural_of(kind)
     with connected(context) as client:
         if plural in JOB:
@@ -62,5 +75,5 @@ def rollback(context: typer.Context, kind: Kind, ref: Ref, version: int) -> None
         else:
             done = client.roll_back_resource(plural, ref, version)
     write(f"{kind} {ref} is now version {done['new_version']}, as version {version} was")
-    if kept := done.get("kept"):
-        write(f"{', '.join(kept)} stays as it is now: earlier secrets are not kept")
+    if secrets := done.get("kept"):
+        write(f"{', '.join(secrets)} not rolled back: earlier secret values are not stored")

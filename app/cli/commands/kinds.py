@@ -1,4 +1,7 @@
-"""`chronosctl apply`, `diff`, `get`, `delete`, `explain`: for things of all kinds, jobs too."""
+"""The generic commands `chronosctl apply`, `diff`, `get`, `delete` and `explain`.
+
+They work on jobs and on all kinds of resources.
+"""
 
 from __future__ import annotations
 
@@ -37,54 +40,65 @@ WRITTEN: Final[dict[str, type[BaseModel]]] = {
     "template": TemplateDocument,
     "workflow": WorkflowDocument,
 }
-"""The documents that people write besides those of the kinds."""
+"""Models of the documents that users write, other than the resource kinds."""
 
-Kind = Annotated[str, typer.Argument(metavar="KIND", help="Such as job, channel or rota.")]
-Ref = Annotated[str, typer.Argument(metavar="NAME", help="Its name, or namespace/name.")]
+Kind = Annotated[
+    str, typer.Argument(metavar="KIND", help=("Kind of the object, such as job, channel or rota."))
+]
+Ref = Annotated[
+    str, typer.Argument(metavar="NAME", help=("The job or resource, by name or as namespace/name."))
+]
 Files = Annotated[
     list[Path],
-    typer.Option("--file", "-f", help="A file, a folder of them, or - for standard input."),
+    typer.Option(
+        "--file", "-f", help=("A YAML or JSON file, a directory of them, or - for standard input.")
+    ),
 ]
 
 
 def apply(
     context: typer.Context,
     file: Files,
-    dry_run: Annotated[bool, typer.Option("--dry-run", help="Say what would be done.")] = False,
+    dry_run: Annotated[
+        bool, typer.Option("--dry-run", help=("Show what would change, without changing anything."))
+    ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Bring jobs and all other things to their documents; `kind: rota` says what one is.
+    """Create or update jobs and resources from documents.
 
-    With --dry-run the exit code is 1 where something would change.
+    A field such as `kind: rota` gives each document's kind. With --dry-run, exits with code 1 if
+    anything would change.
     """
     with connected(context) as client:
         done = [
-            one for some in _batches(file) for one in client.apply_documents(some, dry_run=dry_run)
+            result
+            for batch in _batches(file)
+            for result in client.apply_documents(batch, dry_run=dry_run)
         ]
     show(done, output, rows(done, ("kind", "name", "result")))
-    if dry_run and any(one["result"] != "unchanged" for one in done):
+    if dry_run and any(result["result"] != "unchanged" for result in done):
         raise typer.Exit(REFUSED)
 
 
 def diff(context: typer.Context, file: Files) -> None:
-    """Show what `apply` would change, line by line; exit code 1 when there is anything."""
+    """Show a line diff of what `apply` would change. Exits with code 1 if there is any."""
     differs = False
     with connected(context) as client:
-        for some in _batches(file):
-            for one in client.apply_documents(some, dry_run=True, detail=True):
-                if one["result"] == "unchanged":
+        for batch in _batches(file):
+            for result in client.apply_documents(batch, dry_run=True, detail=True):
+                if result["result"] == "unchanged":
                     continue
                 differs = True
-                name = f"{one['kind']} {one['name']}"
-                write("\n".join(difference(name, one["before"], one["after"])))
+                name = f"{result['kind']} {result['name']}"
+                write("\n".join(difference(name, result["before"], result["after"])))
     if differs:
         raise typer.Exit(REFUSED)
 
 
 def _batches(files: Iterable[Path]) -> Iterator[list[dict[str, Any]]]:
-    """The documents of files, as many as one request takes."""
-    documents = [one for path in _files(files) for one in read_documents(path, "thing")]
-    # What others name comes first, as it may be in another request.
+    """Read the documents in files, and split them into batches that fit in one request."""
+    documents = [document for path in _files(files) for document in read_documents(path, "thing")]
+    # Send referenced objects first, because the documents that use them may be in a later request.
     job_kinds = ("job", "workflow")
     jobs = [document for document in documents if document.get("kind", "job") in job_kinds]
     if len(documents) > AT_ONCE:
@@ -94,15 +108,15 @@ def _batches(files: Iterable[Path]) -> Iterator[list[dict[str, Any]]]:
         yield documents[first : first + AT_ONCE]
 
 
-def _files(given: Iterable[Path]) -> Iterator[Path]:
-    for path in given:
+def _files(paths: Iterable[Path]) -> Iterator[Path]:
+    for path in paths:
         if not path.is_dir():
             yield path
             continue
-        found = sorted(one for one in path.rglob("*") if one.suffix.lower() in ENDINGS)
-        if not found:
-            raise InvalidDocument([Problem(str(path), "has no document", "*.yaml or *.json")])
-        yield from found
+        files = sorted(file for file in path.rglob("*") if file.suffix.lower() in ENDINGS)
+        if not files:
+            raise InvalidDocument([Problem(str(path), "contains no documents", "*.yaml or *.json")])
+        yield from files
 
 
 def get(
@@ -110,38 +124,48 @@ def get(
     kind: Kind,
     ref: Annotated[str | None, typer.Argument(metavar="[NAME]")] = None,
     output: Annotated[
-        Output | None, typer.Option("-o", "--output", help="One as yaml, several as table.")
+        Output | None,
+        typer.Option(
+            "-o",
+            "--output",
+            help=("Output format. Defaults to yaml for one object and table for a list."),
+        ),
     ] = None,
 ) -> None:
-    """Show a thing as the document that one can edit and apply; without a name, all of a kind."""
+    """Show a job or resource as a document that you can edit and apply.
+
+    Without a name, list all objects of the kind.
+    """
     plural = plural_of(kind)
     with connected(context) as client:
         if ref is None:
             columns = ["namespace", "name", "version", "updated_by"]
             if plural in JOB:
-                found = client.jobs()["jobs"]
+                items = client.jobs()["jobs"]
             elif plural in WORKFLOW:
-                found = client.workflows(limit=1000)["workflows"]
+                items = client.workflows(limit=1000)["workflows"]
             else:
-                found = client.resources(plural)
-                about = next(one for one in KINDS.values() if one.plural == plural)
-                place = [] if about.is_global else ["namespace"]
-                known = [about.identity] if about.identity != "name" else []
-                columns = [*place, *known, *columns[1:]]
-            show(found, output or Output.TABLE, rows(found, columns))
+                items = client.resources(plural)
+                about = next(
+                    candidate for candidate in KINDS.values() if candidate.plural == plural
+                )
+                scope = [] if about.is_global else ["namespace"]
+                identity = [about.identity] if about.identity != "name" else []
+                columns = [*scope, *identity, *columns[1:]]
+            show(items, output or Output.TABLE, rows(items, columns))
             return
         if plural in WORKFLOW:
-            one = client.workflow(job_ref(ref))
+            item = client.workflow(job_ref(ref))
             if output is None:
-                sys.stdout.write(text_of(one))
+                sys.stdout.write(text_of(item))
                 return
         else:
-            one = client.job(job_ref(ref)) if plural in JOB else client.resource(plural, ref)
-    show(one, output or Output.YAML, fields(one))
+            item = client.job(job_ref(ref)) if plural in JOB else client.resource(plural, ref)
+    show(item, output or Output.YAML, fields(item))
 
 
 def delete(context: typer.Context, kind: Kind, ref: Ref) -> None:
-    """Delete a thing that nothing names."""
+    """Delete a job or resource, provided that nothing else refers to it."""
     plural = plural_of(kind)
     with connected(context) as client:
         if plural in (*JOB, *WORKFLOW):
@@ -154,7 +178,10 @@ def delete(context: typer.Context, kind: Kind, ref: Ref) -> None:
 def explain(
     kind: Annotated[str | None, typer.Argument(metavar="[KIND[.FIELD[.FIELD]...]]")] = None,
 ) -> None:
-    """Say what there is, or what a kind or its fields mean: job.dispatch.nats.subject."""
+    """List the kinds of documents, or describe a kind or one of its fields.
+
+    For example: job.dispatch.nats.subject
+    """
     try:
         write("\n".join(explanation(kind)))
     except UnknownWord as error:
@@ -162,25 +189,27 @@ def explain(
 
 
 def explanation(kind: str | None) -> list[str]:
-    """The kinds; or what one means, or a field of it.
+    """Return the lines that list all kinds, or that describe one kind or field.
 
     Raises:
-        UnknownWord: there is none.
+        UnknownWord: there is no such kind or field.
     """
-    known = WRITTEN | {name: one.spec for name, one in KINDS.items()}
+    models = WRITTEN | {name: declared.spec for name, declared in KINDS.items()}
     if not kind:
-        lines = [[name, (known[name].__doc__ or "").partition("\n")[0]] for name in sorted(known)]
+        lines = [[name, (models[name].__doc__ or "").partition("\n")[0]] for name in sorted(models)]
         return columns_of(lines)
     name, *path = kind.split(".")
-    plurals: dict[str, type[BaseModel]] = {one.plural: one.spec for one in KINDS.values()}
+    plurals: dict[str, type[BaseModel]] = {
+        declared.plural: declared.spec for declared in KINDS.values()
+    }
     plurals |= {"jobs": JobDocument, "workflows": WorkflowDocument}
-    if (spec := (known | plurals).get(name)) is None:
-        raise UnknownWord(f"{name} is not a kind: {one_of(name, known)}")
+    if (spec := (models | plurals).get(name)) is None:
+        raise UnknownWord(f"{name} is not a kind: {one_of(name, models)}")
     return explained(spec.model_json_schema(), name, path)
 
 
 def plural_of(kind: str) -> str:
-    """The plural of a kind that was named in either form; else the program ends."""
+    """Return the plural of a kind given in singular or plural, exiting if it is unknown."""
     try:
         return find_plural(kind)
     except UnknownWord as error:
@@ -188,12 +217,12 @@ def plural_of(kind: str) -> str:
 
 
 def find_plural(kind: str) -> str:
-    """The plural of a kind that was named in either form.
+    """Return the plural of a kind given in singular or plural.
 
     Raises:
-        UnknownWord: there is none.
+        UnknownWord: there is no such kind.
     """
-    names = {name: one.plural for name, one in KINDS.items()} | dict([JOB, WORKFLOW])
+    names = {name: declared.plural for name, declared in KINDS.items()} | dict([JOB, WORKFLOW])
     if kind not in (*names, *names.values()):
         raise UnknownWord(f"{kind} is not a kind: {one_of(kind, names)}")
     return names.get(kind, kind)

@@ -1,4 +1,4 @@
-"""`chronosctl login` and `logout`."""
+"""The `chronosctl login` and `logout` commands."""
 
 from __future__ import annotations
 
@@ -18,20 +18,30 @@ from app.environment import has_browser
 def login(
     context: typer.Context,
     url: Annotated[
-        str | None, typer.Argument(metavar="[URL]", help="A node's; else as for all commands.")
+        str | None,
+        typer.Argument(
+            metavar="[URL]", help=("URL of a node. Defaults to the URL that other commands use.")
+        ),
     ] = None,
-    user: Annotated[str | None, typer.Option("--user", "-u", help="Else it is asked for.")] = None,
+    user: Annotated[
+        str | None,
+        typer.Option("--user", "-u", help=("User name. If omitted, you are prompted for it.")),
+    ] = None,
     by_provider: Annotated[
-        bool, typer.Option("--sso", help="At the identity provider, in a browser.")
+        bool, typer.Option("--sso", help="Log in through the identity provider, in a browser.")
     ] = False,
     browser: Annotated[
         bool | None,
         typer.Option(
-            "--browser/--no-browser", help="With --sso: open one here, or show the address."
+            "--browser/--no-browser",
+            help=("With --sso, open a browser on this machine, or only print the login URL."),
         ),
     ] = None,
 ) -> None:
-    """Log in with name and password; the commands that follow are yours until you log out."""
+    """Log in with a user name and password, or with single sign-on.
+
+    Later commands run as that user until you log out.
+    """
     root = context.find_root()
     usual, _, confirmed = root.obj
     root.obj = (url or usual, None, confirmed)
@@ -44,28 +54,31 @@ def login(
         keep(client.url, session)
     write(f"{session['user']} is logged in at {client.url} until {session['expires_at']}")
     if url and client.url != usual.rstrip("/"):
-        write(f"other commands ask there with CHRONOS_URL={client.url}")
+        write(f"to use this node in other commands, set CHRONOS_URL={client.url}")
 
 
 def logout(
     context: typer.Context,
     everywhere: Annotated[
-        bool, typer.Option("--everywhere", help="End all of your sessions, on other machines, too.")
+        bool,
+        typer.Option(
+            "--everywhere", help=("End all of your sessions, including those on other machines.")
+        ),
     ] = False,
 ) -> None:
-    """End the session here."""
+    """Log out, ending your session on this machine."""
     with connected(context) as client:
         try:
             client.log_out(everywhere=everywhere)
         except ApiError as error:
-            if not error.is_of_stranger:  # it is over already
+            if not error.is_of_stranger:  # the session has already ended
                 raise
         forget(client.url)
     write("logged out")
 
 
 def read_password(prompt: str = "Password", *, is_new: bool = False) -> str:
-    """A password that is typed, or a line of standard input."""
+    """Prompt for a password, or read one line from standard input if it is not a terminal."""
     if sys.stdin.isatty():
         typed: str = typer.prompt(prompt, hide_input=True, confirmation_prompt=is_new, err=True)
         return typed

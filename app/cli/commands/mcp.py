@@ -1,4 +1,4 @@
-"""`chronosctl mcp`: the tools of a cluster for other people's assistants."""
+"""The `chronosctl mcp` command, which exposes a cluster's tools to AI assistants."""
 
 from __future__ import annotations
 
@@ -18,13 +18,16 @@ from app.environment import client_environment
 def mcp(
     context: typer.Context,
     read_only: Annotated[
-        bool, typer.Option("--read-only", help="Offer no tool that changes something.")
+        bool, typer.Option("--read-only", help="Offer only tools that do not change anything.")
     ] = False,
     by_code: Annotated[
         bool,
         typer.Option(
             "--by-code",
-            help="Never ask by the client's forms; for one that answers them without you.",
+            help=(
+                "Confirm changes with a code instead of the client's forms. Use this for "
+                "clients that fill in forms without asking you."
+            ),
         ),
     ] = False,
     port: Annotated[
@@ -34,16 +37,19 @@ def mcp(
             metavar="PORT",
             min=1,
             max=65535,
-            help="Serve by HTTP on this machine instead; each caller shows a key of the cluster.",
+            help=(
+                "Serve over HTTP on this localhost port instead. Each caller must present an "
+                "API key of the cluster."
+            ),
         ),
     ] = None,
 ) -> None:
-    """Serve assistants such as Claude, Copilot and Cursor by the Model Context Protocol.
+    """Run a Model Context Protocol server for assistants such as Claude, Copilot and Cursor.
 
-    They start this program, and speak to it on standard input and output. They may do what you may
-    do; nothing changes before you say yes.
+    The assistant starts this command and talks to it over standard input and output. It has your
+    permissions, and nothing changes until you confirm it.
     """
-    # The other commands do without what its extra installs.
+    # Imported lazily, because the other commands must work without the optional MCP dependencies.
     from app.cli.mcp.server import Assistant
     from app.cli.mcp.transports import serve_http, serve_stdio
 
@@ -52,20 +58,23 @@ def mcp(
     key = root.params["api_key"] or client_environment()[1]
 
     def connect(callers_key: str | None) -> Client:
-        if port is not None:  # who calls by HTTP is somebody else
+        if port is not None:  # HTTP callers must use their own key
             return Client(url, callers_key, confirmed=confirmed)
-        # A login may be renewed while the program runs.
+        # Read the token each time, because the user may log in again while the server runs.
         return Client(url, key or token_of(url), confirmed=confirmed)
 
     assistant = Assistant(connect, read_only=read_only, by_code=by_code)
     if port is None:
         if sys.stdin.isatty():
-            say("waits for an assistant, which starts this program by itself; Ctrl+C ends it")
+            say(
+                "waiting for an assistant (assistants normally start this command); press "
+                "Ctrl+C to stop"
+            )
         asyncio.run(serve_stdio(assistant))
         return
     try:
         listening = socket.create_server(("127.0.0.1", port))
     except OSError as error:
         refuse(f"cannot listen on port {port}: {error.strerror}")
-    say(f"assistants reach {url} at http://127.0.0.1:{port}/mcp")
+    say(f"assistants can reach {url} at http://127.0.0.1:{port}/mcp")
     asyncio.run(serve_http(assistant, url, listening))

@@ -1,4 +1,4 @@
-"""`chronosctl owner`: whose permissions jobs and resources use."""
+"""The `chronosctl owner` commands, for the owners whose permissions jobs and resources use."""
 
 from __future__ import annotations
 
@@ -9,7 +9,10 @@ import typer
 from app.cli.output import Form, Output, rows, show
 from app.cli.session import connected
 
-app = typer.Typer(help="Owners of what acts across namespaces.", no_args_is_help=True)
+app = typer.Typer(
+    help=("List and transfer the owners of jobs and resources that act across namespaces."),
+    no_args_is_help=True,
+)
 
 COLUMNS: Final = ("resource", "owner", "state", "permissions")
 
@@ -17,8 +20,10 @@ COLUMNS: Final = ("resource", "owner", "state", "permissions")
 @app.command("list")
 def list_owned(
     context: typer.Context,
-    owner: Annotated[str, typer.Option(help="Only those of this owner.")] = "",
-    suspended: Annotated[bool, typer.Option("--suspended", help="Only suspended ones.")] = False,
+    owner: Annotated[str, typer.Option(help="Only jobs and resources of this owner.")] = "",
+    suspended: Annotated[
+        bool, typer.Option("--suspended", help=("Only suspended jobs and resources."))
+    ] = False,
     output: Form = Output.TABLE,
 ) -> None:
     """List the jobs and resources that act with their owner's permissions."""
@@ -32,12 +37,17 @@ def transfer(
     context: typer.Context,
     to: Annotated[str, typer.Option(help="The new owner: a user, key:NAME or client:NAME.")],
     resources: Annotated[
-        list[str] | None, typer.Argument(help="Such as job/web/deploy or trigger/web/push.")
+        list[str] | None,
+        typer.Argument(
+            help=("The jobs and resources to transfer, such as job/web/deploy or trigger/web/push.")
+        ),
     ] = None,
-    previous: Annotated[str, typer.Option("--from", help="Everything of this owner.")] = "",
+    previous: Annotated[
+        str, typer.Option("--from", help=("Transfer all jobs and resources of this owner."))
+    ] = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """Give jobs and resources to a new owner, and resume them."""
+    """Transfer jobs and resources to a new owner, and resume any that were suspended."""
     with connected(context) as client:
         data = client.transfer_ownership(to, resources=resources or (), previous=previous)
     _show(data, output)

@@ -1,4 +1,4 @@
-"""Pauses, and why a job ran or did not."""
+"""Commands that pause and resume jobs, and explain why a job did or did not run."""
 
 from __future__ import annotations
 
@@ -18,15 +18,22 @@ def pause(
     context: typer.Context,
     scope: Annotated[
         str,
-        typer.Argument(help="A job, tag:NAME:VALUE, namespace:NAME, or all."),
+        typer.Argument(help="What to pause: a job, tag:NAME:VALUE, namespace:NAME, or all."),
     ],
-    length: Annotated[str, typer.Option("--for", help="Such as 2h; else until resumed.")] = "",
-    until: Annotated[str, typer.Option(help="When it ends.", **TIME)] = "",
-    start: Annotated[str, typer.Option("--from", help="Else now.", **TIME)] = "",
-    note: Annotated[str, typer.Option(help="Why; everybody reads it.")] = "",
+    length: Annotated[
+        str,
+        typer.Option(
+            "--for", help=("Duration of the pause, such as 2h. By default, it lasts until resumed.")
+        ),
+    ] = "",
+    until: Annotated[str, typer.Option(help="When the pause ends.", **TIME)] = "",
+    start: Annotated[
+        str, typer.Option("--from", help="When the pause starts. Defaults to now.", **TIME)
+    ] = "",
+    note: Annotated[str, typer.Option(help="Reason for the pause, visible to other users.")] = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """Hold back jobs: their fire times are decided as not run, and say so."""
+    """Pause jobs. Their fire times during the pause are recorded as skipped."""
     written = {"for": length, "until": until, "from": start, "note": note}
     document: dict[str, Any] = {name: text for name, text in written.items() if text}
     document["scope"] = scope if scope.startswith(_KINDS) else f"job:{scope}"
@@ -37,10 +44,10 @@ def pause(
 
 def resume(
     context: typer.Context,
-    identity: Annotated[str, typer.Argument(metavar="PAUSE", help="The id of a pause.")],
+    identity: Annotated[str, typer.Argument(metavar="PAUSE", help="ID of the pause.")],
     output: Form = Output.TABLE,
 ) -> None:
-    """End a pause now; one that has not begun is taken back."""
+    """End a pause now, or cancel it if it has not started yet."""
     with connected(context) as client:
         data = client.resume_jobs(identity)
     show(data, output, [f"{data['id']} ({data['scope']}) is over"])
@@ -48,10 +55,10 @@ def resume(
 
 def pauses(
     context: typer.Context,
-    past: Annotated[bool, typer.Option("--past", help="Those that are over, too.")] = False,
+    past: Annotated[bool, typer.Option("--past", help="Include pauses that have ended.")] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """List pauses, the latest first."""
+    """List pauses, newest first."""
     with connected(context) as client:
         data = client.pauses(past=past)
     show(data, output, rows(data["pauses"], COLUMNS))
@@ -59,11 +66,19 @@ def pauses(
 
 def why(
     context: typer.Context,
-    ref: Annotated[str, typer.Argument(metavar="JOB", help="An id, or namespace/name.")],
-    at: Annotated[str, typer.Argument(help="Else the latest fire time.", **TIME)] = "",
+    ref: Annotated[str, typer.Argument(metavar="JOB", help="The job, by ID or as namespace/name.")],
+    at: Annotated[
+        str,
+        typer.Argument(
+            help=("The time to explain. Defaults to the job's latest fire time."), **TIME
+        ),
+    ] = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """Tell why a job ran at a moment or did not, from recorded facts; or whether it will."""
+    """Explain why a job did or did not run at a given time, or whether it will.
+
+    The explanation is based on recorded events.
+    """
     with connected(context) as client:
         data = client.job_why(ref, at)
     lines = [f"{data['at']}: {data['words']}"]

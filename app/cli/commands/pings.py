@@ -1,4 +1,7 @@
-"""`chronosctl watch` and `chronosctl exec`: jobs that run elsewhere, and report here."""
+"""The `chronosctl watch` and `chronosctl exec` commands, for heartbeat monitoring.
+
+Heartbeats monitor jobs that run outside Chronos and report to it with pings.
+"""
 
 from __future__ import annotations
 
@@ -19,24 +22,31 @@ from app.cli.session import WRONG_USAGE, connected, refuse, say
 from app.client.reaching import reaching
 
 KEPT: Final = 10_000
-"""So much of the output is reported, the end of it."""
+"""Number of bytes from the end of a command's output that are reported."""
 PIPE_BYTES: Final = 65_536
 TIMEOUT_S: Final = 10.0
 TRIES: Final = 6
-"""With a pause that doubles from a second: a change of the leader is over by then."""
+"""Default number of tries for sending a ping.
+
+The delay doubles from one second, which is long enough to outlast a leader change.
+"""
 NOT_FOUND: Final = 127
 
 
 def watch(
     context: typer.Context,
-    name: Annotated[str, typer.Argument(help="Of the job, or namespace/name.")],
-    schedule: Annotated[str, typer.Option(help='When it runs there, such as "0 3 * * *".')],
-    timezone: Annotated[str, typer.Option(help="Of the machine where it runs.")] = "UTC",
-    grace: Annotated[str, typer.Option(help="How late its first report may come.")] = "5m",
-    longest: Annotated[str, typer.Option(help="How long a run may take.")] = "1h",
+    name: Annotated[str, typer.Argument(help="Name of the heartbeat job, or namespace/name.")],
+    schedule: Annotated[
+        str, typer.Option(help=('Schedule on which the external job runs, such as "0 3 * * *".'))
+    ],
+    timezone: Annotated[
+        str, typer.Option(help=("Time zone of the machine on which the external job runs."))
+    ] = "UTC",
+    grace: Annotated[str, typer.Option(help="How late a run's first ping may arrive.")] = "5m",
+    longest: Annotated[str, typer.Option(help="Maximum duration of a run.")] = "1h",
     output: Form = Output.TABLE,
 ) -> None:
-    """Expect reports of a job that runs elsewhere; who listens is told when none comes."""
+    """Create a heartbeat monitor that alerts when an external job stops pinging."""
     namespace, _, short = name.rpartition("/")
     options = {"grace": grace, "longest": longest}
     with connected(context) as client:
@@ -55,13 +65,13 @@ def watch(
     if not job["ping"]:
         show(job, output, (f"{expected} Its ping URL is shown to users who may run or edit it.",))
         return
-    said = (
+    lines = (
         f"{expected} Let it report:",
         f"  {schedule} COMMAND && curl -fsS -m 10 --retry 5 {address}",
         "or, with its duration, exit status and output:",
         f"  {schedule} chronosctl exec {address} -- COMMAND",
     )
-    show(job, output, said)
+    show(job, output, lines)
 
 
 def execute(
@@ -69,19 +79,27 @@ def execute(
     address: Annotated[
         str, typer.Argument(help="The heartbeat job: its ping URL, UUID or namespace/name.")
     ],
-    command: Annotated[list[str], typer.Argument(help="After --, the command and its arguments.")],
-    tries: Annotated[int, typer.Option(min=1, max=12, help="Of reporting its end.")] = TRIES,
+    command: Annotated[
+        list[str], typer.Argument(help=("The command to run and its arguments, after --."))
+    ],
+    tries: Annotated[
+        int,
+        typer.Option(min=1, max=12, help=("Number of tries for reporting the command's result.")),
+    ] = TRIES,
     create: Annotated[
         str,
         typer.Option(
-            metavar="SCHEDULE", help="Create a missing namespace/name with this schedule."
+            metavar="SCHEDULE",
+            help=(
+                "If the heartbeat job namespace/name does not exist, create it with this schedule."
+            ),
         ),
     ] = "",
     timezone: Annotated[str, typer.Option(help="The time zone of the --create schedule.")] = "UTC",
 ) -> None:
-    """Run a command and report its start, its end and the end of its output.
+    """Run a command, and report its start, exit status and last output to a heartbeat job.
 
-    It runs and exits as it would alone, also where nobody takes the reports.
+    The command runs and exits as it would on its own, even if the reports cannot be delivered.
     """
     url, api_key, _ = context.find_root().obj
     if "://" not in address and "/" in address.removeprefix("/ping/"):
@@ -100,60 +118,64 @@ def execute(
     try:
         process = subprocess.Popen(
             command, stdout=subprocess.PIPE, stderr=subprocess.PIPE
-        )  # what the user asks for
+        )  # runs the command that the user gave
     except OSError as error:
         _report(f"{prefix}{NOT_FOUND}", headers, str(error).encode(), tries)
         refuse(str(error), NOT_FOUND)
-    kept = bytearray()
+    tail = bytearray()
     assert process.stdout is not None, "both are pipes"
     assert process.stderr is not None, "both are pipes"
     streams = ((process.stdout, sys.stdout), (process.stderr, sys.stderr))
-    copies = [Thread(target=_copy, args=(one, to.buffer, kept)) for one, to in streams]
+    copies = [Thread(target=_copy, args=(pipe, to.buffer, tail)) for pipe, to in streams]
     with process:  # closes the pipes
         for copy in copies:
             copy.start()
         for copy in copies:
             copy.join()
     status = process.wait()
-    status = status if status >= 0 else 128 - status  # ended by a signal, as shells say it
-    _report(f"{prefix}{status}", headers, bytes(kept[-KEPT:]), tries)
+    # shells report death by a signal as 128 + the signal number
+    status = status if status >= 0 else 128 - status
+    _report(f"{prefix}{status}", headers, bytes(tail[-KEPT:]), tries)
     raise typer.Exit(status)
 
 
-def _copy(source: IO[bytes], target: IO[bytes], kept: bytearray) -> None:
-    """Pass on what a command says, and keep the end of it."""
+def _copy(source: IO[bytes], target: IO[bytes], tail: bytearray) -> None:
+    """Forward a command's output stream, and keep the end of it in a shared buffer."""
     line = b""
-    while part := os.read(source.fileno(), PIPE_BYTES):  # what there is, and not a full buffer
-        # Whole lines: the other stream has its thread, too.
+    # returns what is available, without waiting for a full buffer
+    while part := os.read(source.fileno(), PIPE_BYTES):
+        # Append whole lines only, because another thread appends the other stream to the same
+        # buffer.
         lines, ends, line = (line + part).rpartition(b"\n")
-        kept += lines + ends
-        del kept[:-KEPT]
+        tail += lines + ends
+        del tail[:-KEPT]
         line = line[-KEPT:]
-        with suppress(OSError):  # nobody reads it any more
+        with suppress(OSError):  # the reader has closed the pipe
             target.write(part)
             target.flush()
-    kept += line
+    tail += line
 
 
 def _report(address: str, headers: dict[str, str], text: bytes, tries: int) -> None:
-    """Send a ping, again while it may help; what fails is said, and stops nothing."""
+    """Send a ping, retrying temporary errors. A failure is printed but is not fatal."""
     problem = ""
     for number in range(tries):
         if number:
             time.sleep(2 ** (number - 1))
         try:
-            options = reaching(address) if headers else {}  # send a key as other commands do
-            answer = httpx.post(
+            # send an API key with the same settings as other commands
+            options = reaching(address) if headers else {}
+            response = httpx.post(
                 address, content=text, headers=headers, timeout=TIMEOUT_S, **options
             )
         except httpx.HTTPError as error:
             problem = str(error) or type(error).__name__
         except (httpx.InvalidURL, ValueError) as error:
-            refuse(f"{address} is no address: {error}", WRONG_USAGE)
+            refuse(f"{address} is not a valid URL: {error}", WRONG_USAGE)
         else:
-            if answer.is_success:
+            if response.is_success:
                 return
-            problem = f"HTTP {answer.status_code} {answer.text[:300]}"
-            if answer.is_client_error:
+            problem = f"HTTP {response.status_code} {response.text[:300]}"
+            if response.is_client_error:
                 break
     say(f"not reported to {address}: {problem}")

@@ -1,4 +1,4 @@
-"""`chronosctl plugin`: WebAssembly modules that look at what jobs say, send and get."""
+"""The `chronosctl plugin` commands, which manage WebAssembly plugins."""
 
 from __future__ import annotations
 
@@ -29,16 +29,19 @@ app = commands_of(
     "plugin",
     "plugins",
     ("state", "hooks"),
-    "Plugins: WebAssembly modules that check jobs, and change what they send and get.",
+    "Manage plugins: WebAssembly modules that validate jobs and modify their requests "
+    "and responses.",
 )
-app.registered_commands = [one for one in app.registered_commands if one.name != "list"]
-File = Annotated[Path, typer.Argument(metavar="FILE", help="The module, which ends in .wasm.")]
-Name = Annotated[str, typer.Argument(metavar="PLUGIN", help="Its name.")]
+app.registered_commands = [command for command in app.registered_commands if command.name != "list"]
+File = Annotated[
+    Path, typer.Argument(metavar="FILE", help=("The plugin's WebAssembly module (a .wasm file)."))
+]
+Name = Annotated[str, typer.Argument(metavar="PLUGIN", help="Name of the plugin.")]
 
 
 @app.command("list")
 def list_plugins(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """List plugins, how they do on all nodes, and what each costs in time."""
+    """List plugins with their status on all nodes and the time that their calls take."""
     with connected(context) as client:
         data = client.plugin_states()
     show(data, output, _table(data))
@@ -46,49 +49,51 @@ def list_plugins(context: typer.Context, output: Form = Output.TABLE) -> None:
 
 def _table(data: Json) -> Iterator[str]:
     if data["lacking"]:
-        yield f"no plugin runs on this node: {data['lacking']}"
-    yield from rows([_summed(one) for one in data["plugins"]], COLUMNS)
+        yield f"plugins cannot run on this node: {data['lacking']}"
+    yield from rows([_summed(plugin) for plugin in data["plugins"]], COLUMNS)
     if data["installed"]:
         yield ""
         yield "installed with Python:"
-        found = [{**one, "nodes": " ".join(one["nodes"])} for one in data["installed"]]
-        yield from rows(found, INSTALLED)
+        extensions = [
+            {**extension, "nodes": " ".join(extension["nodes"])} for extension in data["installed"]
+        ]
+        yield from rows(extensions, INSTALLED)
 
 
 def _summed(plugin: Json) -> Json:
-    """A plugin in a line, all of its hooks together."""
+    """Summarize a plugin as one table row, adding up the statistics of its hooks."""
     hooks = plugin["calls"].values()
-    calls = sum(one["calls"] for one in hooks)
-    took = sum(one["calls"] * one["mean_us"] for one in hooks)
+    calls = sum(hook["calls"] for hook in hooks)
+    took = sum(hook["calls"] * hook["mean_us"] for hook in hooks)
     return {
         **plugin,
         "hooks": ", ".join(plugin["hooks"]),
         "calls": calls,
         "mean_us": round(took / calls) if calls else None,
-        "p99_us": max((one["p99_us"] for one in hooks), default=None),
-        "faults": sum(one["faults"] for one in hooks),
+        "p99_us": max((hook["p99_us"] for hook in hooks), default=None),
+        "faults": sum(hook["faults"] for hook in hooks),
     }
 
 
 @app.command()
 @with_fields_of("plugin")
 def add(context: typer.Context, name: Name, file: File, **given: Any) -> None:
-    """Send a module to the nodes, and have it called; a known name gets a new version.
+    """Upload a module to the nodes and register it as a plugin.
 
-    What is not said stays as it is.
+    If the plugin already exists, it gets a new version, and settings that you omit stay unchanged.
     """
     with connected(context) as client:
-        found = client.send_plugin_module(read_bytes(file))
-        said = said_of("plugin", given) | {"module": found["module"]}
-        saved = client.set_resource("plugins", name, said)
-    hooks = ", ".join(found["hooks"])
+        uploaded = client.send_plugin_module(read_bytes(file))
+        changes = said_of("plugin", given) | {"module": uploaded["module"]}
+        saved = client.set_resource("plugins", name, changes)
+    hooks = ", ".join(uploaded["hooks"])
     write(f"{saved['name']} is at version {saved['version']}, and called for: {hooks}")
 
 
 @app.command("set")
 @with_fields_of("plugin")
 def set_plugin(context: typer.Context, name: Name, **given: Any) -> None:
-    """Change what is said of a plugin; all else stays as it is."""
+    """Update the given settings of a plugin and leave the others unchanged."""
     with connected(context) as client:
         saved = client.patch_resource("plugins", name, said_of("plugin", given))
     write(f"{saved['name']} is at version {saved['version']}")
@@ -96,13 +101,13 @@ def set_plugin(context: typer.Context, name: Name, **given: Any) -> None:
 
 @app.command()
 def enable(context: typer.Context, name: Name) -> None:
-    """Have a plugin called."""
+    """Enable a plugin, so that its hooks are called."""
     _switch(context, name, enabled=True)
 
 
 @app.command()
 def disable(context: typer.Context, name: Name) -> None:
-    """Have a plugin called no more; it stays as it is."""
+    """Disable a plugin without deleting it or its settings."""
     _switch(context, name, enabled=False)
 
 
@@ -116,70 +121,77 @@ def _switch(context: typer.Context, name: str, *, enabled: bool) -> None:
 def check(
     file: File,
     setting: Annotated[
-        list[str] | None, typer.Option(metavar="NAME=TEXT", help="Given to it. Repeat it.")
+        list[str] | None,
+        typer.Option(metavar="NAME=TEXT", help=("Setting to pass to the plugin. Can be repeated.")),
     ] = None,
     grant: Annotated[
-        list[str] | None, typer.Option(help="clock or random, as the plugin will have it.")
+        list[str] | None, typer.Option(help="Capability to grant to the plugin: clock or random.")
     ] = None,
-    timeout: Annotated[str, typer.Option(help="Processor time that a call may take.")] = "100ms",
-    memory: Annotated[int, typer.Option(help="MiB that it may have.")] = 32,
+    timeout: Annotated[
+        str, typer.Option(help="CPU time limit for each call to the plugin.")
+    ] = "100ms",
+    memory: Annotated[int, typer.Option(help="Memory limit for the plugin, in MiB.")] = 32,
     output: Form = Output.TABLE,
 ) -> None:
-    """Load a module as a node would, and call its hooks with examples; no node is asked.
+    """Test a plugin module locally by loading it and calling its hooks with examples.
 
-    Exit code 1 where something is wrong with it.
+    No node is contacted. Exits with code 1 if the module has a problem.
     """
-    if lacking := lacks("plugins"):
-        refuse(lacking)
-    from app.plugins import kit  # its library may be missing
+    if missing := lacks("plugins"):
+        refuse(missing)
+    from app.plugins import kit  # its optional dependency may be missing
     from app.plugins.terms import Terms  # as above
 
-    settings = {key: text for key, _, text in (one.partition("=") for one in setting or ())}
+    settings = {key: text for key, _, text in (pair.partition("=") for pair in setting or ())}
     try:
         timeout_ms = parse_duration(timeout, "timeout") // 1_000
         module = read_bytes(file)
     except InvalidDocument as error:
         refuse(str(error.problems[0]), WRONG_USAGE)
     terms = Terms(timeout_ms=timeout_ms, memory_mib=memory, grants=tuple(sorted(grant or ())))
-    found, tried = kit.check(module, terms, settings)
+    inspected, tried = kit.check(module, terms, settings)
     data = {
-        "module": found.digest,
-        "size": found.size,
-        "hooks": list(found.hooks),
-        "problems": list(found.problems),
-        "calls": [one._asdict() for one in tried],
+        "module": inspected.digest,
+        "size": inspected.size,
+        "hooks": list(inspected.hooks),
+        "problems": list(inspected.problems),
+        "calls": [call._asdict() for call in tried],
     }
     show(data, output, _report(data))
-    if found.problems or any(one.fault for one in tried):
+    if inspected.problems or any(call.fault for call in tried):
         raise typer.Exit(REFUSED)
 
 
 def _report(data: Json) -> Iterator[str]:
-    """What is wrong with a module, or what its hooks answer and cost."""
+    """Yield a module's problems, and the result and overhead of each of its hooks."""
     yield f"{data['size']:,} bytes, SHA-256 {data['module']}"
     yield from (f"it {text}" for text in data["problems"])
-    for one in data["calls"]:
+    for call in data["calls"]:
         yield ""
-        yield f"{one['hook']}: {one['fault'] or 'works'}"
-        yield f"  answers       {one['answer'] or 'nothing'}"
-        yield f"  takes         {one['p50_us']} us, 99 % within {one['p99_us']} us"
-        yield f"  first call    {one['first_us']} us"
-        yield f"  instructions  {one['instructions']:,}"
-        yield f"  memory        {one['memory'] / 2**20:.1f} MiB"
-        if one["said"]:
-            yield f"  wrote         {one['said']!r}"
+        yield f"{call['hook']}: {call['fault'] or 'works'}"
+        yield f"  answers       {call['answer'] or 'nothing'}"
+        yield f"  takes         {call['p50_us']} us, 99 % within {call['p99_us']} us"
+        yield f"  first call    {call['first_us']} us"
+        yield f"  instructions  {call['instructions']:,}"
+        yield f"  memory        {call['memory'] / 2**20:.1f} MiB"
+        if call["said"]:
+            yield f"  wrote         {call['said']!r}"
 
 
 @app.command()
 def new(
-    folder: Annotated[Path, typer.Argument(help="Where it is written; it must not exist.")],
+    folder: Annotated[
+        Path, typer.Argument(help=("Directory to create for the plugin. It must not exist yet."))
+    ],
     language: Annotated[str, typer.Option("--language", "-l", help=", ".join(LANGUAGES))] = "rust",
 ) -> None:
-    """Begin a plugin: a small one that works, and how it is compiled."""
+    """Create a starter plugin: a small working example with instructions for compiling it."""
     if language not in LANGUAGES:
-        refuse(f"there is no example in {language}, but in {', '.join(LANGUAGES)}", WRONG_USAGE)
+        refuse(
+            f"there is no example in {language}; choose one of {', '.join(LANGUAGES)}", WRONG_USAGE
+        )
     if folder.exists():
-        refuse(f"{folder} is there already; name another folder", WRONG_USAGE)
+        refuse(f"{folder} is there already; choose another directory", WRONG_USAGE)
     shutil.copytree(EXAMPLES / language, folder)
-    write(f"{folder} has a plugin in {language}; its source says how it is compiled")
+    write(f"created a plugin in {language} at {folder}; its source explains how to compile it")
     write("then: chronosctl plugin check FILE.wasm")

@@ -1,4 +1,4 @@
-"""`chronosctl policy` and `exception`: what must hold, what it would do, and what is let pass."""
+"""The `chronosctl policy` and `exception` commands, for policies and their exceptions."""
 
 from __future__ import annotations
 
@@ -22,51 +22,53 @@ app = commands_of(
     "policy",
     "policies",
     ("id", "type", "action", "enabled", "updated_by"),
-    "Policies: what documents and runs must be like.",
+    "Manage policies: rules that jobs, resources and runs must satisfy.",
 )
 exceptions = commands_of(
     "exception",
     "exceptions",
     ("policy", "about", "until", "owner", "approved_by"),
-    "Exceptions: what policies let pass for a while.",
+    "Manage policy exceptions, which temporarily exempt something from a policy.",
 )
 _ADVICE: Final = {
     "never": "rule {rule} can never hold",
     "always": "rule {rule} always holds",
     "contradicts": "rule {rule} contradicts {other}",
 }
-Policy = Annotated[str, typer.Argument(metavar="FILE|NAME", help="A file, or a policy's id.")]
+Policy = Annotated[
+    str, typer.Argument(metavar="FILE|NAME", help=("A file of policies, or the ID of a policy."))
+]
 
 
 @app.command()
 def preview(context: typer.Context, policy: Policy, output: Form = Output.TABLE) -> None:
-    """Say what a policy would do to what exists, and save nothing."""
+    """Preview a policy's effect on existing jobs and resources, without saving it."""
     with connected(context) as client:
         for document in _documents(context, policy):
-            found = client.preview_policy(document)
+            result = client.preview_policy(document)
             broken = [
-                {"name": one["name"], "excepted_until": one["excepted_until"]} | violation
-                for one in found["first"]
-                for violation in one["violations"]
+                {"name": offender["name"], "excepted_until": offender["excepted_until"]} | violation
+                for offender in result["first"]
+                for violation in offender["violations"]
             ]
-            table = [f"{found['policy']} {found['words']}", *_oddities(found)]
+            table = [f"{result['policy']} {result['words']}", *_oddities(result)]
             if broken:
                 table += rows(broken, ("name", "rule_name", "message", "excepted_until"))
-            show(found, output, table)
+            show(result, output, table)
 
 
-def _oddities(found: Mapping[str, Any]) -> Iterator[str]:
-    for one in found["advice"]:
-        yield _ADVICE[one["says"]].format(**one)
-    for one in found["unknown_fields"]:
-        yield f"nothing has a field {one['field']}: {one['hint']}"
-    for one in found["tests"]:
-        yield f"{one['field']} {one['reason']}"
+def _oddities(result: Mapping[str, Any]) -> Iterator[str]:
+    for item in result["advice"]:
+        yield _ADVICE[item["says"]].format(**item)
+    for item in result["unknown_fields"]:
+        yield f"no object has the field {item['field']}: {item['hint']}"
+    for item in result["tests"]:
+        yield f"{item['field']} {item['reason']}"
 
 
 @app.command("test")
 def run_tests(context: typer.Context, policy: Policy) -> None:
-    """Run the tests that policies carry; of a file without any node."""
+    """Run the tests included in policies. Testing a file does not need a node."""
     failed = False
     for document in _documents(context, policy):
         try:
@@ -76,11 +78,11 @@ def run_tests(context: typer.Context, policy: Policy) -> None:
             for problem in error.problems:
                 say(str(problem))
             raise typer.Exit(WRONG_USAGE) from None
-        found = faults(written.name, spec)
-        for problem in found:
+        failures = faults(written.name, spec)
+        for problem in failures:
             write(f"{written.name}: {problem}")
-        failed = failed or bool(found)
-        if not found:
+        failed = failed or bool(failures)
+        if not failures:
             count = len(spec.tests)
             write(f"{written.name}: {count} test{'' if count == 1 else 's'} passed")
     if failed:
@@ -90,22 +92,30 @@ def run_tests(context: typer.Context, policy: Policy) -> None:
 @app.command()
 def library(output: Form = Output.TABLE) -> None:
     """List the policies that come with Chronos."""
-    found = list(shelf())
-    show(found, output, rows(found, ("id", "name", "type", "action")))
+    policies = list(shelf())
+    show(policies, output, rows(policies, ("id", "name", "type", "action")))
 
 
 @app.command()
 def install(
     context: typer.Context,
-    names: Annotated[list[str], typer.Argument(metavar="ID...", help="As the library has them.")],
+    names: Annotated[
+        list[str],
+        typer.Argument(
+            metavar="ID...", help=("IDs of the policies, as listed by `policy library`.")
+        ),
+    ],
 ) -> None:
-    """Save policies of the library; `chronosctl policy preview ID` says first what they do."""
-    known = {one["id"]: one for one in shelf()}
-    if unknown := [name for name in names if name not in known]:
-        refuse(f"the library has no {unknown[0]}: one of {', '.join(known)}", WRONG_USAGE)
+    """Install policies from the built-in library.
+
+    Run `chronosctl policy preview ID` first to see what they would do.
+    """
+    by_id = {policy["id"]: policy for policy in shelf()}
+    if unknown := [name for name in names if name not in by_id]:
+        refuse(f"the library has no {unknown[0]}: one of {', '.join(by_id)}", WRONG_USAGE)
     with connected(context) as client:
         for name in names:
-            saved = client.save_resource("policies", known[name])
+            saved = client.save_resource("policies", by_id[name])
             write(f"{name} is at version {saved['version']}")
 
 
@@ -113,24 +123,24 @@ def install(
 def approve(
     context: typer.Context, ref: Annotated[str, typer.Argument(metavar="EXCEPTION")]
 ) -> None:
-    """Have an exception hold; who asked for it, or owns it, may not."""
+    """Approve a policy exception. Its requester or owner cannot approve it."""
     with connected(context) as client:
-        found = client.approve_exception(ref)
-    write(f"{ref} holds until {found['until']}, approved by {found['approved_by']}")
+        approved = client.approve_exception(ref)
+    write(f"{ref} holds until {approved['until']}, approved by {approved['approved_by']}")
 
 
-def _documents(context: typer.Context, given: str) -> list[dict[str, Any]]:
-    """The policies of a file; or one of the cluster, or else of the library, by its id."""
-    path = Path(given)
-    if given == "-" or path.suffix or path.exists():
+def _documents(context: typer.Context, source: str) -> list[dict[str, Any]]:
+    """Return the policies in a file, or a policy by ID from the cluster or else the library."""
+    path = Path(source)
+    if source == "-" or path.suffix or path.exists():
         try:
-            found = read_documents(path, "policy", "kind: policy")
+            documents = read_documents(path, "policy", "kind: policy")
         except InvalidDocument as error:
             refuse(str(error), WRONG_USAGE)
-        return [one for one in found if one.get("kind", "policy") == "policy"]
-    library = [dict(one) for one in shelf() if one["id"] == given]
+        return [document for document in documents if document.get("kind", "policy") == "policy"]
+    library = [dict(policy) for policy in shelf() if policy["id"] == source]
     with connected(context) as client:
-        stored = [one for one in client.resources("policies") if one["id"] == given]
+        stored = [policy for policy in client.resources("policies") if policy["id"] == source]
     if not stored and not library:
-        refuse(f"there is no policy {given}, nor a file of that name")
+        refuse(f"there is no policy or file named {source}")
     return stored or library

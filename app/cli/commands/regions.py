@@ -1,4 +1,4 @@
-"""`chronosctl region`: clusters that run the same jobs; `chronosctl placement`: who runs which."""
+"""The `chronosctl region` and `placement` commands, for sharing jobs between clusters."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ app = commands_of(
     "region",
     "regions",
     ("connection", "country", "capacity", "updated_by"),
-    "Regions: clusters that run the same jobs, each fire time in one of them.",
+    "Manage regions: clusters that share jobs, so that each fire time runs in one of them.",
 )
 placements = commands_of(
     "placement",
     "placements",
     ("mode", "runs", "routing", "updated_by"),
-    "Placements: which jobs regions share, and which of them runs each.",
+    "Manage placements, which decide which jobs are shared and which region runs each.",
 )
 COLUMNS: Final = ("region", "state", "country", "jobs", "load", "elsewhere", "heard_at", "why")
 CONFLICT_COLUMNS: Final = ("conflict", "state", "region", "edited_at", "fields")
@@ -30,43 +30,56 @@ JOB_COLUMNS: Final = ("job", "regions", "why", "owner", "placement")
 
 @app.command()
 def status(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """Say how each region does, how many jobs it runs, and who has taken over which of its own."""
+    """Show each region's status, its number of jobs, and which regions took over its jobs."""
     with connected(context) as client:
-        found = client.region_states()
+        states = client.region_states()
     notes = []
-    if not found["runs_jobs"]:
-        notes.append(f"{found['region']} hears of no majority, so it runs no shared job")
+    if not states["runs_jobs"]:
+        notes.append(
+            f"{states['region']} cannot reach a majority of regions, so it runs no shared job"
+        )
     notes += [
         f"{region['region']} is not responding, and no other region has taken over its jobs"
-        for region in found["regions"]
+        for region in states["regions"]
         if region["state"] in ("active", "returned") and region.get("is_responding") is False
     ]
-    if count := found["unplaced_jobs"]:
+    if count := states["unplaced_jobs"]:
         run = "1 job runs" if count == 1 else f"{count:,} jobs run"
         notes.append(f"{run} nowhere: see chronosctl region jobs --in -")
-    show(found, output, [*notes, *rows(found["regions"], COLUMNS, whole=["why"])])
+    show(states, output, [*notes, *rows(states["regions"], COLUMNS, whole=["why"])])
 
 
 @app.command()
 def jobs(
     context: typer.Context,
-    job: Annotated[str, typer.Argument(help="Only this one, as namespace/name.")] = "",
-    words: Annotated[str, typer.Option("--search", "-q", help="Found in namespace/name.")] = "",
-    region: Annotated[str, typer.Option("--in", help="That run there; - for nowhere.")] = "",
-    owner: Annotated[str, typer.Option("--of", help="That are that region's own.")] = "",
+    job: Annotated[str, typer.Argument(help="Only this job, given as namespace/name.")] = "",
+    words: Annotated[
+        str,
+        typer.Option("--search", "-q", help=("Only jobs whose namespace/name contains this text.")),
+    ] = "",
+    region: Annotated[
+        str,
+        typer.Option(
+            "--in",
+            help=("Only jobs that run in this region. Use - for jobs that run in no region."),
+        ),
+    ] = "",
+    owner: Annotated[str, typer.Option("--of", help="Only jobs owned by this region.")] = "",
     limit: Annotated[int, typer.Option(min=1, max=1_000)] = 100,
     offset: Annotated[int, typer.Option(min=0)] = 0,
     output: Form = Output.TABLE,
 ) -> None:
-    """Say where jobs run, and why there."""
+    """Show the region in which each job runs, and the reason."""
     with connected(context) as client:
-        found = client.placed_jobs(
+        page = client.placed_jobs(
             job=job, q=words, region=region, owner=owner, limit=limit, offset=offset
         )
-    lines = [one | {"regions": ", ".join(one["regions"]) or "nowhere"} for one in found["jobs"]]
-    show(found, output, rows(lines, JOB_COLUMNS, whole=["why"]))
-    if output is Output.TABLE and found["total"] > offset + len(lines):
-        typer.echo(f"{len(lines)} of {found['total']}: see --limit and --offset", err=True)
+    lines = [
+        placed | {"regions": ", ".join(placed["regions"]) or "nowhere"} for placed in page["jobs"]
+    ]
+    show(page, output, rows(lines, JOB_COLUMNS, whole=["why"]))
+    if output is Output.TABLE and page["total"] > offset + len(lines):
+        typer.echo(f"{len(lines)} of {page['total']}: see --limit and --offset", err=True)
 
 
 @app.command()
@@ -75,46 +88,52 @@ def conflicts(
     limit: Annotated[int, typer.Option(min=1, max=1_000)] = 100,
     output: Form = Output.TABLE,
 ) -> None:
-    """List edits that were made at once in several regions, and what is not the same in all."""
+    """List conflicts between concurrent edits, and what differs between regions."""
     with connected(context) as client:
-        found = client.region_conflicts(limit=limit)
+        page = client.region_conflicts(limit=limit)
     lines = [
-        one | {"fields": ", ".join(field["field"] for field in one["fields"])}
-        for one in found["conflicts"]
+        conflict | {"fields": ", ".join(field["field"] for field in conflict["fields"])}
+        for conflict in page["conflicts"]
     ]
-    faults = [{"thing": thing, "fault": fault} for thing, fault in found["faults"].items()]
-    told = ["", "not the same in all regions:", *rows(faults, ("thing", "fault"), whole=["fault"])]
-    show(found, output, [*rows(lines, CONFLICT_COLUMNS), *(told if faults else ())])
+    errors = [{"thing": key, "fault": error} for key, error in page["faults"].items()]
+    extra = ["", "not the same in all regions:", *rows(errors, ("thing", "fault"), whole=["fault"])]
+    show(page, output, [*rows(lines, CONFLICT_COLUMNS), *(extra if errors else ())])
 
 
 @app.command()
 def resolve(
     context: typer.Context,
-    conflict: Annotated[str, typer.Argument(help="As `conflicts` names it.")],
+    conflict: Annotated[str, typer.Argument(help="ID of the conflict, as listed by `conflicts`.")],
     take: Annotated[
-        str, typer.Option(help="What holds everywhere: the document as it is, or the edit.")
+        str,
+        typer.Option(
+            help=(
+                "Version to use in all regions: present (the current document) or edit (the "
+                "overruled edit)."
+            )
+        ),
     ] = "present",
     output: Form = Output.TABLE,
 ) -> None:
-    """Decide a conflict, in all regions."""
+    """Resolve an edit conflict in all regions."""
     with connected(context) as client:
-        answer = client.decide_conflict(conflict, take)
-    show(answer, output, [f"{conflict} is decided"])
+        response = client.decide_conflict(conflict, take)
+    show(response, output, [f"{conflict} is decided"])
 
 
 @app.command("set")
 @with_fields_of("region")
 def set_region(context: typer.Context, name: str, **given: Any) -> None:
-    """Have this cluster know a region, or change what is said; all else stays as it is."""
+    """Add a region to this cluster, or update the given fields of an existing one."""
     with connected(context) as client:
         saved = client.set_resource("regions", name, said_of("region", given))
-    write(f"{saved['name']} is known here; how it does: chronosctl region status")
+    write(f"{saved['name']} saved; check it with: chronosctl region status")
 
 
 @placements.command("set")
 @with_fields_of("placement")
 def set_placement(context: typer.Context, name: str, **given: Any) -> None:
-    """Say which jobs regions share, or change what is said; all else stays as it is."""
+    """Create a placement, which shares jobs between regions, or update the given fields."""
     with connected(context) as client:
         saved = client.set_resource("placements", name, said_of("placement", given))
     write(f"{saved['name']} saved; where jobs run: chronosctl region jobs")

@@ -1,4 +1,4 @@
-"""`chronosctl replay`: step through what was recorded of an execution, compare, export."""
+"""The `chronosctl replay` commands, which step through, compare and export recorded runs."""
 
 from __future__ import annotations
 
@@ -21,24 +21,34 @@ from app.cli.stepper import Stepper
 from app.files.document import parse_json
 from app.files.text import name_of
 
-app = typer.Typer(help="Step through what was recorded.", no_args_is_help=True)
+app = typer.Typer(
+    help="Step through, compare and export the recordings of runs.", no_args_is_help=True
+)
 
 FILE_BYTES_MAX: Final = 256 * 1024 * 1024
 TOLD_MAX: Final = 2
 VALUE_WIDTH: Final = 28
 
-Id = Annotated[str, typer.Argument(help="The execution's id.")]
+Id = Annotated[str, typer.Argument(help="ID of the run.")]
 Breaks = Annotated[
     list[str] | None,
-    typer.Option("-b", "--break", help="5, 'kind response', error, or a condition; repeatable."),
+    typer.Option(
+        "-b",
+        "--break",
+        help=(
+            "Breakpoint: a step number such as 5, 'kind response', error, or a condition. Can be "
+            "repeated."
+        ),
+    ),
 ]
 Watches = Annotated[
-    list[str] | None, typer.Option("-w", "--watch", help="An expression; repeatable.")
+    list[str] | None,
+    typer.Option("-w", "--watch", help=("Expression to evaluate at each step. Can be repeated.")),
 ]
 
 
 class Kind(StrEnum):
-    """The forms of an export."""
+    """The file formats in which a replay session can be exported."""
 
     HTML = "html"
     JSON = "json"
@@ -48,9 +58,10 @@ class Kind(StrEnum):
 def step(
     context: typer.Context, identity: Id, breaks: Breaks = None, watches: Watches = None
 ) -> None:
-    """Step through an execution: n on, b back, c continue, g N go to, r restart, q quit.
+    """Step through a recorded run interactively.
 
-    Commands are read from standard input, one a line; `help` lists them all.
+    Commands are read from standard input, one per line: n (next), b (back), c (continue), g N (go
+    to step N), r (restart) and q (quit). `help` lists them all.
     """
     with connected(context) as client:
         session = read_session(json.loads(client.export_replay(identity, "json")))
@@ -62,12 +73,13 @@ def step(
 def import_file(
     context: typer.Context,
     file: Annotated[
-        Path, typer.Argument(help="A JSON file of replay export; - is standard input.")
+        Path,
+        typer.Argument(help=("A JSON file written by replay export. Use - for standard input.")),
     ],
     breaks: Breaks = None,
     watches: Watches = None,
 ) -> None:
-    """Step through an exported file; no node is asked."""
+    """Step through an exported run without contacting a node."""
     with connected(context):
         session = _with(read_session(_document(file)), breaks, watches)
     if str(file) == "-":
@@ -79,11 +91,11 @@ def import_file(
 @app.command()
 def compare(
     context: typer.Context,
-    left: Annotated[str, typer.Argument(help="An execution's id.")],
+    left: Annotated[str, typer.Argument(help="ID of the first run.")],
     right: Annotated[str, typer.Argument(help="Another's.")],
     output: Form = Output.TABLE,
 ) -> None:
-    """Show two executions side by side; exit code 1 when they did not do the same."""
+    """Compare two runs side by side. Exits with code 1 if they behaved differently."""
     with connected(context) as client:
         data = client.compare_executions(left, right)
     show(data, output, _compared(data))
@@ -95,14 +107,20 @@ def compare(
 def export(
     context: typer.Context,
     identity: Id,
-    form: Annotated[Kind, typer.Option("--format", help="html to look at, json to import.")],
+    form: Annotated[
+        Kind,
+        typer.Option(
+            "--format",
+            help=("Export format: html for viewing in a browser, or json for importing later."),
+        ),
+    ],
     output: Annotated[
-        Path | None, typer.Option("--output", help="A file; else standard output.")
+        Path | None, typer.Option("--output", help="File to write. Defaults to standard output.")
     ] = None,
     breaks: Breaks = None,
     watches: Watches = None,
 ) -> None:
-    """Write an execution as one file that can be handed on; secrets are hidden."""
+    """Export a recorded run as a single file for sharing, with secrets redacted."""
     with connected(context) as client:
         data = client.export_replay(
             identity, form.value, breakpoints=breaks or [], watches=watches or []
@@ -118,14 +136,14 @@ def export(
 
 
 def _with(session: Session, breaks: list[str] | None, watches: list[str] | None) -> Session:
-    """The session with what the options add to it."""
-    found = [
-        parse_breakpoint(text, f"-b {place}") for place, text in enumerate(breaks or [], start=1)
+    """Return a replay session with the breakpoints and watches from the command line added."""
+    parsed = [
+        parse_breakpoint(text, f"-b {number}") for number, text in enumerate(breaks or [], start=1)
     ]
     return Session(
         session.recording,
         session.cursor,
-        (*session.breakpoints, *found),
+        (*session.breakpoints, *parsed),
         (*session.watches, *(watches or [])),
     )
 
@@ -140,9 +158,9 @@ def _compared(data: Mapping[str, Any]) -> Iterator[str]:
     yield ""
     head = ["", "ATTEMPT", "STEP", "LEFT", "RIGHT", "SLOWER", "DIFFERENCE"]
     first = data["first_difference"]
-    place = first["row"] if first is not None else None
+    first_row = first["row"] if first is not None else None
     lines = [
-        [">" if number == place else "", *_row(row)] for number, row in enumerate(data["rows"])
+        [">" if number == first_row else "", *_row(row)] for number, row in enumerate(data["rows"])
     ]
     yield from columns_of([head, *lines])
     yield ""
@@ -150,19 +168,22 @@ def _compared(data: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _row(row: Mapping[str, Any]) -> list[str]:
-    slower, found = row["slower_ms"], row["differences"]
-    told = [f"{one['field']}: {_short(one['left'])} / {_short(one['right'])}" for one in found]
-    if len(told) > TOLD_MAX:
-        told[TOLD_MAX:] = [f"and {len(told) - TOLD_MAX} more"]
+    slower, differences = row["slower_ms"], row["differences"]
+    texts = [
+        f"{change['field']}: {_short(change['left'])} / {_short(change['right'])}"
+        for change in differences
+    ]
+    if len(texts) > TOLD_MAX:
+        texts[TOLD_MAX:] = [f"and {len(texts) - TOLD_MAX} more"]
     if row["left"] is None or row["right"] is None:
-        told = told if row["kind"] == "outcome" else ["on one side only"]
+        texts = texts if row["kind"] == "outcome" else ["on one side only"]
     return [
         str(row["attempt"]),
         row["kind"],
         cell(row["left"]),
         cell(row["right"]),
         f"{slower:+.1f}ms" if slower is not None else "-",
-        "; ".join(told) or "-",
+        "; ".join(texts) or "-",
     ]
 
 

@@ -1,4 +1,4 @@
-"""`chronosctl repository`: documents in Git that the cluster keeps to."""
+"""The `chronosctl repository` commands, which sync the cluster from Git (GitOps)."""
 
 from __future__ import annotations
 
@@ -15,31 +15,33 @@ app = commands_of(
     "repository",
     "repositories",
     ("url", "branch", "path", "enabled"),
-    "Repositories: documents in Git that the cluster keeps to.",
+    "Manage Git repositories from which the cluster syncs jobs and resources.",
 )
 COLUMNS: Final = ("repository", "state", "commit", "synced_at", "things", "fault")
 EDITS: Final = ("thing", "field", "here", "git", "by")
 CHANGES: Final = ("result", "thing", "fields", "effect", "cost")
-Name = Annotated[str, typer.Argument(help="Of the repository.")]
+Name = Annotated[str, typer.Argument(help="Name of the Git repository.")]
 
 
-def _lines(one: Json) -> list[str]:
-    """One of them, for people."""
+def _lines(status: Json) -> list[str]:
+    """Format the sync status of one repository for display."""
     edits = [
-        {"thing": thing["thing"]} | edit
-        for thing in one["drifted"]
-        for edit in thing.get("fields") or [{"by": thing["by"]}]
+        {"thing": item["thing"]} | edit
+        for item in status["drifted"]
+        for edit in item.get("fields") or [{"by": item["by"]}]
     ]
-    plain = {title: value for title, value in one.items() if title not in ("drifted", "ignored")}
-    more = ["", "Set here, and otherwise in Git:", *rows(edits, EDITS)] if edits else []
-    return [*fields(plain), *more, *_ignored_lines(one)]
+    plain = {title: value for title, value in status.items() if title not in ("drifted", "ignored")}
+    drift = (
+        ["", "Changed in the cluster and different from Git:", *rows(edits, EDITS)] if edits else []
+    )
+    return [*fields(plain), *drift, *_ignored_lines(status)]
 
 
 def _ignored_lines(result: Json) -> list[str]:
     return [f"ignored: {line}" for line in result.get("ignored", ())]
 
 
-add_status(app, "repository", COLUMNS, "Say how far the cluster is.", _lines)
+add_status(app, "repository", COLUMNS, "Show the sync status of Git repositories.", _lines)
 
 
 @app.command()
@@ -47,68 +49,76 @@ def plan(
     context: typer.Context,
     name: Name,
     ref: Annotated[
-        str, typer.Option(help="Another branch, or refs/pull/7/head, as if it were merged.")
+        str,
+        typer.Option(
+            help=("Plan another branch, or a ref such as refs/pull/7/head, as if it were merged.")
+        ),
     ] = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """Say what the latest commit would do; exit code 1 where it would not be taken."""
+    """Show what syncing a repository's latest commit would change.
+
+    Exits with code 1 if the commit would be refused.
+    """
     with connected(context) as client:
-        found = client.plan_repository(name, ref)
-    show(found, output, _plan_lines(found))
-    if found["faults"]:
+        planned = client.plan_repository(name, ref)
+    show(planned, output, _plan_lines(planned))
+    if planned["faults"]:
         raise typer.Exit(REFUSED)
 
 
-def _plan_lines(found: dict[str, Any]) -> list[str]:
-    lines = [found["summary"]]
-    if found["changes"]:
-        changes = [one | {"fields": ", ".join(one["fields"])} for one in found["changes"]]
+def _plan_lines(planned: dict[str, Any]) -> list[str]:
+    lines = [planned["summary"]]
+    if planned["changes"]:
+        changes = [
+            change | {"fields": ", ".join(change["fields"])} for change in planned["changes"]
+        ]
         lines += ["", *rows(changes, CHANGES)]
-    notes = (("refused", found["faults"]), ("warning", found["warnings"]))
+    notes = (("refused", planned["faults"]), ("warning", planned["warnings"]))
     lines += [f"{title}: {text}" for title, texts in notes for text in texts]
-    return lines + _ignored_lines(found)
+    return lines + _ignored_lines(planned)
 
 
 @app.command()
 def promote(
     context: typer.Context,
     name: Name,
-    branch: Annotated[str, typer.Option("--from", help="The branch that is promoted.")],
+    branch: Annotated[str, typer.Option("--from", help="The branch to promote.")],
     merge: Annotated[
-        bool, typer.Option("--merge", help="Merge it at once, without a pull request.")
+        bool, typer.Option("--merge", help="Merge immediately instead of opening a pull request.")
     ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Bring another branch to that of the repository, by a pull request."""
+    """Promote another branch into a repository's synced branch through a pull request."""
     with connected(context) as client:
         done = client.promote_branch(name, branch, merge=merge)
-    said = f"merged as {done['commit'][:SHOWN]}" if merge else done["url"]
-    show(done, output, [*_plan_lines(done["plan"]), "", said])
+    outcome = f"merged as {done['commit'][:SHOWN]}" if merge else done["url"]
+    show(done, output, [*_plan_lines(done["plan"]), "", outcome])
 
 
 @app.command()
 def sync(context: typer.Context, name: Name, output: Form = Output.TABLE) -> None:
-    """Look at a repository now."""
+    """Sync a Git repository now."""
     with connected(context) as client:
-        answer = client.sync_repository(name)
-    show(answer, output, [f"{name} is being looked at"])
+        response = client.sync_repository(name)
+    show(response, output, [f"sync of {name} requested"])
 
 
 @app.command()
 def agree(
     context: typer.Context,
     name: Name,
-    commit: Annotated[str, typer.Argument(help="Whose removals are meant.")],
+    commit: Annotated[str, typer.Argument(help="The commit whose deletions you confirm.")],
     output: Form = Output.TABLE,
 ) -> None:
-    """Let a commit remove what it asks for."""
+    """Confirm that a commit may delete the jobs and resources that it removes."""
     with connected(context) as client:
-        known = client.repository_status(name)["tried"]
-        whole = known if known.startswith(commit) and len(commit) >= SHORT else commit
-        answer = client.sync_repository(name, whole)
-    show(answer, output, [f"{name} may remove {len(answer['removing'])} things"])
+        latest = client.repository_status(name)["tried"]
+        full_commit = latest if latest.startswith(commit) and len(commit) >= SHORT else commit
+        response = client.sync_repository(name, full_commit)
+    show(response, output, [f"{name} may remove {len(response['removing'])} things"])
 
 
 SHORT: Final = 7
 SHOWN: Final = 12
-"""So many signs of a commit are enough."""
+"""Number of characters of a commit hash to display."""

@@ -1,4 +1,4 @@
-"""Commands that every kind has: list, show, apply a file, delete."""
+"""The list, show, apply, delete and status commands that resource kinds share."""
 
 from __future__ import annotations
 
@@ -13,17 +13,22 @@ from app.cli.output import Form, Output, fields, rows, show, write
 from app.cli.session import connected
 from app.client.transport import Json
 
-File = Annotated[Path, typer.Option("--file", "-f", help="YAML or JSON; - is standard input.")]
+File = Annotated[
+    Path,
+    typer.Option(
+        "--file", "-f", help=("YAML or JSON file with the resources. Use - for standard input.")
+    ),
+]
 
 
 def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> typer.Typer:
-    """The commands of a kind.
+    """Build the standard command group for a resource kind.
 
     Args:
-        name: of one, as in `chronosctl NAME`.
-        plural: as in the API.
-        columns: of its table, behind namespace and name.
-        words: what the kind is.
+        name: the singular name of the kind, as in `chronosctl NAME`.
+        plural: the plural name, as used in the API.
+        columns: the table columns that follow namespace and name.
+        words: the help text of the command group.
     """
     app = typer.Typer(help=words, no_args_is_help=True)
 
@@ -33,32 +38,32 @@ def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> t
         namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
         output: Form = Output.TABLE,
     ) -> None:
-        """List them by namespace and name."""
+        """List the resources of this kind, sorted by namespace and name."""
         with connected(context) as client:
-            found = client.resources(plural, namespace)
-        data = {plural: found, "total": len(found)}
-        show(data, output, rows(found, ("namespace", "name", *columns)))
+            resources = client.resources(plural, namespace)
+        data = {plural: resources, "total": len(resources)}
+        show(data, output, rows(resources, ("namespace", "name", *columns)))
 
     @app.command("show")
     def show_one(context: typer.Context, ref: str, output: Form = Output.YAML) -> None:
-        """Show one by its name, or namespace/name."""
+        """Show one resource, given by name or as namespace/name."""
         with connected(context) as client:
             data = client.resource(plural, ref)
         show(data, output, fields(data))
 
     @app.command()
     def apply(context: typer.Context, file: File) -> None:
-        """Create or replace what a file has."""
+        """Create or replace the resources defined in a file."""
         with connected(context) as client:
             for document in read_documents(file, name, "name: ..."):
                 saved = client.save_resource(plural, document)
-                known = saved.get("id") or saved["name"]
-                place = f"{saved['namespace']}/{known}" if "namespace" in saved else known
-                write(f"{place} is at version {saved['version']}")
+                identity = saved.get("id") or saved["name"]
+                label = f"{saved['namespace']}/{identity}" if "namespace" in saved else identity
+                write(f"{label} is at version {saved['version']}")
 
     @app.command()
     def delete(context: typer.Context, ref: str) -> None:
-        """Delete one that nothing names."""
+        """Delete a resource, provided that nothing else refers to it."""
         with connected(context) as client:
             client.delete_resource(plural, ref)
         write(f"{ref} deleted")
@@ -73,26 +78,28 @@ def add_status(
     words: str,
     lines: Callable[[Json], Iterable[str]] = fields,
 ) -> None:
-    """Give a kind the command that says how its things do.
+    """Add a `status` command to the command group of a resource kind.
 
     Args:
-        app: the commands of the kind.
-        kind: what the calls of the client begin with: KIND_states, KIND_status.
-        columns: of the table of all.
-        words: what it says, for the help.
-        lines: one of them, for people.
+        app: the kind's command group.
+        kind: the prefix of the client methods to call, KIND_states and KIND_status.
+        columns: the columns of the table that lists all resources.
+        words: the help text of the command.
+        lines: formats the status of one resource for display.
     """
 
     @app.command(help=words)
     def status(
         context: typer.Context,
-        name: Annotated[str, typer.Argument(help="Of one; without it, all are listed.")] = "",
+        name: Annotated[
+            str, typer.Argument(help=("Name of the resource to show. By default, all are listed."))
+        ] = "",
         output: Form = Output.TABLE,
     ) -> None:
         with connected(context) as client:
             if not name:
-                found = getattr(client, f"{kind}_states")()
-                show(found, output, rows(found, columns))
+                states = getattr(client, f"{kind}_states")()
+                show(states, output, rows(states, columns))
                 return
-            one = getattr(client, f"{kind}_status")(name)
-        show(one, output, lines(one))
+            state = getattr(client, f"{kind}_status")(name)
+        show(state, output, lines(state))

@@ -1,4 +1,4 @@
-"""`chronosctl search`, and the manual."""
+"""The `chronosctl search` and `chronosctl manual` commands."""
 
 from __future__ import annotations
 
@@ -17,29 +17,36 @@ def search(
     words: Annotated[
         list[str],
         typer.Argument(
-            help="Such as `failing nightly backups of team shop`, or an execution's id."
+            help=(
+                "Search terms such as `failing nightly backups of team shop`, or the ID of a run."
+            )
         ),
     ],
     limit: Annotated[int, typer.Option(min=1, max=50)] = 20,
     output: Form = Output.TABLE,
 ) -> None:
-    """Find jobs, runs, findings, templates, pages and actions, the best first."""
+    """Search jobs, runs, anomalies, templates, pages and actions, best match first."""
     with connected(context) as client:
-        found = client.search(" ".join(words), limit)
-    results = found["results"]
-    table = [{**one, "id": one["params"].get("id", "")} for one in results]
+        response = client.search(" ".join(words), limit)
+    results = response["results"]
+    table = [{**result, "id": result["params"].get("id", "")} for result in results]
     show(results, output, rows(table, COLUMNS))
     if output is Output.TABLE:
-        if filters := ", ".join(one["text"] for one in found.get("filters", ())):
+        if filters := ", ".join(entry["text"] for entry in response.get("filters", ())):
             typer.echo(f"only: {filters}", err=True)
-        if note := found.get("note"):
+        if note := response.get("note"):
             typer.echo(note, err=True)
 
 
 def manual(
     context: typer.Context,
-    name: Annotated[str, typer.Argument(help="As `search` shows it, such as how-to/install.")],
+    name: Annotated[
+        str,
+        typer.Argument(
+            help=("Name of the manual page as shown by `search`, such as how-to/install.")
+        ),
+    ],
 ) -> None:
-    """Print a page of the manual, as Markdown."""
+    """Print a page of the manual as Markdown."""
     with connected(context) as client:
         write(client.manual(name)["text"])

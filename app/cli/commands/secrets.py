@@ -1,4 +1,4 @@
-"""Secrets: values that jobs name as `${secret:NAME}`."""
+"""Commands that manage secrets, which jobs refer to as `${secret:NAME}`."""
 
 from __future__ import annotations
 
@@ -11,12 +11,17 @@ from app.cli.files import read_text, typed_secret
 from app.cli.output import Form, Output, rows, show, write
 from app.cli.session import connected
 
-app = typer.Typer(help="Secrets: values that jobs name, shown to nobody.", no_args_is_help=True)
+app = typer.Typer(
+    help=("Manage secrets: values that jobs can refer to and that are never displayed."),
+    no_args_is_help=True,
+)
 
 COLUMNS: Final = (
     *("namespace", "name", "description", "hosts", "updated_at", "updated_by", "used_by"),
 )
-Ref = Annotated[str, typer.Argument(metavar="SECRET", help="Its name, or namespace/name.")]
+Ref = Annotated[
+    str, typer.Argument(metavar="SECRET", help=("The secret, by name or as namespace/name."))
+]
 
 
 @app.command("list")
@@ -25,14 +30,14 @@ def list_secrets(
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
     output: Form = Output.TABLE,
 ) -> None:
-    """List secrets, and how many jobs name each."""
+    """List secrets, and how many jobs use each one."""
     with connected(context) as client:
-        found = client.resources("secrets", namespace)
+        secrets = client.resources("secrets", namespace)
     lines = [
-        one | {"used_by": f"{len(one['used_by'])} jobs", "hosts": ", ".join(one["hosts"])}
-        for one in found
+        secret | {"used_by": f"{len(secret['used_by'])} jobs", "hosts": ", ".join(secret["hosts"])}
+        for secret in secrets
     ]
-    show({"secrets": found, "total": len(found)}, output, rows(lines, COLUMNS))
+    show({"secrets": secrets, "total": len(secrets)}, output, rows(lines, COLUMNS))
 
 
 @app.command("set")
@@ -40,41 +45,57 @@ def set_secret(
     context: typer.Context,
     ref: Ref,
     file: Annotated[
-        Path | None, typer.Option("--file", "-f", help="Has the value; - is standard input.")
+        Path | None,
+        typer.Option(
+            "--file",
+            "-f",
+            help=("File that contains the secret's value. Use - for standard input."),
+        ),
     ] = None,
-    description: Annotated[str, typer.Option(help="What it opens.")] = "",
+    description: Annotated[str, typer.Option(help="What the secret gives access to.")] = "",
     host: Annotated[
         list[str] | None,
-        typer.Option(help="Where it may be sent, such as *.example.com; repeat. '' for anywhere."),
+        typer.Option(
+            help=(
+                "Host to which the secret may be sent, such as *.example.com. Can be repeated. "
+                "Use '' to allow any host."
+            )
+        ),
     ] = None,
 ) -> None:
-    """Create a secret, or give it another value; it is asked for where no file has it.
+    """Create a secret or change its value. Without --file, you are prompted for the value.
 
-    What is not said stays as it is.
+    Settings that you omit stay unchanged.
     """
     if file is None:
         value = typed_secret("Value")
     else:
         value = read_text(file, is_secret=True).rstrip("\r\n")
-    said: dict[str, Any] = {"value": value}
-    said |= {"description": description} if description else {}
-    said |= {} if host is None else {"hosts": [*filter(None, host)]}
+    changes: dict[str, Any] = {"value": value}
+    changes |= {"description": description} if description else {}
+    changes |= {} if host is None else {"hosts": [*filter(None, host)]}
     with connected(context) as client:
-        saved = client.set_resource("secrets", ref, said)
+        saved = client.set_resource("secrets", ref, changes)
     name = saved["name"]
-    write(f"{saved['namespace']}/{name} saved; jobs name it as ${{secret:{name}}}")
+    write(f"{saved['namespace']}/{name} saved; refer to it in jobs as ${{secret:{name}}}")
 
 
 @app.command()
 def move(
     context: typer.Context,
     jobs: Annotated[
-        list[str] | None, typer.Argument(metavar="[JOB]...", help="All jobs where none is named.")
+        list[str] | None,
+        typer.Argument(
+            metavar="[JOB]...", help=("The jobs whose secrets to move. Defaults to all jobs.")
+        ),
     ] = None,
-    dry_run: Annotated[bool, typer.Option("--dry-run", help="Change nothing.")] = False,
+    dry_run: Annotated[
+        bool,
+        typer.Option("--dry-run", help=("Show what would be moved, without changing anything.")),
+    ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Keep the secrets that stand in jobs apart, and have the jobs name them."""
+    """Move credentials embedded in jobs into separate secrets that the jobs refer to."""
     with connected(context) as client:
         data = client.move_secrets(jobs or [], dry_run=dry_run)
     show(data, output, rows(data["moved"], ("job", "field", "secret")))
@@ -84,7 +105,7 @@ def move(
 
 @app.command()
 def delete(context: typer.Context, ref: Ref) -> None:
-    """Forget a secret that no job names."""
+    """Delete a secret that no job uses."""
     with connected(context) as client:
         client.delete_resource("secrets", ref)
     write(f"{ref} deleted")

@@ -1,4 +1,4 @@
-"""`chronosctl quota` and `chronosctl semaphore`: who may use how much, and who does."""
+"""The `chronosctl quota` and `chronosctl semaphore` commands, which limit and show usage."""
 
 from __future__ import annotations
 
@@ -12,12 +12,14 @@ from app.cli.session import WRONG_USAGE, connected, refuse
 from app.client.client import Client
 from app.client.errors import ApiError
 
-quotas = typer.Typer(help="Quotas: how much a namespace may use.", no_args_is_help=True)
+quotas = typer.Typer(
+    help="Manage quotas, which limit how much a namespace may use.", no_args_is_help=True
+)
 semaphores = commands_of(
     "semaphore",
     "semaphores",
     ("permits", "description", "updated_by"),
-    "Semaphores: what only so many runs use at once.",
+    "Manage semaphores, which limit how many runs use something at the same time.",
 )
 USED: Final = {
     "jobs": "max_jobs",
@@ -25,23 +27,23 @@ USED: Final = {
     "begun_this_minute": "max_executions_per_minute",
     "history_bytes": "max_history_bytes",
 }
-"""What is counted, by the quota that bounds it."""
+"""The quota that limits each usage counter."""
 
 
 @quotas.command("list")
 def list_quotas(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """List namespaces with what they use of their quotas."""
+    """List namespaces with their usage of each quota."""
     with connected(context) as client:
-        found = client.use_of_namespaces()
-    table = [one | {name: _of(one, name) for name in USED} for one in found]
-    show(found, output, rows(table, ("name", "owner", *USED, "waiting", "weight")))
+        usage = client.use_of_namespaces()
+    table = [entry | {name: _of(entry, name) for name in USED} for entry in usage]
+    show(usage, output, rows(table, ("name", "owner", *USED, "waiting", "weight")))
 
 
 def _of(namespace: dict[str, Any], name: str) -> str:
-    """What is used, and of how much."""
+    """Format a namespace's usage of one quota, such as "3 of 50"."""
     used, most = namespace[name], namespace["quotas"].get(USED[name])
-    shown = "-" if used is None else f"{used}"
-    return shown if most is None else f"{shown} of {most}"
+    text = "-" if used is None else f"{used}"
+    return text if most is None else f"{text} of {most}"
 
 
 @quotas.command("set")
@@ -50,23 +52,32 @@ def set_quotas(
     namespace: str,
     given: Annotated[
         list[str],
-        typer.Argument(metavar="QUOTA=NUMBER", help="Such as max_jobs=50; max_jobs= lifts it."),
+        typer.Argument(
+            metavar="QUOTA=NUMBER",
+            help=(
+                "Quota to set, such as max_jobs=50. An empty value, as in max_jobs=, removes the "
+                "quota."
+            ),
+        ),
     ],
 ) -> None:
-    """Set or lift quotas of a namespace; the others stay."""
+    """Set or remove quotas of a namespace, leaving its other quotas unchanged."""
     changes: dict[str, int | None] = {}
-    for one in given:
-        name, mark, number = one.partition("=")
+    for assignment in given:
+        name, mark, number = assignment.partition("=")
         if name not in USED.values() or not mark or not (number.isdecimal() or not number):
-            refuse(f"{one} is not QUOTA=NUMBER, of {', '.join(USED.values())}", WRONG_USAGE)
+            refuse(
+                f"{assignment} is not QUOTA=NUMBER; quotas are {', '.join(USED.values())}",
+                WRONG_USAGE,
+            )
         changes[name] = int(number) if number else None
     with connected(context) as client:
-        known = _described(client, namespace)
-        quotas = {**known.get("quotas", {}), **changes}
-        kept = {name: most for name, most in quotas.items() if most is not None}
-        saved = client.save_resource("namespaces", known | {"name": namespace, "quotas": kept})
-    said = ", ".join(f"{name} {most}" for name, most in saved["quotas"].items())
-    write(f"{namespace}: {said or 'no quotas'}")
+        existing = _described(client, namespace)
+        quotas = {**existing.get("quotas", {}), **changes}
+        limits = {name: most for name, most in quotas.items() if most is not None}
+        saved = client.save_resource("namespaces", existing | {"name": namespace, "quotas": limits})
+    summary = ", ".join(f"{name} {most}" for name, most in saved["quotas"].items())
+    write(f"{namespace}: {summary or 'no quotas'}")
 
 
 def _described(client: Client, namespace: str) -> dict[str, Any]:
@@ -81,11 +92,18 @@ def _described(client: Client, namespace: str) -> dict[str, Any]:
 @semaphores.command("set")
 def set_semaphore(
     context: typer.Context,
-    ref: Annotated[str, typer.Argument(metavar="SEMAPHORE", help="Its name, or namespace/name.")],
-    permits: Annotated[int, typer.Option(help="How many runs at once.")] = 1,
-    description: Annotated[str, typer.Option(help="What it keeps from too many.")] = "",
+    ref: Annotated[
+        str,
+        typer.Argument(metavar="SEMAPHORE", help=("The semaphore, by name or as namespace/name.")),
+    ],
+    permits: Annotated[
+        int, typer.Option(help=("Number of runs that may hold the semaphore at the same time."))
+    ] = 1,
+    description: Annotated[
+        str, typer.Option(help="What the semaphore protects from overload.")
+    ] = "",
 ) -> None:
-    """Create a semaphore, or give it another number of permits."""
+    """Create a semaphore, or change its number of permits."""
     namespace, _, name = ref.rpartition("/")
     document = {"name": name, "namespace": namespace or "default", "permits": permits}
     with connected(context) as client:
@@ -96,14 +114,14 @@ def set_semaphore(
 
 @semaphores.command("who")
 def who(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """List the runs that have a permit, and those that wait for one."""
+    """List the runs that hold a semaphore permit, and those that are waiting for one."""
     with connected(context) as client:
-        found = client.use_of_semaphores()
+        usage = client.use_of_semaphores()
     table = [
-        {"semaphore": f"{one['namespace']}/{one['name']}", "state": state, **run}
-        for one in found
-        for state, runs in (("has it", one["holders"]), ("waits", one["line"]))
+        {"semaphore": f"{semaphore['namespace']}/{semaphore['name']}", "state": state, **run}
+        for semaphore in usage
+        for state, runs in (("has it", semaphore["holders"]), ("waits", semaphore["line"]))
         for run in runs
     ]
     columns = ("semaphore", "state", "job", "execution_id", "scheduled_time", "started_at")
-    show(found, output, rows(table, columns))
+    show(usage, output, rows(table, columns))

@@ -1,4 +1,4 @@
-"""`chronosctl sql` and `chronosctl query`."""
+"""The `chronosctl sql` and `chronosctl query` commands, for SQL on the run history."""
 
 from __future__ import annotations
 
@@ -21,25 +21,36 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import new_query_id
 from engine.model.job import Document
 
-app = typer.Typer(help="Saved queries, and those that run.", no_args_is_help=True)
+app = typer.Typer(
+    help="Manage saved SQL queries, and list or cancel running ones.", no_args_is_help=True
+)
 
 COLUMNS: Final = ("name", "version", "title", "owner", "description")
 T = TypeVar("T")
 NOT_THERE: Final = 404
 INTERRUPTED: Final = 130
 
-Name = Annotated[str, typer.Argument(help="The query's name.")]
+Name = Annotated[str, typer.Argument(help="Name of the saved query.")]
 Param = Annotated[
     list[str] | None,
-    typer.Option("--param", help="name=value for $name, or name:type=value, as day:date=..."),
+    typer.Option(
+        "--param",
+        help=(
+            "Value for the parameter $name, as name=value or name:type=value, such as day:date=..."
+        ),
+    ),
 ]
 Limit = Annotated[int, typer.Option(min=1, max=100_000)]
 File = Annotated[
     Path | None,
-    typer.Option("--file", "-f", help="Write the rows there: .csv, .arrow or .parquet."),
+    typer.Option("--file", "-f", help="Write the rows to this file: .csv, .arrow or .parquet."),
 ]
-Explain = Annotated[bool, typer.Option("--explain", help="Show the plan; run nothing.")]
-Analyze = Annotated[bool, typer.Option("--analyze", help="Run it, and show where time went.")]
+Explain = Annotated[
+    bool, typer.Option("--explain", help=("Show the query plan without running the query."))
+]
+Analyze = Annotated[
+    bool, typer.Option("--analyze", help=("Run the query and show where the time was spent."))
+]
 
 
 def sql(
@@ -52,32 +63,34 @@ def sql(
     file: File = None,
     output: Form = Output.TABLE,
 ) -> None:
-    """Ask the history in read-only SQL; Ctrl+C cancels the query on the node."""
-    how: Document = {"limit": limit, "explain": explain, "analyze": analyze}
+    """Query the run history with read-only SQL. Ctrl+C cancels the query on the node."""
+    options: Document = {"limit": limit, "explain": explain, "analyze": analyze}
     with connected(context) as client:
         text = read_text(STDIN) if statement == "-" else text_or_file(statement)
-        how["parameters"] = parameters_of(param)
+        options["parameters"] = parameters_of(param)
         if file is not None:
-            _write_rows(client, text, how, file)
+            _write_rows(client, text, options, file)
             return
-        show_answer(_cancellable(client, lambda key: client.sql(text, id=key, **how)), output)
+        show_answer(_cancellable(client, lambda key: client.sql(text, id=key, **options)), output)
 
 
 @app.command("list")
 def list_queries(
     context: typer.Context,
-    q: Annotated[str | None, typer.Option("-q", help="Words to look for.")] = None,
+    q: Annotated[
+        str | None, typer.Option("-q", help="Only saved queries that match these words.")
+    ] = None,
     output: Form = Output.TABLE,
 ) -> None:
-    """List saved queries: the cluster's own, then the built-in ones."""
+    """List saved queries, with user-defined queries before the built-in ones."""
     with connected(context) as client:
-        found = client.saved_queries(q)["queries"]
-    show(found, output, rows(found, COLUMNS))
+        queries = client.saved_queries(q)["queries"]
+    show(queries, output, rows(queries, COLUMNS))
 
 
 @app.command("show")
 def show_query(context: typer.Context, name: Name, output: Form = Output.YAML) -> None:
-    """Show a saved query, fit to be edited and saved again."""
+    """Show a saved query in a form that you can edit and save again."""
     with connected(context) as client:
         data = client.saved_query(name)
     show(data, output, write_yaml(data).splitlines())
@@ -86,9 +99,15 @@ def show_query(context: typer.Context, name: Name, output: Form = Output.YAML) -
 @app.command()
 def save(
     context: typer.Context,
-    file: Annotated[Path, typer.Option("-f", "--file", help="YAML; - is standard input.")],
+    file: Annotated[
+        Path,
+        typer.Option("-f", "--file", help=("YAML file with the query. Use - for standard input.")),
+    ],
 ) -> None:
-    """Save a query, new or edited; `version` in the file guards against the edits of others."""
+    """Create or update a saved query.
+
+    Include `version` in the file to avoid overwriting someone else's edit.
+    """
     with connected(context) as client:
         for document in read_documents(file, "query", "name:, sql:"):
             data = _save(client, document)
@@ -107,13 +126,15 @@ def run(
     output: Form = Output.TABLE,
 ) -> None:
     """Run a saved query; Ctrl+C cancels it on the node."""
-    how: Document = {"limit": limit, "explain": explain, "analyze": analyze}
+    options: Document = {"limit": limit, "explain": explain, "analyze": analyze}
     with connected(context) as client:
-        how["parameters"] = parameters_of(param)
+        options["parameters"] = parameters_of(param)
         if file is not None:
-            _write_rows(client, client.saved_query(name)["sql"], how, file)
+            _write_rows(client, client.saved_query(name)["sql"], options, file)
             return
-        show_answer(_cancellable(client, lambda key: client.run_query(name, id=key, **how)), output)
+        show_answer(
+            _cancellable(client, lambda key: client.run_query(name, id=key, **options)), output
+        )
 
 
 @app.command()
@@ -126,36 +147,37 @@ def delete(context: typer.Context, name: Name) -> None:
 
 @app.command()
 def running(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """List the queries that the node is answering."""
+    """List the SQL queries that are running on the node."""
     with connected(context) as client:
-        found = client.sql_running()["queries"]
-    show(found, output, rows(found, ("id", "started_at", "sql")))
+        queries = client.sql_running()["queries"]
+    show(queries, output, rows(queries, ("id", "started_at", "sql")))
 
 
 @app.command()
 def cancel(
-    context: typer.Context, identity: Annotated[str, typer.Argument(help="The running query's id.")]
+    context: typer.Context,
+    identity: Annotated[str, typer.Argument(help=("ID of the running query."))],
 ) -> None:
-    """Cancel a running query."""
+    """Cancel a running SQL query."""
     with connected(context) as client:
         client.cancel_sql(identity)
     write(f"{identity} cancelled")
 
 
 def parameters_of(pairs: list[str] | None) -> Document:
-    """Values by name, of `name=value` and `name:type=value`.
+    """Parse `name=value` and `name:type=value` arguments into query parameters.
 
     >>> parameters_of(["n=3", "job:text=7"])
     {'n': 3, 'job': {'type': 'text', 'value': '7'}}
     """
-    found: Document = {}
+    parameters: Document = {}
     for pair in pairs or ():
-        left, mark, value = pair.partition("=")
-        name, _, kind = left.partition(":")
+        key, mark, value = pair.partition("=")
+        name, _, kind = key.partition(":")
         if not mark or not name:
             raise InvalidDocument([Problem("--param", "is not name=value", "--param days=30")])
-        found[name] = {"type": kind, "value": value} if kind else _plain(value)
-    return found
+        parameters[name] = {"type": kind, "value": value} if kind else _plain(value)
+    return parameters
 
 
 def _plain(text: str) -> Any:
@@ -167,40 +189,46 @@ def _plain(text: str) -> Any:
     return {"true": True, "false": False}.get(text, text)
 
 
-def _cancellable(client: Client, ask: Callable[[str], T]) -> T:
-    """The answer; Ctrl+C ends the query where it runs, not only the waiting for it."""
+def _cancellable(client: Client, run_query: Callable[[str], T]) -> T:
+    """Run a query so that Ctrl+C cancels it on the node, instead of only ending the wait."""
     key = new_query_id()
     try:
-        return ask(key)
+        return run_query(key)
     except KeyboardInterrupt:
         try:
             client.cancel_sql(key)
         except ApiError:
-            refuse("it was over already", INTERRUPTED)
+            refuse("the query had already finished", INTERRUPTED)
         refuse("cancelled", INTERRUPTED)
 
 
-def _write_rows(client: Client, text: str, how: Document, file: Path) -> None:
+def _write_rows(client: Client, text: str, options: Document, file: Path) -> None:
     form = file.suffix.removeprefix(".")
-    if form not in MEDIA or how["explain"] or how["analyze"]:
-        hint = "a name that ends in .csv, .arrow or .parquet, without --explain and --analyze"
-        raise InvalidDocument([Problem("--file", f"{file.name} cannot hold this", hint)])
-    limit, parameters = how["limit"], how["parameters"]
-    found = _cancellable(
+    if form not in MEDIA or options["explain"] or options["analyze"]:
+        hint = (
+            "use a file name that ends in .csv, .arrow or .parquet, without --explain and --analyze"
+        )
+        raise InvalidDocument(
+            [Problem("--file", f"the result cannot be written to {file.name}", hint)]
+        )
+    limit, parameters = options["limit"], options["parameters"]
+    result = _cancellable(
         client, lambda key: client.sql_bytes(text, limit, form, id=key, parameters=parameters)
     )
     try:
-        file.write_bytes(found.data)
+        file.write_bytes(result.data)
     except OSError as error:
         reason = error.strerror or "cannot be written"
-        raise InvalidDocument([Problem(str(file), reason, "name a file in a folder")]) from None
-    say(f"{len(found.data):,} bytes in {file}")
-    if found.truncated:
+        raise InvalidDocument(
+            [Problem(str(file), reason, "choose a file in an existing directory")]
+        ) from None
+    say(f"{len(result.data):,} bytes in {file}")
+    if result.truncated:
         _say_cut(limit)
 
 
 def show_answer(data: Document, output: Output) -> None:
-    """The rows of an answer, or its plan."""
+    """Print the rows of a query result, or its plan."""
     if data["plan"] is not None:
         show(data["plan"], output, data["plan"]["text"].splitlines())
         return
@@ -213,7 +241,7 @@ def show_answer(data: Document, output: Output) -> None:
 
 
 def _say_cut(count: int) -> None:
-    say(f"there are more than {count} rows; raise --limit or ask for less")
+    say(f"there are more than {count} rows; raise --limit or narrow the query")
 
 
 def _save(client: Client, document: Document) -> Document:

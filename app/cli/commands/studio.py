@@ -1,4 +1,4 @@
-"""`chronosctl studio`: bins for webhooks, and what came to them."""
+"""The `chronosctl studio` commands, for request bins and the webhooks that they capture."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ app = commands_of(
     "bin",
     "bins",
     ("capture_path", "webhook", "keep", "keep_for"),
-    "Webhook studio: bins that keep what is sent to them, and what one does with it.",
+    "Webhook studio: capture requests in request bins, then inspect, resend or convert them.",
 )
 COLUMNS: Final = ("at", "id", "method", "path", "size", "status", "signed", "client")
 PLACES: Final = "listened.json"
@@ -38,25 +38,35 @@ AGAIN_S: Final = 1.0
 TEMPORARY_STATUSES: Final = (429, 502, 503, 504)
 T = TypeVar("T")
 OWN: Final = frozenset({b"host", b"connection", b"content-length", b"transfer-encoding"})
-Bin = Annotated[str, typer.Argument(help="The bin: its name, or namespace/name.")]
-Capture = Annotated[str, typer.Argument(help="The id of a capture; else the newest.")]
-Header = Annotated[
-    list[str] | None, typer.Option("--header", "-H", help="'Name: value'; 'Name:' leaves it out.")
+Bin = Annotated[str, typer.Argument(help="The request bin, by name or as namespace/name.")]
+Capture = Annotated[
+    str, typer.Argument(help=("ID of the captured request. Defaults to the newest."))
 ]
-Secret = Annotated[str | None, typer.Option(help="By which it is signed; else that of the bin.")]
+Header = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--header", "-H", help=("Header to set, as 'Name: value'. Use 'Name:' to remove a header.")
+    ),
+]
+Secret = Annotated[
+    str | None, typer.Option(help=("Signing secret. Defaults to the request bin's secret."))
+]
 
 
 @app.command()
 def new(
     context: typer.Context,
-    name: Annotated[str, typer.Argument(help="Of the bin, or namespace/name.")],
-    status: Annotated[int, typer.Option(min=200, max=599, help="What it answers.")] = 200,
-    body: Annotated[str, typer.Option(help="Of that answer.")] = "",
+    name: Annotated[str, typer.Argument(help="Name of the new request bin, or namespace/name.")],
+    status: Annotated[
+        int,
+        typer.Option(min=200, max=599, help=("HTTP status with which the request bin responds.")),
+    ] = 200,
+    body: Annotated[str, typer.Option(help="Body with which the request bin responds.")] = "",
 ) -> None:
-    """Make a bin, and say its address; `apply` makes one that answers otherwise."""
-    namespace, _, own = name.rpartition("/")
-    answers = [{"status": status, "body": body}] if status != 200 or body else []
-    document = {"name": own, "namespace": namespace or "default", "answers": answers}
+    """Create a request bin and print its URL. For more complex responses, use `apply`."""
+    namespace, _, bin_name = name.rpartition("/")
+    responses = [{"status": status, "body": body}] if status != 200 or body else []
+    document = {"name": bin_name, "namespace": namespace or "default", "answers": responses}
     with connected(context) as client:
         saved = client.create_resource("bins", document)
         write(f"{client.url}{saved['capture_path']}")
@@ -69,11 +79,11 @@ def captures(
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
     output: Form = Output.TABLE,
 ) -> None:
-    """List what came to a bin, the newest first."""
+    """List the requests that a request bin captured, newest first."""
     with connected(context) as client:
-        found = client.captures(name, limit)
-    _warn(found["missing"])
-    show(found, output, map(_shown, rows(found["captures"], COLUMNS)))
+        page = client.captures(name, limit)
+    _warn(page["missing"])
+    show(page, output, map(_shown, rows(page["captures"], COLUMNS)))
 
 
 @app.command()
@@ -81,38 +91,46 @@ def capture(
     context: typer.Context,
     name: Bin,
     identity: Capture = LATEST,
-    revealed: Annotated[bool, typer.Option("--reveal", help="Show credentials.")] = False,
-    raw: Annotated[bool, typer.Option("--raw", help="Write the bytes as they came.")] = False,
+    revealed: Annotated[
+        bool, typer.Option("--reveal", help=("Show credentials instead of redacting them."))
+    ] = False,
+    raw: Annotated[
+        bool, typer.Option("--raw", help=("Write the raw bytes exactly as they were received."))
+    ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Show one request as it came."""
+    """Show one captured request as it was received."""
     with connected(context) as client:
         if raw:
             sys.stdout.buffer.write(client.capture_bytes(name, identity))
             return
-        found = client.capture(name, identity, revealed=revealed)
+        captured = client.capture(name, identity, revealed=revealed)
     lines = [
-        f"{found['method']} {found['path'] or '/'} HTTP/{found['http']}",
-        *(f"{header}: {text}" for header, text in found["headers"]),
+        f"{captured['method']} {captured['path'] or '/'} HTTP/{captured['http']}",
+        *(f"{header}: {text}" for header, text in captured["headers"]),
         "",
-        found["body"] if found["body"] is not None else f"({found['size']:,} bytes, no text)",
+        captured["body"]
+        if captured["body"] is not None
+        else f"({captured['size']:,} bytes, no text)",
     ]
-    show(found, output, map(_shown, lines))
+    show(captured, output, map(_shown, lines))
 
 
 @app.command()
 def compare(
     context: typer.Context,
     name: Bin,
-    left: Annotated[str, typer.Argument(help="The id of a capture.")],
-    right: Annotated[str, typer.Argument(help="That of another; else the newest.")] = LATEST,
+    left: Annotated[str, typer.Argument(help="ID of the first captured request.")],
+    right: Annotated[
+        str, typer.Argument(help=("ID of the second captured request. Defaults to the newest."))
+    ] = LATEST,
     output: Form = Output.TABLE,
 ) -> None:
-    """Say where two requests differ."""
+    """Show the differences between two captured requests."""
     with connected(context) as client:
-        found = client.compare_captures(name, left, right)
-    table = rows(found["differences"], ("field", "left", "right"))
-    show(found, output, map(_shown, table) if found["differences"] else ["they are equal"])
+        result = client.compare_captures(name, left, right)
+    table = rows(result["differences"], ("field", "left", "right"))
+    show(result, output, map(_shown, table) if result["differences"] else ["they are equal"])
 
 
 @app.command()
@@ -121,117 +139,164 @@ def diagnose(
     name: Bin,
     identity: Capture = LATEST,
     sender: Annotated[
-        str | None, typer.Option(help="github, stripe, slack, standard, ...; else by its headers.")
+        str | None,
+        typer.Option(
+            help=(
+                "Signature scheme, such as github, stripe, slack or standard. By default, it is "
+                "detected from the headers."
+            )
+        ),
     ] = None,
     secret: Secret = None,
-    trigger: Annotated[str | None, typer.Option(help="Check it as this trigger does.")] = None,
+    trigger: Annotated[
+        str | None, typer.Option(help=("Check the signature with the settings of this trigger."))
+    ] = None,
     computed: Annotated[
-        str | None, typer.Option(help="The signature that your own program made of it.")
+        str | None,
+        typer.Option(help=("The signature that your own program computed, for comparison.")),
     ] = None,
     output: Form = Output.TABLE,
 ) -> None:
-    """Say whether a request is signed as its sender does it, and else why not."""
-    said = {"sender": sender, "secret": secret, "trigger": trigger, "computed": computed}
+    """Check a captured request's webhook signature, and explain why it is invalid if it is."""
+    options = {"sender": sender, "secret": secret, "trigger": trigger, "computed": computed}
     with connected(context) as client:
-        found = client.diagnose_capture(name, identity, **_said(said))
-    verdict = "is signed" if found["signed"] else "is not signed"
-    lines = [f"it {verdict} as {found['title']} does it"]
-    for reason in found["reasons"]:
+        diagnosis = client.diagnose_capture(name, identity, **_said(options))
+    verdict = "is signed" if diagnosis["signed"] else "is not signed"
+    lines = [f"it {verdict} as {diagnosis['title']} does it"]
+    for reason in diagnosis["reasons"]:
         lines += [f"- {reason['what']}", f"  {reason['remedy']}"]
-    show(found, output, lines)
+    show(diagnosis, output, lines)
 
 
 @app.command()
 def send(
     context: typer.Context,
     name: Bin,
-    url: Annotated[str, typer.Argument(help="Where to; the node sends it, as it sends jobs.")],
-    identity: Annotated[str, typer.Option("--capture", help="Its id; else the newest.")] = LATEST,
+    url: Annotated[
+        str,
+        typer.Argument(
+            help=(
+                "URL to send the request to. The node sends it in the same way as a job's request."
+            )
+        ),
+    ],
+    identity: Annotated[
+        str, typer.Option("--capture", help=("ID of the captured request. Defaults to the newest."))
+    ] = LATEST,
     method: Annotated[str | None, typer.Option("--method", "-X")] = None,
     header: Header = None,
-    body: Annotated[str | None, typer.Option(help="Another body.")] = None,
-    sign: Annotated[str | None, typer.Option(help="Sign it anew, as github, stripe, ...")] = None,
+    body: Annotated[
+        str | None, typer.Option(help="Body to send instead of the captured one.")
+    ] = None,
+    sign: Annotated[
+        str | None,
+        typer.Option(help=("Sign the request again with a scheme such as github or stripe.")),
+    ] = None,
     secret: Secret = None,
     output: Form = Output.TABLE,
 ) -> None:
-    """Send a request again, as it came or changed."""
-    wanted = {"method": method, "body": body, "sign": sign, "secret": secret}
+    """Resend a captured request, unchanged or with modifications."""
+    changes = {"method": method, "body": body, "sign": sign, "secret": secret}
     with connected(context, patience_s=30) as client:
-        came = client.send_capture(
-            name, identity, url=url, headers=_headers(header), **_said(wanted)
+        response = client.send_capture(
+            name, identity, url=url, headers=_headers(header), **_said(changes)
         )
-    show(came, output, _came(came))
+    show(response, output, _came(response))
 
 
 @app.command("try")
 def try_request(
     context: typer.Context,
-    url: Annotated[str, typer.Argument(help="Where to; the node sends it, as it sends jobs.")],
+    url: Annotated[
+        str,
+        typer.Argument(
+            help=(
+                "URL to send the request to. The node sends it in the same way as a job's request."
+            )
+        ),
+    ],
     method: Annotated[str, typer.Option("--method", "-X")] = "GET",
     header: Header = None,
-    body: Annotated[str, typer.Option(help="Of the request.")] = "",
+    body: Annotated[str, typer.Option(help="Body of the request.")] = "",
     namespace: Annotated[
-        str, typer.Option("--namespace", "-n", help="What its jobs may call, may be called.")
+        str,
+        typer.Option(
+            "--namespace",
+            "-n",
+            help=("The request may only call URLs that jobs in this namespace may call."),
+        ),
     ] = "default",
     output: Form = Output.TABLE,
 ) -> None:
-    """Send a request from the node, and show what comes back."""
-    wanted = {"method": method, "body": body, "namespace": namespace}
+    """Send a test request from the node, and show the response."""
+    options = {"method": method, "body": body, "namespace": namespace}
     with connected(context, patience_s=30) as client:
-        came = client.try_request(url=url, headers=_headers(header), **wanted)
-    show(came, output, _came(came))
+        response = client.try_request(url=url, headers=_headers(header), **options)
+    show(response, output, _came(response))
 
 
 def _shown(text: str) -> str:
-    r"""What strangers wrote, without what a terminal would obey.
+    r"""Replace control characters in untrusted text, so that it is safe to print.
 
     >>> _shown("a\x1b[2Jb\n") == "a\ufffd[2Jb\n"
     True
     """
-    return "".join(one if one.isprintable() or one in "\n\t" else "\ufffd" for one in text)
+    return "".join(char if char.isprintable() or char in "\n\t" else "\ufffd" for char in text)
 
 
-def _headers(given: list[str] | None) -> dict[str, str | None]:
-    pairs = (one.partition(":") for one in given or ())
+def _headers(lines: list[str] | None) -> dict[str, str | None]:
+    pairs = (line.partition(":") for line in lines or ())
     return {name.strip(): text.strip() or None for name, _, text in pairs}
 
 
-def _came(came: Json) -> list[str]:
-    """What a target answered, for people."""
-    took = f"{came['duration'] / 1e6:,.0f} ms"
-    line = f"{came['status_code']} in {took}" if came["status_code"] else f"no answer in {took}"
-    return [line, *map(_shown, filter(None, (came["error"], came["body"])))]
+def _came(response: Json) -> list[str]:
+    """Format a target's response for display."""
+    took = f"{response['duration'] / 1e6:,.0f} ms"
+    line = (
+        f"{response['status_code']} in {took}"
+        if response["status_code"]
+        else (f"no response after {took}")
+    )
+    return [line, *map(_shown, filter(None, (response["error"], response["body"])))]
 
 
 @app.command()
 def turn(
     context: typer.Context,
     name: Bin,
-    form: Annotated[str, typer.Argument(help="job, trigger, curl or pytest.")],
-    identity: Annotated[str, typer.Option("--capture", help="Its id; else the newest.")] = LATEST,
-    url: Annotated[str, typer.Option(help="What it calls; else the bin.")] = "",
-    job: Annotated[str, typer.Option(help="What a trigger starts.")] = "",
-    as_name: Annotated[str, typer.Option("--name", help="Of what is made.")] = "",
+    form: Annotated[
+        str, typer.Argument(help=("What to convert the request to: job, trigger, curl or pytest."))
+    ],
+    identity: Annotated[
+        str, typer.Option("--capture", help=("ID of the captured request. Defaults to the newest."))
+    ] = LATEST,
+    url: Annotated[
+        str, typer.Option(help=("URL that the result calls. Defaults to the request bin's URL."))
+    ] = "",
+    job: Annotated[str, typer.Option(help="The job that a generated trigger starts.")] = "",
+    as_name: Annotated[
+        str, typer.Option("--name", help=("Name for the generated job, trigger or test."))
+    ] = "",
 ) -> None:
-    """Print a request as a job, a trigger, a command or a test."""
+    """Convert a captured request into a job, a trigger, a curl command or a pytest test."""
     with connected(context) as client:
-        found = client.turn_capture(name, identity, form, url=url, job=job, name=as_name)
-    sys.stdout.write(found["text"])
-    if found["left_out"]:
-        say(f"left out, as they hold credentials: {', '.join(found['left_out'])}")
+        converted = client.turn_capture(name, identity, form, url=url, job=job, name=as_name)
+    sys.stdout.write(converted["text"])
+    if converted["left_out"]:
+        say(f"left out because they hold credentials: {', '.join(converted['left_out'])}")
 
 
 @app.command("job")
 def job_request(context: typer.Context, name: Bin, job: str, output: Form = Output.TABLE) -> None:
-    """Put into a bin what a job would send now."""
+    """Capture in a request bin the request that a job would send now."""
     with connected(context) as client:
-        found = client.capture_job(name, job)
-    show(found, output, fields({key: found[key] for key in ("id", "method", "path", "size")}))
+        captured = client.capture_job(name, job)
+    show(captured, output, fields({key: captured[key] for key in ("id", "method", "path", "size")}))
 
 
 @app.command()
 def clear(context: typer.Context, name: Bin) -> None:
-    """Throw away what came to a bin so far."""
+    """Delete all requests that a request bin has captured."""
     with connected(context) as client:
         client.clear_bin(name)
     write(f"{name} is empty")
@@ -239,7 +304,7 @@ def clear(context: typer.Context, name: Bin) -> None:
 
 @app.command()
 def renew(context: typer.Context, name: Bin) -> None:
-    """Give a bin another address; the old one takes nothing any more."""
+    """Give a request bin a new URL. The old URL stops accepting requests."""
     with connected(context) as client:
         write(f"{client.url}{client.renew_bin(name)['capture_path']}")
 
@@ -248,31 +313,34 @@ def renew(context: typer.Context, name: Bin) -> None:
 def listen(
     context: typer.Context,
     name: Bin,
-    forward: Annotated[str, typer.Option(help="Such as http://127.0.0.1:3000")],
+    forward: Annotated[
+        str, typer.Option(help=("Local URL to forward requests to, such as http://127.0.0.1:3000"))
+    ],
     everything: Annotated[
-        bool, typer.Option("--all", help="Begin with the oldest that is kept.")
+        bool, typer.Option("--all", help="Start with the oldest stored request.")
     ] = False,
 ) -> None:
-    """Bring each request to a program on this machine, also what came while nobody listened.
+    """Forward a request bin's requests to a program on this machine.
 
-    It goes on where it stopped the last time; the first time, with what comes from now on.
+    Forwarding resumes where it last stopped, so requests that arrived in the meantime are included.
+    The first time, it starts with new requests.
     """
     with connected(context, patience_s=30) as client, suppress(KeyboardInterrupt):
-        place = f"{client.url} {name}"
-        known = _places().get(place)
-        if everything or known is None:
+        cursor_key = f"{client.url} {name}"
+        cursor = _places().get(cursor_key)
+        if everything or cursor is None:
             newest = [] if everything else client.captures(name, 1_000)["captures"]
-            known = {one["node_id"]: one["id"] for one in reversed(newest)}
-            _keep(place, known)
+            cursor = {item["node_id"]: item["id"] for item in reversed(newest)}
+            _keep(cursor_key, cursor)
         say(f"{client.url}{client.resource('bins', name)['capture_path']} -> {forward}")
         with httpx.Client(timeout=60, **reaching(forward)) as local:
             while True:
-                found = _retry(partial(client.later_captures, name, [*known.values()], wait=WAIT))
-                for one in found["captures"]:
-                    write(_bring(client, local, name, one, forward))
+                page = _retry(partial(client.later_captures, name, [*cursor.values()], wait=WAIT))
+                for item in page["captures"]:
+                    write(_bring(client, local, name, item, forward))
                     sys.stdout.flush()
-                    known[one["node_id"]] = one["id"]
-                    _keep(place, known)
+                    cursor[item["node_id"]] = item["id"]
+                    _keep(cursor_key, cursor)
 
 
 def _retry(call: Callable[[], T]) -> T:
@@ -294,11 +362,11 @@ def _retry(call: Callable[[], T]) -> T:
             return result
 
 
-def _bring(client: Client, local: httpx.Client, name: str, one: Json, forward: str) -> str:
-    """Hand a capture to the program here, once it is there; a line about it."""
-    head, _, body = _retry(partial(client.capture_bytes, name, one["id"])).partition(b"\r\n\r\n")
+def _bring(client: Client, local: httpx.Client, name: str, item: Json, forward: str) -> str:
+    """Forward one capture, waiting for the local program to be up, and return a log line."""
+    head, _, body = _retry(partial(client.capture_bytes, name, item["id"])).partition(b"\r\n\r\n")
     line, *lines = head.split(b"\r\n")
-    pairs = (one.partition(b":") for one in lines)
+    pairs = (raw.partition(b":") for raw in lines)
     headers = [(key, text.strip()) for key, _, text in pairs if key.lower() not in OWN]
     target = line.split(b" ")[1].decode("latin-1")
     url = forward.rstrip("/") + _rest(target)
@@ -306,21 +374,23 @@ def _bring(client: Client, local: httpx.Client, name: str, one: Json, forward: s
     while True:
         begun = time.monotonic()
         try:
-            answer = local.request(one["method"], url, headers=headers, content=body)
+            response = local.request(item["method"], url, headers=headers, content=body)
         except httpx.ConnectError:
             if not is_told:
-                say(f"nothing answers at {forward}; it is tried until something does")
+                say(f"cannot connect to {forward}; retrying until it is up")
                 is_told = True
             time.sleep(AGAIN_S)
             continue
         except httpx.HTTPError as error:
-            return f"{one['at']}  {one['method']} {one['path']}  {error or type(error).__name__}"
+            return f"{item['at']}  {item['method']} {item['path']}  {error or type(error).__name__}"
         took = (time.monotonic() - begun) * 1e3
-        return f"{one['at']}  {one['method']} {one['path']}  {answer.status_code}  {took:,.0f} ms"
+        return (
+            f"{item['at']}  {item['method']} {item['path']}  {response.status_code}  {took:,.0f} ms"
+        )
 
 
 def _rest(target: str) -> str:
-    """What follows a bin's address, which has four parts.
+    """Return the part of a request target that follows the bin's four path segments.
 
     >>> _rest("/in/default/hooks/KEY/a?b=1"), _rest("/in/default/hooks/KEY?b=1")
     ('/a?b=1', '?b=1')
@@ -330,26 +400,26 @@ def _rest(target: str) -> str:
 
 
 def _places() -> dict[str, dict[str, str]]:
-    """By node and bin, the latest captures that were brought here."""
+    """Load the ID of the last forwarded capture, for each request bin and node."""
     try:
-        found = json.loads((own_folder() / PLACES).read_text(encoding="utf-8"))
+        cursors = json.loads((own_folder() / PLACES).read_text(encoding="utf-8"))
     except (OSError, ValueError):
         return {}
-    return found if isinstance(found, dict) else {}
+    return cursors if isinstance(cursors, dict) else {}
 
 
-def _keep(place: str, known: dict[str, str]) -> None:
+def _keep(cursor_key: str, cursor: dict[str, str]) -> None:
     folder: Path = own_folder()
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     partial = folder / f"{PLACES}.{os.getpid()}"
-    partial.write_text(json.dumps(_places() | {place: known}, indent=1), encoding="utf-8")
+    partial.write_text(json.dumps(_places() | {cursor_key: cursor}, indent=1), encoding="utf-8")
     partial.replace(folder / PLACES)
 
 
-def _said(given: dict[str, Any]) -> dict[str, Any]:
-    return {name: value for name, value in given.items() if value is not None}
+def _said(values: dict[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in values.items() if value is not None}
 
 
 def _warn(missing: Iterable[str]) -> None:
     for node in missing:
-        say(f"{node} did not answer, and may have more")
+        say(f"{node} did not respond, and may hold more captured requests")

@@ -1,4 +1,4 @@
-"""`chronosctl subscription`: programs to which events are delivered."""
+"""The `chronosctl subscription` commands, which manage event delivery to other programs."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ app = commands_of(
     "subscription",
     "subscriptions",
     ("event_types", "filter", "url", "connection", "topic", "enabled"),
-    "Subscriptions: programs to which events are delivered.",
+    "Manage subscriptions, which deliver events to other programs.",
 )
 COLUMNS: Final = ("at", "id", "type", "attempts", "status_code", "error")
-Name = Annotated[str, typer.Argument(help="Its name, or namespace/name.")]
+Name = Annotated[str, typer.Argument(help="The subscription, by name or as namespace/name.")]
 
 
 @app.command()
@@ -28,15 +28,19 @@ def status(
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
     output: Form = Output.TABLE,
 ) -> None:
-    """Say how far events were delivered, and which were given up."""
+    """Show a subscription's delivery status and the events that could not be delivered."""
     with connected(context) as client:
-        found = client.subscription(name, limit)
+        state = client.subscription(name, limit)
     lines = [
-        f"{found['state']}: {found['fault']}" if found["fault"] else found["state"],
-        *([f"an event waits since {found['waits_since']}"] if found["waits_since"] else ()),
-        *(rows(found["undelivered"], COLUMNS) if found["undelivered"] else ("none given up",)),
+        f"{state['state']}: {state['fault']}" if state["fault"] else state["state"],
+        *(
+            [f"an event has been waiting since {state['waits_since']}"]
+            if state["waits_since"]
+            else ()
+        ),
+        *(rows(state["undelivered"], COLUMNS) if state["undelivered"] else ("none given up",)),
     ]
-    show(found, output, lines)
+    show(state, output, lines)
 
 
 @app.command()
@@ -44,12 +48,19 @@ def resend(
     context: typer.Context,
     name: Name,
     since: Annotated[
-        str, typer.Option(help="All since then; else those that were given up.", **TIME)
+        str,
+        typer.Option(
+            help=(
+                "Redeliver all events since this time. By default, only undeliverable events are "
+                "sent."
+            ),
+            **TIME,
+        ),
     ] = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """Deliver events once more."""
+    """Redeliver events to a subscription."""
     with connected(context) as client:
-        answer = client.resend_events(name, since)
-    what = f"all events since {since}" if since else "the events that were given up"
-    show(answer, output, [f"{what} are delivered to {name} again"])
+        response = client.resend_events(name, since)
+    subject = f"all events since {since}" if since else "the events that were given up"
+    show(response, output, [f"{subject} are delivered to {name} again"])

@@ -1,4 +1,4 @@
-"""`chronosctl target`: what jobs call, how it does, and whether it is called at all."""
+"""The `chronosctl target` commands, for the health and circuit breakers of targets."""
 
 from __future__ import annotations
 
@@ -10,28 +10,41 @@ from app.cli.moments import TIME
 from app.cli.output import Form, Output, fields, rows, show, write
 from app.cli.session import connected
 
-app = typer.Typer(help="Targets: what jobs call, and who waits for it.", no_args_is_help=True)
+app = typer.Typer(
+    help=("Show the health of the targets that jobs call, and control their circuit breakers."),
+    no_args_is_help=True,
+)
 COLUMNS: Final = (
     *("target", "state", "calls", "error_rate", "p50_ms", "p99_ms"),
     *("running", "waiting", "jobs_total", "reason"),
 )
-Name = Annotated[str, typer.Argument(metavar="TARGET", help="As `target list` names it.")]
-Length = Annotated[str, typer.Option("--for", help="Such as 2h; else 1h.")]
-Until = Annotated[str, typer.Option(help="When it ends.", **TIME)]
-Reason = Annotated[str, typer.Option(help="Why; everybody reads it whose runs wait.")]
+Name = Annotated[
+    str, typer.Argument(metavar="TARGET", help=("Name of the target, as listed by `target list`."))
+]
+Length = Annotated[
+    str,
+    typer.Option(
+        "--for",
+        help=("How long the circuit breaker stays in this state, such as 2h. Defaults to 1h."),
+    ),
+]
+Until = Annotated[str, typer.Option(help="When the manual override ends.", **TIME)]
+Reason = Annotated[
+    str, typer.Option(help=("Reason for the change, shown to everyone whose runs are waiting."))
+]
 
 
 @app.command("list")
 def list_targets(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """List what was called in the last 15 minutes, first what runs wait for."""
+    """List the targets called in the last 15 minutes, first those that runs are waiting for."""
     with connected(context) as client:
-        found = client.use_of_targets()
-    show(found, output, rows(found, COLUMNS))
+        targets = client.use_of_targets()
+    show(targets, output, rows(targets, COLUMNS))
 
 
 @app.command("show")
 def show_target(context: typer.Context, target: Name, output: Form = Output.YAML) -> None:
-    """Show one, with all jobs that call it."""
+    """Show one target with all of the jobs that call it."""
     with connected(context) as client:
         (data,) = client.use_of_targets(target)
     show(data, output, fields(data))
@@ -45,7 +58,7 @@ def open_target(
     until: Until = "",
     reason: Reason = "",
 ) -> None:
-    """Send no runs there for a while: they wait, and go once it is over."""
+    """Open a target's circuit breaker for a while. Its runs wait until that ends."""
     _switch(context, "open", {"target": target, "for": length, "until": until, "reason": reason})
 
 
@@ -57,12 +70,12 @@ def close_target(
     until: Until = "",
     reason: Reason = "",
 ) -> None:
-    """Send all runs there for a while, whatever comes of it."""
+    """Close a target's circuit breaker for a while, so that runs are sent even if they fail."""
     _switch(context, "close", {"target": target, "for": length, "until": until, "reason": reason})
 
 
-def _switch(context: typer.Context, action: str, said: dict[str, Any]) -> None:
-    document = {name: text for name, text in said.items() if text}
+def _switch(context: typer.Context, action: str, options: dict[str, Any]) -> None:
+    document = {name: text for name, text in options.items() if text}
     with connected(context) as client:
         done = client.switch_target(action, document)
     write(f"{done['target']} is {done['state']} until {done['until']}")

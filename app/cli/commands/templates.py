@@ -1,4 +1,4 @@
-"""`chronosctl template`."""
+"""The `chronosctl template` commands, which install, upgrade and publish job templates."""
 
 from __future__ import annotations
 
@@ -16,7 +16,9 @@ from app.cli.session import REFUSED, connected, refuse
 from app.files.document import write_yaml
 from engine.core.errors import InvalidDocument, Problem
 
-app = typer.Typer(help="Templates: jobs with gaps to fill.", no_args_is_help=True)
+app = typer.Typer(
+    help="Manage job templates: job definitions with variables to fill in.", no_args_is_help=True
+)
 
 COLUMNS: Final = ("category", "name", "version", "title", "namespace", "tags")
 INSTANCE_COLUMNS: Final = (
@@ -24,37 +26,53 @@ INSTANCE_COLUMNS: Final = (
 )
 CHANGE_COLUMNS: Final = ("kind", "field", "mine", "theirs", "result")
 
-Template = Annotated[str, typer.Argument(help="category/name, as `template list` shows it.")]
-Namespace = Annotated[
-    str | None, typer.Option("--namespace", "-n", help="Where the job, or an own template, is.")
+Template = Annotated[
+    str, typer.Argument(help=("The template, as category/name. See `template list`."))
 ]
-Version = Annotated[str | None, typer.Option("--version", help="The newest if left out.")]
+Namespace = Annotated[
+    str | None,
+    typer.Option("--namespace", "-n", help=("Namespace of the job or of a custom template.")),
+]
+Version = Annotated[
+    str | None, typer.Option("--version", help=("Version of the template. Defaults to the newest."))
+]
 Set = Annotated[list[str] | None, typer.Option("--set", help="variable=value; repeat it.")]
 SetFile = Annotated[
     list[str] | None,
-    typer.Option("--set-file", help="variable=FILE, for secrets; - is standard input."),
+    typer.Option(
+        "--set-file",
+        help=(
+            "Read a variable from a file, as variable=FILE. Useful for secrets. Use - for "
+            "standard input."
+        ),
+    ),
 ]
 Values = Annotated[
-    Path | None, typer.Option("--values", help="YAML or JSON of values; --set comes on top.")
+    Path | None,
+    typer.Option("--values", help=("YAML or JSON file of variable values. --set overrides them.")),
 ]
-Name = Annotated[str | None, typer.Option("--name", help="The job's name.")]
+Name = Annotated[str | None, typer.Option("--name", help="Name of the job to create.")]
 
 
 @app.command("list")
 def list_templates(
     context: typer.Context,
-    q: Annotated[str | None, typer.Option("-q", help="Words to find.")] = None,
+    q: Annotated[
+        str | None, typer.Option("-q", help="Only templates that match these words.")
+    ] = None,
     category: str | None = None,
     tag: str | None = None,
     namespace: Namespace = None,
     output: Form = Output.TABLE,
 ) -> None:
-    """List templates, the best match first."""
+    """List job templates, best match first."""
     with connected(context) as client:
         data = client.templates(q=q, category=category, tag=tag, namespace=namespace)
-    found = data["templates"]
-    lines = rows([{**one, "tags": ", ".join(one["tags"])} for one in found], COLUMNS)
-    show(found, output, lines)
+    templates = data["templates"]
+    lines = rows(
+        [{**template, "tags": ", ".join(template["tags"])} for template in templates], COLUMNS
+    )
+    show(templates, output, lines)
 
 
 @app.command()
@@ -65,26 +83,26 @@ def get(
     version: Version = None,
     output: Form = Output.TABLE,
 ) -> None:
-    """Show what a template does and what it asks for."""
+    """Show a template's description and its variables."""
     with connected(context) as client:
         data = client.template(template, namespace=namespace, version=version)
     head = {key: data[key] for key in ("title", "version", "description", "documentation")}
-    head["versions"] = ", ".join(one["version"] for one in data["versions"])
+    head["versions"] = ", ".join(entry["version"] for entry in data["versions"])
     show(data, output, [*fields(head), "", *_variables(data["variables"])])
 
 
 def _variables(variables: dict[str, dict[str, Any]]) -> list[str]:
-    told = [
+    table = [
         {
-            "variable": name + ("*" if one.get("required") else ""),
-            "type": one["type"],
-            "default": one.get("default"),
-            "title": one["title"],
-            "example": "" if one["type"] == "secret" else one.get("example"),
+            "variable": name + ("*" if variable.get("required") else ""),
+            "type": variable["type"],
+            "default": variable.get("default"),
+            "title": variable["title"],
+            "example": "" if variable["type"] == "secret" else variable.get("example"),
         }
-        for name, one in variables.items()
+        for name, variable in variables.items()
     ]
-    return [*rows(told, ("variable", "type", "default", "title", "example")), "* must be given"]
+    return [*rows(table, ("variable", "type", "default", "title", "example")), "* must be given"]
 
 
 @app.command()
@@ -94,7 +112,7 @@ def export(
     namespace: Namespace = None,
     version: Version = None,
 ) -> None:
-    """Print a template as YAML, fit to be edited and published."""
+    """Print a template as YAML that you can edit and publish."""
     with connected(context) as client:
         sys.stdout.write(client.template_yaml(template, namespace=namespace, version=version))
 
@@ -111,10 +129,10 @@ def preview(
     version: Version = None,
     output: Form = Output.TABLE,
 ) -> None:
-    """Show the job that the values would make, and its next runs."""
+    """Preview the job that a template would create, and its next fire times."""
     with connected(context) as client:
-        asked = _request(_given(values, set_values, set_files), name, namespace, version)
-        data = client.preview_template(template, asked)
+        request = _request(_given(values, set_values, set_files), name, namespace, version)
+        data = client.preview_template(template, request)
     job = write_yaml(data["job"]).splitlines()
     show(data, output, [*job, "", data["words"], *rows(data["next"], ("utc", "local"))])
 
@@ -129,13 +147,15 @@ def install(
     name: Name = None,
     namespace: Namespace = None,
     version: Version = None,
-    enable: Annotated[bool, typer.Option("--enable", help="Let it fire at once.")] = False,
+    enable: Annotated[
+        bool, typer.Option("--enable", help="Enable the new job immediately.")
+    ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Create the job that the values make; it is disabled unless --enable is given."""
+    """Create a job from a template. The job is disabled unless you pass --enable."""
     with connected(context) as client:
-        asked = _request(_given(values, set_values, set_files), name, namespace, version)
-        job = client.install_template(template, {**asked, "enabled": enable})
+        request = _request(_given(values, set_values, set_files), name, namespace, version)
+        job = client.install_template(template, {**request, "enabled": enable})
     state = f"next run {job['next_run']}" if job["enabled"] else "disabled"
     show(job, output, [f"{reference(job)} created from {template} ({job['id']}), {state}"])
 
@@ -143,11 +163,13 @@ def install(
 @app.command()
 def instances(
     context: typer.Context,
-    template: Annotated[str | None, typer.Argument(help="category/name; all if left out.")] = None,
+    template: Annotated[
+        str | None, typer.Argument(help=("Only jobs from this template, given as category/name."))
+    ] = None,
     namespace: Namespace = None,
     output: Form = Output.TABLE,
 ) -> None:
-    """List the jobs that were made from templates, and which can be upgraded."""
+    """List the jobs created from templates, and whether each can be upgraded."""
     with connected(context) as client:
         data = client.template_instances(template=template, namespace=namespace)
     show(data["instances"], output, rows(data["instances"], INSTANCE_COLUMNS))
@@ -156,29 +178,35 @@ def instances(
 @app.command()
 def upgrade(
     context: typer.Context,
-    ref: Annotated[str, typer.Argument(help="The job's id, or namespace/name.")],
+    ref: Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")],
     set_values: Set = None,
     set_files: SetFile = None,
     values: Values = None,
     version: Version = None,
     take: Annotated[
-        str | None, typer.Option(help="Who wins every conflict: mine or theirs.")
+        str | None,
+        typer.Option(
+            help=("Resolve all conflicts in favor of the job (mine) or the template (theirs).")
+        ),
     ] = None,
     resolve: Annotated[
-        list[str] | None, typer.Option(help="field=mine or field=theirs, for one conflict.")
+        list[str] | None,
+        typer.Option(help=("Resolve one conflict, as field=mine or field=theirs.")),
     ] = None,
-    dry_run: Annotated[bool, typer.Option("--dry-run", help="Say what would change.")] = False,
+    dry_run: Annotated[
+        bool, typer.Option("--dry-run", help=("Show what would change, without changing anything."))
+    ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Move a job to a later version of its template; local edits are kept.
+    """Upgrade a job to a later version of its template, preserving local edits.
 
-    With --dry-run exit code 1 when a value or a decision is still needed.
+    With --dry-run, exits with code 1 if a value is missing or a conflict is unresolved.
     """
     with connected(context) as client:
-        given = _given(values, set_values, set_files)
+        variables = _given(values, set_values, set_files)
         decided = _pairs(resolve, "--resolve") | ({"*": take} if take else {})
         data = client.upgrade_job(
-            ref, given, version=version or "", resolve=decided, dry_run=dry_run
+            ref, variables, version=version or "", resolve=decided, dry_run=dry_run
         )
     show(data, output, _told(data, dry_run))
     if dry_run and (data["conflicts"] or data["needs"]):
@@ -198,7 +226,7 @@ def _told(data: dict[str, Any], dry_run: bool) -> Iterable[str]:
 
 
 def _open(data: dict[str, Any]) -> str:
-    asks = [f"--set {one['name']}=... ({one['reason']})" for one in data["needs"]]
+    asks = [f"--set {variable['name']}=... ({variable['reason']})" for variable in data["needs"]]
     asks += [f"--resolve {name}=mine or theirs" for name in data["conflicts"]]
     return "still needed: " + ", ".join(asks)
 
@@ -206,11 +234,18 @@ def _open(data: dict[str, Any]) -> str:
 @app.command()
 def publish(
     context: typer.Context,
-    file: Annotated[Path, typer.Option("-f", "--file", help="YAML; - is standard input.")],
+    file: Annotated[
+        Path,
+        typer.Option(
+            "-f", "--file", help=("YAML file with the template. Use - for standard input.")
+        ),
+    ],
     namespace: Namespace = None,
-    dry_run: Annotated[bool, typer.Option("--dry-run", help="Check, and change nothing.")] = False,
+    dry_run: Annotated[
+        bool, typer.Option("--dry-run", help=("Validate the template without publishing it."))
+    ] = False,
 ) -> None:
-    """Publish a template, or a later version of one, as a namespace's own."""
+    """Publish a custom template, or a new version of one, in a namespace."""
     with connected(context) as client:
         data = client.publish_template(read_text(file), namespace=namespace, dry_run=dry_run)
     done = "would be published" if dry_run else "published"
@@ -222,21 +257,23 @@ def withdraw(
     context: typer.Context,
     template: Template,
     namespace: Namespace = None,
-    version: Annotated[str | None, typer.Option("--version", help="One version only.")] = None,
+    version: Annotated[
+        str | None, typer.Option("--version", help=("Withdraw only this version of the template."))
+    ] = None,
 ) -> None:
-    """Withdraw an own template; jobs that were made from it stay."""
+    """Withdraw a custom template. Jobs created from it are not affected."""
     with connected(context) as client:
         data = client.withdraw_template(template, namespace=namespace or "default", version=version)
     write(f"{data['template']} {data['version'] or '(all versions)'} withdrawn")
 
 
-# ---- inside -------------------------------------------------------------------------------------
+# ---- helpers ------------------------------------------------------------------------------------
 
 
 def _given(
     file: Path | None, pairs: Sequence[str] | None, files: Sequence[str] | None
 ) -> dict[str, Any]:
-    """Values from a file, from `--set` and from `--set-file`, later ones on top."""
+    """Merge values from a file, `--set` and `--set-file`. Later sources take precedence."""
     values: dict[str, Any] = {}
     if file is not None:
         for document in read_objects(file, "variable: value"):
@@ -248,13 +285,13 @@ def _given(
 
 
 def _pairs(pairs: Sequence[str] | None, option: str) -> dict[str, str]:
-    found = {}
+    parsed = {}
     for pair in pairs or ():
         name, mark, value = pair.partition("=")
         if not mark or not name:
             raise InvalidDocument([Problem(option, "is not name=value", f"{option} name=value")])
-        found[name] = value
-    return found
+        parsed[name] = value
+    return parsed
 
 
 def _request(

@@ -1,4 +1,4 @@
-"""Vaults: stores elsewhere whose secrets jobs may name."""
+"""Commands that manage vaults: external secret stores that jobs can read secrets from."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ app = commands_of(
     "vault",
     "vaults",
     ("provider", "url", "description", "updated_by"),
-    "Vaults: stores elsewhere whose secrets jobs may name.",
+    "Manage vaults: external secret stores that jobs can read secrets from.",
 )
 
 
@@ -23,10 +23,10 @@ app = commands_of(
 @with_fields_of("vault")
 def set_vault(
     context: typer.Context,
-    ref: Annotated[str, typer.Argument(metavar="VAULT", help="Its name.")],
+    ref: Annotated[str, typer.Argument(metavar="VAULT", help="Name of the vault.")],
     **given: Any,
 ) -> None:
-    """Define a vault, or change what is said; all else stays as it is."""
+    """Create a vault, or update the given fields and leave the others unchanged."""
     with connected(context) as client:
         saved = client.set_resource("vaults", ref, said_of("vault", given))
     write(f"{saved['name']} saved; try it: chronosctl vault test {saved['name']}")
@@ -35,13 +35,15 @@ def set_vault(
 @app.command("test")
 def ask_vaults(
     context: typer.Context,
-    name: Annotated[str, typer.Argument(metavar="[VAULT]", help="All if none is named.")] = "",
+    name: Annotated[
+        str, typer.Argument(metavar="[VAULT]", help=("The vault to test. Defaults to all."))
+    ] = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """Have the node that is asked log in to vaults; exit code 1 if one does not let it in."""
+    """Test that the node can log in to vaults. Exits with code 1 if a login fails."""
     with connected(context) as client:
-        found = client.vault_answers(name)
-    lines = [one | {"answer": one["fault"] or "lets the node in"} for one in found]
-    show({"vaults": found}, output, rows(lines, ("vault", "node", "took_ms", "answer")))
-    if any(one["fault"] for one in found):
+        results = client.vault_answers(name)
+    lines = [result | {"answer": result["fault"] or "login succeeded"} for result in results]
+    show({"vaults": results}, output, rows(lines, ("vault", "node", "took_ms", "answer")))
+    if any(result["fault"] for result in results):
         raise typer.Exit(REFUSED)

@@ -1,4 +1,4 @@
-"""`chronosctl timeline` and `chronosctl calendar`: what the console draws, as rows."""
+"""The `chronosctl timeline` and `calendar` commands: the console's charts as tables."""
 
 from __future__ import annotations
 
@@ -16,16 +16,35 @@ DAYS: Final = ("date", "runs", "failed", "skipped", "duration_p95_ms", "lateness
 
 def timeline(
     context: typer.Context,
-    since: Annotated[str | None, typer.Option(help="Else an hour before.", **TIME)] = None,
-    until: Annotated[str | None, typer.Option(help="Else now. May be ahead.", **TIME)] = None,
-    by: Annotated[str, typer.Option(help="job, namespace, or tag:KEY.")] = "job",
+    since: Annotated[
+        str | None,
+        typer.Option(
+            help=("Start of the time window. Defaults to one hour before its end."), **TIME
+        ),
+    ] = None,
+    until: Annotated[
+        str | None,
+        typer.Option(
+            help=("End of the time window. Defaults to now, and can be in the future."), **TIME
+        ),
+    ] = None,
+    by: Annotated[
+        str, typer.Option(help=("How to group runs into lanes: job, namespace or tag:KEY."))
+    ] = "job",
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
-    tag: Annotated[list[str] | None, typer.Option(help="key:value, or key.")] = None,
+    tag: Annotated[
+        list[str] | None, typer.Option(help=("Only jobs with this tag, given as key:value or key."))
+    ] = None,
     text: Annotated[str | None, typer.Option("-q", help="In namespace/name.")] = None,
-    status: Annotated[str | None, typer.Option(help="One or several, with commas.")] = None,
+    status: Annotated[
+        str | None, typer.Option(help=("Only runs with these statuses, separated by commas."))
+    ] = None,
     output: Form = Output.TABLE,
 ) -> None:
-    """Show a window by lane: what ran, what runs, and what comes; JSON has every mark."""
+    """Summarize the finished, running and planned runs in a time window, by lane.
+
+    The JSON output includes every mark of the timeline.
+    """
     with connected(context) as client:
         board = client.timeline(
             since=since, until=until, by=by, namespace=namespace, tag=tag, q=text, status=status
@@ -47,13 +66,18 @@ def timeline(
 
 def calendar(
     context: typer.Context,
-    year: Annotated[int | None, typer.Option(help="Else this one.")] = None,
-    zone: Annotated[str, typer.Option(help="On whose clock days are.")] = "UTC",
-    job: Annotated[str | None, typer.Option("--job", help="Id, or namespace/name.")] = None,
+    year: Annotated[
+        int | None, typer.Option(help=("The year to show. Defaults to the current year."))
+    ] = None,
+    zone: Annotated[str, typer.Option(help="Time zone in which days start and end.")] = "UTC",
+    job: Annotated[
+        str | None,
+        typer.Option("--job", help=("Only runs of this job, given by ID or as namespace/name.")),
+    ] = None,
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
     output: Form = Output.TABLE,
 ) -> None:
-    """Show a year by day; JSON has the hours of the week, too."""
+    """Show a year's runs by day. The JSON output also groups them by hour of the week."""
     with connected(context) as client:
-        found = client.calendar(year=year, zone=zone, job_id=job, namespace=namespace)
-    show(found, output, rows(found["days"], DAYS))
+        heatmap = client.calendar(year=year, zone=zone, job_id=job, namespace=namespace)
+    show(heatmap, output, rows(heatmap["days"], DAYS))

@@ -1,4 +1,4 @@
-"""`chronosctl worker`."""
+"""The `chronosctl worker` commands, which list the cluster's workers."""
 
 from __future__ import annotations
 
@@ -11,7 +11,8 @@ from app.cli.output import Form, Output, rows, show
 from app.cli.session import connected
 
 app = typer.Typer(
-    help="Workers: machines that run commands. `chronos worker` starts one.", no_args_is_help=True
+    help="Inspect workers, the machines that run commands. Start one with `chronos worker`.",
+    no_args_is_help=True,
 )
 
 COLUMNS: Final = ("name", "state", "labels", "running", "last_heard", "version")
@@ -19,27 +20,31 @@ COLUMNS: Final = ("name", "state", "labels", "running", "last_heard", "version")
 
 @app.callback()
 def workers() -> None:
-    """Nothing by itself; without it, `list` would be no command of its own."""
+    """Do nothing. Without this callback, Typer would not make `list` a subcommand."""
 
 
 @app.command("list")
 def list_workers(context: typer.Context, output: Form = Output.TABLE) -> None:
-    """List workers, and runs that wait for one that is not there."""
+    """List workers, and the runs that are waiting because no worker matches them."""
     with connected(context) as client:
-        found = client.workers()
+        result = client.workers()
     table = [
-        one | {"labels": labels_text(one), "running": f"{one['running']} of {one['places']}"}
-        for one in found["workers"]
+        worker
+        | {"labels": labels_text(worker), "running": f"{worker['running']} of {worker['places']}"}
+        for worker in result["workers"]
     ]
-    show(found, output, [*rows(table, COLUMNS), *_missing(found["missing"])])
+    show(result, output, [*rows(table, COLUMNS), *_missing(result["missing"])])
 
 
 def labels_text(worker: Mapping[str, Any]) -> str:
-    """The labels of a worker on one line, as `--labels` takes them."""
+    """Format a worker's labels on one line, in the syntax that `--labels` accepts."""
     return ",".join(f"{name}={value}" for name, value in worker["labels"].items())
 
 
 def _missing(missing: list[dict[str, Any]]) -> Iterator[str]:
-    for one in missing:
-        runs = "1 run waits" if one["runs"] == 1 else f"{one['runs']:,} runs wait"
-        yield f"{runs} since {one['since']} for a worker with {one['labels']}, and none is there"
+    for demand in missing:
+        runs = "1 run waits" if demand["runs"] == 1 else f"{demand['runs']:,} runs wait"
+        yield (
+            f"{runs} since {demand['since']} for a worker with {demand['labels']}, but none is "
+            "available"
+        )

@@ -1,4 +1,4 @@
-"""`chronosctl workflow`."""
+"""The `chronosctl workflow` commands, which run and inspect workflows."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ from app.cli.output import Form, Output, rows, show
 from app.cli.session import connected
 from app.client.done_by import done_by
 
-app = typer.Typer(help="Steps that follow each other, and their runs.", no_args_is_help=True)
+app = typer.Typer(
+    help="Run and inspect workflows: jobs made of steps that depend on each other.",
+    no_args_is_help=True,
+)
 
 WORKFLOWS: Final = ("namespace", "name", "schedule", "enabled", "last_status", "next_run")
 RUNS: Final = ("id", "status", "trigger", "scheduled_time", "ended_at", "error")
@@ -22,14 +25,21 @@ PLANNED: Final = ("step", "begins", "ends", "usual_ms", "spare_ms", "critical")
 STEPS: Final = ("step", "status", "started_at", "ended_at", "items", "execution_id", "error")
 WORKERS: Final = ("step", "worker", "status", "execution_id", "error")
 
-Ref = Annotated[str, typer.Argument(metavar="WORKFLOW", help="Its name, namespace/name or id.")]
-Run = Annotated[str, typer.Argument(metavar="RUN", help="The id of a run.")]
+Ref = Annotated[
+    str, typer.Argument(metavar="WORKFLOW", help=("The workflow, by name, namespace/name or ID."))
+]
+Run = Annotated[str, typer.Argument(metavar="RUN", help="ID of the workflow run.")]
 Step = Annotated[str, typer.Argument(metavar="STEP")]
 Inputs = Annotated[
     list[str] | None,
-    typer.Option("--input", "-i", metavar="NAME=VALUE", help="What it is given; may be repeated."),
+    typer.Option(
+        "--input",
+        "-i",
+        metavar="NAME=VALUE",
+        help=("Input value for the workflow run. Can be repeated."),
+    ),
 ]
-Note = Annotated[str, typer.Option(help="Kept with the answer.")]
+Note = Annotated[str, typer.Option(help="Comment to store with the approval or rejection.")]
 
 
 @app.command("list")
@@ -41,33 +51,49 @@ def list_workflows(
 ) -> None:
     """List workflows."""
     with connected(context) as client:
-        found = client.workflows(namespace=namespace or None, limit=limit)["workflows"]
-    show(found, output, rows(found, WORKFLOWS))
+        workflows = client.workflows(namespace=namespace or None, limit=limit)["workflows"]
+    show(workflows, output, rows(workflows, WORKFLOWS))
 
 
 @app.command()
 def plan(
     context: typer.Context,
-    ref: Annotated[str, typer.Argument(metavar="[WORKFLOW]", help="Or a file, by -f.")] = "",
-    file: Annotated[Path | None, typer.Option("--file", "-f", help="Its document.")] = None,
-    begins: Annotated[str, typer.Option(help="Else its next fire time, or now.", **TIME)] = "",
+    ref: Annotated[
+        str,
+        typer.Argument(
+            metavar="[WORKFLOW]", help=("The workflow to plan. Alternatively, give a file with -f.")
+        ),
+    ] = "",
+    file: Annotated[
+        Path | None, typer.Option("--file", "-f", help=("File that contains the workflow to plan."))
+    ] = None,
+    begins: Annotated[
+        str,
+        typer.Option(help=("Start of the run. Defaults to the next fire time, or now."), **TIME),
+    ] = "",
     by: Annotated[
-        str, typer.Option(metavar="TIME", help="A deadline: 06:00 on its clock, or RFC 3339.")
+        str,
+        typer.Option(
+            metavar="TIME",
+            help=(
+                "Deadline: a time such as 06:00 in the workflow's time zone, or an RFC 3339 time."
+            ),
+        ),
     ] = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """Tell when each step will run, which path decides, and how to be done in time."""
+    """Predict a workflow's step times, its critical path and how to meet a deadline."""
     if bool(ref) == (file is not None):
         raise typer.BadParameter("name a workflow, or a file with -f")
     with connected(context) as client:
         document = read_documents(file, "workflow")[0] if file else client.workflow(job_ref(ref))
-        found = client.plan_workflow(document, begins=begins, by=by)
+        planned = client.plan_workflow(document, begins=begins, by=by)
     steps = [
-        {"step": name, **one, "critical": "yes" if one["critical"] else ""}
-        for name, one in found["steps"].items()
+        {"step": name, **timing, "critical": "yes" if timing["critical"] else ""}
+        for name, timing in planned["steps"].items()
     ]
-    told = [f"{found['begins']} to {found['ends']}", *done_by(found)]
-    show(found, output, [*told, *rows(steps, PLANNED)])
+    summary = [f"{planned['begins']} to {planned['ends']}", *done_by(planned)]
+    show(planned, output, [*summary, *rows(steps, PLANNED)])
 
 
 @app.command()
@@ -89,32 +115,35 @@ def runs(
 ) -> None:
     """List the runs of a workflow, newest first."""
     with connected(context) as client:
-        found = client.workflow_runs(job_ref(ref), limit=limit)["runs"]
-    show(found, output, rows(found, RUNS))
+        listed = client.workflow_runs(job_ref(ref), limit=limit)["runs"]
+    show(listed, output, rows(listed, RUNS))
 
 
 @app.command()
 def status(
     context: typer.Context,
     ref: Ref,
-    run: Annotated[str, typer.Argument(metavar="[RUN]", help="By default the latest.")] = "",
+    run: Annotated[
+        str,
+        typer.Argument(metavar="[RUN]", help=("ID of the workflow run. Defaults to the latest.")),
+    ] = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """Show where each step of a run stands."""
+    """Show the state of each step of a workflow run."""
     with connected(context) as client:
         if not run:
-            found = client.workflow_runs(job_ref(ref), limit=1)["runs"]
-            if not found:
+            latest = client.workflow_runs(job_ref(ref), limit=1)["runs"]
+            if not latest:
                 show([], output, ["it has not run yet"])
                 return
-            run = found[0]["id"]
+            run = latest[0]["id"]
         data = client.workflow_run(job_ref(ref), run)
     _show(data, output)
 
 
 @app.command()
 def cancel(context: typer.Context, ref: Ref, run: Run, output: Form = Output.TABLE) -> None:
-    """Cancel a run. Its cleanup steps still run if the workflow has a cleanup_timeout."""
+    """Cancel a workflow run. Its cleanup steps still run if it has a cleanup_timeout."""
     with connected(context) as client:
         data = client.cancel_workflow_run(job_ref(ref), run)
     _show(data, output)
@@ -127,7 +156,11 @@ def restart(
     run: Run,
     steps: Annotated[
         list[str] | None,
-        typer.Option("--from", metavar="STEP", help="By default those that failed."),
+        typer.Option(
+            "--from",
+            metavar="STEP",
+            help=("Step to resume from. Defaults to the steps that failed."),
+        ),
     ] = None,
     inputs: Inputs = None,
     force: Annotated[
@@ -135,10 +168,10 @@ def restart(
     ] = False,
     output: Form = Output.TABLE,
 ) -> None:
-    """Resume a run. Only what failed or was compensated runs again."""
+    """Resume a workflow run. Only steps that failed or were compensated run again."""
     with connected(context) as client:
-        given = patch_of(inputs or ())
-        data = client.restart_workflow_run(job_ref(ref), run, steps, given, force=force)
+        overrides = patch_of(inputs or ())
+        data = client.restart_workflow_run(job_ref(ref), run, steps, overrides, force=force)
     show(data, output, [f"{data['id']} {data['status']}"])
 
 
@@ -151,7 +184,7 @@ def approve(
     note: Note = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """Have a run go on that waits for somebody."""
+    """Approve a workflow step that is waiting for approval, so that the run continues."""
     with connected(context) as client:
         data = client.answer_step(job_ref(ref), run, step, is_approved=True, note=note)
     _show(data, output)
@@ -166,7 +199,7 @@ def reject(
     note: Note = "",
     output: Form = Output.TABLE,
 ) -> None:
-    """Have a step fail that waits for somebody."""
+    """Reject a workflow step that is waiting for approval, which makes the step fail."""
     with connected(context) as client:
         data = client.answer_step(job_ref(ref), run, step, is_approved=False, note=note)
     _show(data, output)
@@ -177,11 +210,13 @@ def _show(run: dict[str, Any], output: Output) -> None:
         {"step": name, **state, "items": _counts(state.get("items"))}
         for name, state in run["node_states"].items()
     ]
-    said = f"{run['id']} {run['status']}" + (f": {run['error']}" if run["error"] else "")
-    notes = [f"resumed as {other['id']}: {other['status']}" for other in run.get("resumed_as", ())]
+    headline = f"{run['id']} {run['status']}" + (f": {run['error']}" if run["error"] else "")
+    notes = [
+        f"resumed as {resume['id']}: {resume['status']}" for resume in run.get("resumed_as", ())
+    ]
     if run.get("cleaning_up"):
         notes.append(f"cleaning up: {run['cleaning_up']}")
-    lines = [said, *notes, *rows(steps, STEPS)]
+    lines = [headline, *notes, *rows(steps, STEPS)]
     results = [{"step": step["step"], **row} for step in steps for row in step.get("workers", ())]
     if results:
         lines += ["", *rows(results, WORKERS)]
@@ -189,5 +224,5 @@ def _show(run: dict[str, Any], output: Output) -> None:
 
 
 def _counts(items: dict[str, int] | None) -> str:
-    """How many entries of a list are done."""
+    """Format how many entries of a fan-out step have succeeded."""
     return f"{items['succeeded']} of {items['total']}" if items else ""

@@ -1,7 +1,7 @@
-"""A debug adapter: an editor's requests, answered by what was recorded of a run.
+"""A debug adapter that serves an editor's requests from the recording of a run.
 
-Nothing runs. To go on is to look at a later step, and back at an earlier one, so every answer is
-there at once. https://microsoft.github.io/debug-adapter-protocol
+Nothing is executed. Stepping forward or backward only selects another recorded step, so every
+request is answered immediately. See https://microsoft.github.io/debug-adapter-protocol
 """
 
 from __future__ import annotations
@@ -26,9 +26,9 @@ from engine.core.errors import ChronosError
 
 Json = dict[str, Any]
 Connect = Callable[[str], Client]
-"""A client of the node at a URL; of the usual one where that is empty."""
+"""Factory for an API client of the node at a URL. An empty URL means the default node."""
 STEP_BITS: Final = 17
-"""So many bits of a frame's number are that of its step: a recording has up to 100,000."""
+"""Low bits of a frame ID that hold the step number. A recording has up to 100,000 steps."""
 CAPABILITIES: Final = {
     "supportsConfigurationDoneRequest": True,
     "supportsStepBack": True,
@@ -51,7 +51,7 @@ CAPABILITIES: Final = {
 
 
 class Refused(ChronosError):
-    """What was asked for cannot be done; the message says why."""
+    """Raised when a debugger request cannot be carried out. The message gives the reason."""
 
 
 class _Handler(NamedTuple):
@@ -65,7 +65,7 @@ Handle = Callable[["Adapter", A], Json | None]
 
 
 def _answers(command: str, kind: type[A]) -> Callable[[Handle[A]], Handle[A]]:
-    """Declare what answers a request; what it returns is the answer's body."""
+    """Register the handler for a debugger request. Its return value is the response body."""
 
     def keep(run: Handle[A]) -> Handle[A]:
         _HANDLERS[command] = _Handler(kind, run)
@@ -75,10 +75,10 @@ def _answers(command: str, kind: type[A]) -> Callable[[Handle[A]], Handle[A]]:
 
 
 class Adapter:
-    """One session of an editor.
+    """The state of one editor's debugging session.
 
     Args:
-        connect: to the REST API.
+        connect: creates a client for the REST API.
     """
 
     def __init__(self, connect: Connect):
@@ -93,22 +93,22 @@ class Adapter:
         self._events: list[Json] = []
 
     def take(self, message: Json) -> Iterator[Json]:
-        """The answer to a message, and the events after it, all without their `seq`."""
+        """Handle a message, yielding its response and then any events, all without `seq`."""
         if message.get("type") != "request":
             return
         command, body = str(message.get("command")), None
-        answer = {"type": "response", "request_seq": message.get("seq"), "command": command}
+        response = {"type": "response", "request_seq": message.get("seq"), "command": command}
         try:
             handler = _HANDLERS.get(command)
             if handler is None:
-                raise Refused(f"{command[:40]!r} is not offered")
-            given = msgspec.convert(message.get("arguments") or {}, handler.kind)
-            body = handler.run(self, given)
+                raise Refused(f"{command[:40]!r} is not supported")
+            arguments = msgspec.convert(message.get("arguments") or {}, handler.kind)
+            body = handler.run(self, arguments)
         except (ChronosError, ClientError, msgspec.ValidationError, UnicodeError) as error:
-            said = {"id": 1, "format": "{why}", "variables": {"why": str(error)}}
-            yield {**answer, "success": False, "message": str(error), "body": {"error": said}}
+            detail = {"id": 1, "format": "{why}", "variables": {"why": str(error)}}
+            yield {**response, "success": False, "message": str(error), "body": {"error": detail}}
         else:
-            yield {**answer, "success": True, **({} if body is None else {"body": body})}
+            yield {**response, "success": True, **({} if body is None else {"body": body})}
         yield from self._events
         self._events.clear()
 
@@ -121,7 +121,7 @@ class Adapter:
             raise Refused("no run is open; launch one first")
         return self._opened
 
-    # ---- beginning and end ----------------------------------------------------------------------
+    # ---- starting and ending a session ----------------------------------------------------------
 
     @_answers("initialize", asked.Editor)
     def _initialize(self, editor: asked.Editor) -> Json:
@@ -145,7 +145,7 @@ class Adapter:
 
     @_answers("restart", asked.Again)
     def _restart(self, again: asked.Again) -> None:
-        """Read the run anew: one that was under way has gone on."""
+        """Reload the run, which may have progressed if it was still running."""
         if again.arguments:
             self._launch = msgspec.convert(again.arguments, asked.Launch)
         self._open()
@@ -175,33 +175,35 @@ class Adapter:
     def _disconnect(self, _: asked.Nothing) -> None:
         self.is_over = True
 
-    # ---- the documents of jobs, and breakpoints in them -----------------------------------------
+    # ---- job documents and their breakpoints ----------------------------------------------------
 
     @_answers("loadedSources", asked.Nothing)
     def _sources(self, _: asked.Nothing) -> Json:
-        return {"sources": [self._source(one) for one in self._trail.documents]}
+        return {"sources": [self._source(document) for document in self._trail.documents]}
 
     @_answers("source", asked.Wanted)
     def _text(self, wanted: asked.Wanted) -> Json:
         number = wanted.source_reference or wanted.source.source_reference
-        found = self._document(asked.Source(wanted.source.path, source_reference=number))
-        if found is None:
+        document = self._document(asked.Source(wanted.source.path, source_reference=number))
+        if document is None:
             raise Refused("there is no such document in this run")
-        return {"content": found.text}
+        return {"content": document.text}
 
     @_answers("setBreakpoints", asked.Lines)
     def _set_lines(self, wanted: asked.Lines) -> Json:
         lines = wanted.breakpoints or []
         document = self._document(wanted.source)
         if document is None:
-            why = "steps point at the document of the job, which opens by itself"
-            return {"breakpoints": [{"verified": False, "message": why} for _ in lines]}
+            reason = "set breakpoints in the job's document, which opens automatically"
+            return {"breakpoints": [{"verified": False, "message": reason} for _ in lines]}
         shift = self._first_line - 1
-        ours = [asked.Line(one.line - shift, one.condition) for one in lines]
-        found = self._stops.on_lines(self._trail, document, ours)
+        shifted = [asked.Line(line.line - shift, line.condition) for line in lines]
+        results = self._stops.on_lines(self._trail, document, shifted)
         source = self._source(document)
         return {
-            "breakpoints": [one | {"line": one["line"] + shift, "source": source} for one in found]
+            "breakpoints": [
+                result | {"line": result["line"] + shift, "source": source} for result in results
+            ]
         }
 
     @_answers("setFunctionBreakpoints", asked.Names)
@@ -217,10 +219,15 @@ class Adapter:
         return int(self._editor.lines_start_at1)
 
     def _document(self, source: asked.Source) -> JobText | None:
-        """The document that an editor means; a number may be that of an earlier session."""
+        """Return the job document that an editor refers to.
+
+        The path takes precedence, because a reference number may come from an earlier session.
+        """
         documents = self._trail.documents
         if source.path:
-            return next((one for one in documents if source.path.endswith(one.path)), None)
+            return next(
+                (document for document in documents if source.path.endswith(document.path)), None
+            )
         number = source.source_reference or 0
         return documents[number - 1] if 0 < number <= len(documents) else None
 
@@ -228,13 +235,13 @@ class Adapter:
         name, number = document.path.rpartition("/")[2], self._trail.documents.index(document) + 1
         return {"name": name, "path": document.path, "sourceReference": number}
 
-    # ---- moving ---------------------------------------------------------------------------------
+    # ---- stepping -------------------------------------------------------------------------------
 
     @_answers("continue", asked.InThread)
     def _continue(self, _: asked.InThread) -> Json:
         if self._place == len(self._trail) - 1:
             failed = any(
-                one.recording.execution["status"] == "failed" for one in self._trail.threads
+                thread.recording.execution["status"] == "failed" for thread in self._trail.threads
             )
             self._say("exited", exitCode=int(failed))
             self._say("terminated")
@@ -252,7 +259,7 @@ class Adapter:
 
     @_answers("stepIn", asked.InThread)
     def _step_in(self, _: asked.InThread) -> None:
-        """The next step of all: in a workflow, that of whichever job comes next."""
+        """Move to the next step of any thread, which in a workflow may belong to another job."""
         self._stand(min(self._place + 1, len(self._trail) - 1))
 
     @_answers("stepOut", asked.InThread)
@@ -269,7 +276,7 @@ class Adapter:
 
     @_answers("restartFrame", asked.InFrame)
     def _back_to(self, wanted: asked.InFrame) -> None:
-        """Go back to where that frame was on top."""
+        """Go back to the step at which a stack frame was on top."""
         thread, step = self._frame(wanted.frame_id)
         self._stand(self._trail.place(thread, step), "restart")
 
@@ -277,11 +284,11 @@ class Adapter:
     def _targets(self, wanted: asked.Place) -> Json:
         document = self._document(wanted.source)
         line = wanted.line - self._first_line + 1
-        places = self._trail.where((), document, line) if document else []
+        positions = self._trail.where((), document, line) if document else []
         return {
             "targets": [
-                {"id": place, "label": self._name(*self._at(place)), "line": wanted.line}
-                for place in places
+                {"id": position, "label": self._name(*self._at(position)), "line": wanted.line}
+                for position in positions
             ]
         }
 
@@ -292,7 +299,7 @@ class Adapter:
         self._stand(wanted.target_id, "goto")
 
     def _go_on(self, hit: Hit | None, *, is_back: bool = False) -> None:
-        """Stand where a breakpoint stops, or at the end of the way."""
+        """Move to a breakpoint hit or, if there is none, to the start or end of the run."""
         if hit is not None:
             self._stand(hit.place, hit.reason, hitBreakpointIds=[*hit.numbers])
         elif is_back:
@@ -300,24 +307,24 @@ class Adapter:
         else:
             self._stand(len(self._trail) - 1, "pause", description="The run ended here")
 
-    def _stand(self, place: int, reason: str = "step", **more: Any) -> None:
-        self._place = place
+    def _stand(self, position: int, reason: str = "step", **extra: Any) -> None:
+        self._place = position
         self._values.forget()
-        thread, step = self._at(place)
+        thread, step = self._at(position)
         if reason == "exception":
-            more["text"] = self._name(thread, step)
-        self._say("stopped", reason=reason, threadId=thread + 1, allThreadsStopped=True, **more)
+            extra["text"] = self._name(thread, step)
+        self._say("stopped", reason=reason, threadId=thread + 1, allThreadsStopped=True, **extra)
 
-    def _at(self, place: int) -> tuple[int, int]:
-        """The thread of a place, and the number of its step."""
-        moment = self._trail.moments[place]
+    def _at(self, position: int) -> tuple[int, int]:
+        """Return the thread and step number at a position in the timeline."""
+        moment = self._trail.moments[position]
         return moment.thread, moment.step + 1
 
-    # ---- looking --------------------------------------------------------------------------------
+    # ---- inspecting -----------------------------------------------------------------------------
 
     @_answers("threads", asked.Nothing)
     def _threads(self, _: asked.Nothing) -> Json:
-        """Those that have begun."""
+        """List the threads that have started by the current position."""
         trail = self._trail
         return {
             "threads": [
@@ -329,24 +336,24 @@ class Adapter:
 
     @_answers("stackTrace", asked.InThread)
     def _frames(self, wanted: asked.InThread) -> Json:
-        """The steps until here, the latest on top."""
+        """Return a thread's steps so far as stack frames, with the latest on top."""
         thread = self._thread(wanted)
-        one, taken = self._trail.threads[thread], self._trail.taken(thread, self._place)
-        first = max(taken - wanted.start_frame, 0)
+        run, step_count = self._trail.threads[thread], self._trail.taken(thread, self._place)
+        first = max(step_count - wanted.start_frame, 0)
         last = max(first - wanted.levels, 0) if wanted.levels else 0
-        source = self._source(one.document)
+        source = self._source(run.document)
         frames = [
             {
                 "id": thread << STEP_BITS | step.number,
                 "name": self._name(thread, step.number),
                 "source": source,
-                "line": one.line(step) + self._first_line - 1,
+                "line": run.line(step) + self._first_line - 1,
                 "column": int(self._editor.columns_start_at1),
                 "canRestart": True,
             }
-            for step in reversed(one.recording.steps[last:first])
+            for step in reversed(run.recording.steps[last:first])
         ]
-        return {"stackFrames": frames, "totalFrames": taken}
+        return {"stackFrames": frames, "totalFrames": step_count}
 
     @_answers("scopes", asked.InFrame)
     def _scopes(self, wanted: asked.InFrame) -> Json:
@@ -355,12 +362,15 @@ class Adapter:
     @_answers("variables", asked.Inside)
     def _variables(self, wanted: asked.Inside) -> Json:
         try:
-            found = self._values.inside(
+            variables = self._values.inside(
                 wanted.variables_reference, wanted.filter, wanted.start, wanted.count
             )
         except LookupError:
-            raise Refused("the run has gone on since") from None
-        return {"variables": found}
+            raise Refused(
+                "this variable is no longer available, because the debugger has moved to "
+                "another step"
+            ) from None
+        return {"variables": variables}
 
     @_answers("evaluate", asked.Expression)
     def _evaluate(self, wanted: asked.Expression) -> Json:
@@ -375,10 +385,10 @@ class Adapter:
         thread, step = self._at(self._place)
         view = self._view(None)
         reason = str(view.state.error or self._name(thread, step))
-        answer = (view.response or {}).get("body") or ""
+        body = (view.response or {}).get("body") or ""
         return {
             "exceptionId": reason,
-            "description": str(answer) or reason,
+            "description": str(body) or reason,
             "breakMode": "always",
         }
 
@@ -387,17 +397,17 @@ class Adapter:
         return View.at(self._trail.threads[thread].recording, step)
 
     def _frame(self, number: int) -> tuple[int, int]:
-        """The thread of a frame, and the number of its step."""
+        """Decode a frame ID into its thread and step number."""
         thread, step = number >> STEP_BITS, number & (1 << STEP_BITS) - 1
         threads = self._trail.threads
         if not (0 <= thread < len(threads) and 0 < step <= len(threads[thread].recording)):
             raise Refused("there is no such step")
         return thread, step
 
-    def _thread(self, wanted: asked.InThread) -> int:
-        if not 0 < wanted.thread_id <= len(self._trail.threads):
+    def _thread(self, request: asked.InThread) -> int:
+        if not 0 < request.thread_id <= len(self._trail.threads):
             raise Refused("there is no such thread")
-        return wanted.thread_id - 1
+        return request.thread_id - 1
 
     def _name(self, thread: int, number: int) -> str:
         recording = self._trail.threads[thread].recording
@@ -407,27 +417,27 @@ class Adapter:
 
 
 def _pointed_at(word: str, view: View) -> str:
-    """What a word of a job's document stands for: `url` is that of the request."""
-    for name, known in (("request", view.request), ("response", view.response)):
-        if word in (known or {}):
+    """Expand a word in a job document to an expression, such as `url` to the request's URL."""
+    for name, message in (("request", view.request), ("response", view.response)):
+        if word in (message or {}):
             return f"state.{name}.{word}"
     return word
 
 
 def _words(step: Step) -> str:
-    """A step in a few words."""
+    """Return a short label for a recorded step."""
     detail = step.detail
     match step.kind:
         case "request":
-            said = f"{detail.get('method', '')} {detail.get('url', '')}"
+            summary = f"{detail.get('method', '')} {detail.get('url', '')}"
         case "response":
-            said = written(detail.get("status"))
+            summary = written(detail.get("status"))
         case "error":
-            said = step.error or ""
+            summary = step.error or ""
         case "retry":
-            said = f"in {detail.get('wait_ms')} ms"
+            summary = f"in {detail.get('wait_ms')} ms"
         case "schedule":
-            said = str(detail.get("trigger", ""))
+            summary = str(detail.get("trigger", ""))
         case _:
-            said = ""
-    return f"{step.kind} {said}".strip()
+            summary = ""
+    return f"{step.kind} {summary}".strip()

@@ -1,4 +1,4 @@
-"""What an editor asks: the arguments of its requests that are used here."""
+"""Argument types of the Debug Adapter Protocol requests that the debugger handles."""
 
 from __future__ import annotations
 
@@ -10,15 +10,15 @@ Count = Annotated[int, Meta(ge=0)]
 
 
 class Asked(Struct, rename="camel", frozen=True):
-    """Arguments of a request; what else is in them is passed over."""
+    """Base class for the arguments of a debugger request. Unknown fields are ignored."""
 
 
 class Nothing(Asked, frozen=True):
-    """None are needed."""
+    """Arguments of a debugger request that needs none."""
 
 
 class Editor(Asked, frozen=True):
-    """How the editor counts, and what it understands."""
+    """Arguments of `initialize`: the editor's line and column numbering and capabilities."""
 
     lines_start_at1: bool = True
     columns_start_at1: bool = True
@@ -26,7 +26,7 @@ class Editor(Asked, frozen=True):
 
 
 class Launch(Asked, frozen=True):
-    """Which run is stepped through: one by its id, the latest of a job, or the latest failure."""
+    """Selects the run to debug: one by ID, a job's latest run, or the latest failure."""
 
     run: str = ""
     job: str = ""
@@ -35,7 +35,7 @@ class Launch(Asked, frozen=True):
 
 
 class Source(Asked, frozen=True):
-    """A document; an editor may know it by its path or by its number."""
+    """A source document, which an editor identifies by path or by reference number."""
 
     path: str | None = None
     name: str | None = None
@@ -43,47 +43,47 @@ class Source(Asked, frozen=True):
 
 
 class Wanted(Asked, frozen=True):
-    """A document to show."""
+    """Arguments of a `source` request, which fetches a document's text."""
 
     source_reference: int = 0
     source: Source = Source()
 
 
 class Line(Asked, frozen=True):
-    """A breakpoint on a line."""
+    """A breakpoint on a line of a job document."""
 
     line: int
     condition: str | None = None
 
 
 class Lines(Asked, frozen=True):
-    """All breakpoints of a document."""
+    """Arguments of `setBreakpoints`: all breakpoints of one document."""
 
     source: Source
     breakpoints: list[Line] | None = None
 
 
 class Named(Asked, frozen=True):
-    """A breakpoint on a kind of step, or wherever an expression holds."""
+    """A breakpoint on a type of step, or wherever an expression is true."""
 
     name: str
     condition: str | None = None
 
 
 class Names(Asked, frozen=True):
-    """All breakpoints that have names."""
+    """Arguments of `setFunctionBreakpoints`: all named breakpoints."""
 
     breakpoints: list[Named] = []
 
 
 class Filters(Asked, frozen=True):
-    """What counts as an exception."""
+    """Arguments of `setExceptionBreakpoints`: which events count as exceptions."""
 
     filters: list[str] = []
 
 
 class InThread(Asked, frozen=True):
-    """A move, or a look at a thread."""
+    """Arguments of a request that steps through or inspects one thread."""
 
     thread_id: int
     start_frame: Count = 0
@@ -91,13 +91,13 @@ class InThread(Asked, frozen=True):
 
 
 class InFrame(Asked, frozen=True):
-    """A look at a frame."""
+    """Arguments of a request about one stack frame."""
 
     frame_id: int
 
 
 class Inside(Asked, frozen=True):
-    """A look into a value."""
+    """Arguments of a `variables` request, which expands a structured value."""
 
     variables_reference: int
     filter: str = ""
@@ -106,7 +106,7 @@ class Inside(Asked, frozen=True):
 
 
 class Expression(Asked, frozen=True):
-    """An expression to compute."""
+    """Arguments of an `evaluate` request: the expression and its frame."""
 
     expression: str
     frame_id: int | None = None
@@ -114,20 +114,20 @@ class Expression(Asked, frozen=True):
 
 
 class Place(Asked, frozen=True):
-    """A line somebody wants to jump to."""
+    """Arguments of a `gotoTargets` request: the line that the user wants to jump to."""
 
     source: Source
     line: int
 
 
 class Jump(Asked, frozen=True):
-    """One of the places that `Place` was answered with."""
+    """Arguments of a `goto` request: one of the targets returned for a `Place`."""
 
     thread_id: int
     target_id: int
 
 
 class Again(Asked, frozen=True):
-    """A restart; with what was changed in the configuration since."""
+    """Arguments of a `restart` request, including any changed launch configuration."""
 
     arguments: Any = None

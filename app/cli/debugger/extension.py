@@ -1,4 +1,4 @@
-"""The extension that tells VS Code of this debugger: a declaration in a .vsix, and no code."""
+"""Builds the VS Code extension for the debugger: a .vsix with a manifest and no code."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ NAME: Final = "chronos.vsix"
 DECLARED: Final = Path(__file__).parents[3] / "data" / "editors" / "vscode.json"
 
 
-def write_extension(where: Path) -> Path:
-    """Write it to a file, or into a folder under its usual name."""
-    file = where / NAME if where.is_dir() else where
+def write_extension(destination: Path) -> Path:
+    """Write the VS Code extension to a file, or to a directory under its default name."""
+    file = destination / NAME if destination.is_dir() else destination
     declared = json.loads(DECLARED.read_text(encoding="utf-8"))
     declared["contributes"]["debuggers"][0] |= _program()
     with zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED) as packed:
@@ -24,8 +24,11 @@ def write_extension(where: Path) -> Path:
 
 
 def _program() -> dict[str, Any]:
-    """How VS Code starts this very program; what starts from a desktop knows no PATH of a shell."""
-    own = shutil.which(sys.argv[0])
-    if own is not None:
-        return {"runtime": str(Path(own).absolute()), "runtimeArgs": ["debug"]}
+    """Return the absolute command with which VS Code starts this debugger.
+
+    An editor launched from the desktop does not have the shell's PATH.
+    """
+    executable = shutil.which(sys.argv[0])
+    if executable is not None:
+        return {"runtime": str(Path(executable).absolute()), "runtimeArgs": ["debug"]}
     return {"runtime": sys.executable, "runtimeArgs": [*sys.orig_argv[1:3], "debug"]}

@@ -1,4 +1,4 @@
-"""A job's document as a text that an editor shows, and the line that a step points at."""
+"""Renders a job as YAML for the editor, and maps recorded steps to its lines."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from engine.model.written import as_written
 Json = Mapping[str, Any]
 Path: TypeAlias = tuple[str, ...]
 _CALL: Final = "<call>"
-"""Stands in a path for what a job calls."""
+"""Placeholder in a field path for the section that describes the job's target."""
 _PLACES: Final[Mapping[str, tuple[Path, ...]]] = {
     "schedule": (("schedule",),),
     "prepare": (("name",),),
@@ -28,17 +28,20 @@ _PLACES: Final[Mapping[str, tuple[Path, ...]]] = {
     "request": ((_CALL, "url"), (_CALL,)),
     "retry": (("retry_policy",), (_CALL,)),
 }
-"""Where a kind of step is written, best first; all others at what is called."""
+"""The job fields that each type of step points to, in order of preference.
+
+Other types of step point to the job's target.
+"""
 
 
 class JobText(NamedTuple):
-    """The document of a version of a job.
+    """One version of a job as YAML text, with the line numbers of its fields.
 
     Attributes:
-        path: stands for a file name; it ends in that of the job, so that editors know YAML.
-        text: of the document.
-        lines: by the path of a field, from 1.
-        call: the path of what it calls.
+        path: a virtual file name. It ends in .yaml, so that editors recognize the format.
+        text: the YAML document.
+        lines: line numbers (from 1), keyed by field path.
+        call: the path of the section that describes the job's target.
     """
 
     path: str
@@ -47,21 +50,21 @@ class JobText(NamedTuple):
     call: Path
 
     def line_of(self, step: Step, node: str = "") -> int:
-        """The line that a step points at; in a workflow, that of a node's own request."""
+        """Return the line that a step points to. In a workflow, look within the given node."""
         inner: Path = ("nodes", node) if node else ()
         call = (*inner, "config") if node else self.call
-        places = _PLACES.get(step.kind, ((_CALL,),))
+        candidates = _PLACES.get(step.kind, ((_CALL,),))
         if step.detail.get("waited_for"):
-            places = (("dependencies",), *places)
-        for place in places:
-            path = (*call, *place[1:]) if place[0] == _CALL else (*inner, *place)
+            candidates = (("dependencies",), *candidates)
+        for candidate in candidates:
+            path = (*call, *candidate[1:]) if candidate[0] == _CALL else (*inner, *candidate)
             if path in self.lines:
                 return self.lines[path]
         return self.lines.get(inner, 1)
 
 
 def job_text(config: Json, version: int) -> JobText:
-    """The text of a job as the API tells of one of its versions, without what is usual."""
+    """Render a job version from the API as YAML, omitting default values."""
     dispatch = config.get("dispatch") or {}
     kind = str(dispatch.get("type", ""))
     text = text_of(as_workflow(dict(config))) if kind == WORKFLOW else _short(config)
@@ -73,12 +76,14 @@ def job_text(config: Json, version: int) -> JobText:
 def _short(config: Json) -> str:
     try:
         return write_yaml(as_written(*parse_job(config)))
-    except InvalidDocument:  # a newer node knows more
-        return write_yaml({name: one for name, one in config.items() if name not in SET_BY_CHRONOS})
+    except InvalidDocument:  # a newer node may use fields that this release does not know
+        return write_yaml(
+            {name: value for name, value in config.items() if name not in SET_BY_CHRONOS}
+        )
 
 
 def lines_of(text: str) -> dict[Path, int]:
-    r"""The lines of all fields of a document in YAML.
+    r"""Return the line number of every field in a YAML document, keyed by field path.
 
     >>> lines_of("a: 1\nb: {c: 2}\n")
     {('a',): 1, ('b',): 2, ('b', 'c'): 2}

@@ -1,4 +1,4 @@
-"""The run that somebody wants to step through, as a trail: from the REST API."""
+"""Loads the run to debug from the REST API, as a timeline of recorded steps."""
 
 from __future__ import annotations
 
@@ -20,37 +20,42 @@ from engine.model.job import WORKFLOW
 
 Json = Mapping[str, Any]
 THREADS_MAX: Final = 200
-"""Of so many steps of a workflow the runs are read; those that failed come first."""
+"""Maximum number of workflow steps whose runs are loaded. Failed steps have priority."""
 LATEST: Final = 100
 
 
 class NothingRecorded(ChronosError):
-    """There is no such run, or it left no steps."""
+    """Raised when the run to debug does not exist or has no recorded steps."""
 
 
 def load(client: Client, wanted: Launch) -> Trail:
-    """Read a run.
+    """Load the run selected by a launch configuration.
 
     Raises:
-        NothingRecorded: there is nothing to step through.
-        ApiError: the node refuses.
-        Unreachable: none answers.
+        NothingRecorded: there are no steps to debug.
+        ApiError: the node refused a request.
+        Unreachable: the node did not respond.
     """
     run = wanted.run or _chosen(client, wanted.job)
-    threads = [one for one in _Loading(client).threads(run) if len(one.recording)]
+    threads = [thread for thread in _Loading(client).threads(run) if len(thread.recording)]
     if not threads:
-        raise NothingRecorded(f"{run} has no steps: it waits, was skipped, or is too long ago")
+        raise NothingRecorded(
+            f"{run} has no recorded steps: it is still waiting, was skipped, or is too old"
+        )
     return Trail(threads)
 
 
 def _chosen(client: Client, job: str) -> str:
-    """The latest run that failed, of a job or of all; a job's latest where none did."""
+    """Return the ID of the latest failed run of one job or of all jobs.
+
+    If the given job has no failed run, its latest run is used.
+    """
     if job:
-        found = client.job_executions(job_ref(job), LATEST)["executions"]
+        runs = client.job_executions(job_ref(job), LATEST)["executions"]
     else:
-        found = client.executions(status="failed", limit=1)["executions"]
-    failed = (run["id"] for run in found if run["status"] == "failed")
-    begun = (run["id"] for run in found if run["started_at"])
+        runs = client.executions(status="failed", limit=1)["executions"]
+    failed = (run["id"] for run in runs if run["status"] == "failed")
+    begun = (run["id"] for run in runs if run["started_at"])
     chosen = next(failed, None) or next(begun, None)
     if chosen is None:
         raise NothingRecorded(f"{job} has not run yet" if job else "no run failed")
@@ -58,14 +63,14 @@ def _chosen(client: Client, job: str) -> str:
 
 
 class _Loading:
-    """Reads runs, and each version of a job once."""
+    """Loads the recordings of runs, fetching each job version only once."""
 
     def __init__(self, client: Client):
         self._client = client
         self._documents: dict[tuple[str, int], tuple[JobText, bool]] = {}
 
     def threads(self, run: str, name: str = "") -> Iterator[Thread]:
-        """A run, or the steps of one of a workflow."""
+        """Yield the debugger thread of a run, or one thread per step of a workflow run."""
         recording = read_session(json.loads(self._client.export_replay(run, "json"))).recording
         facts = recording.execution
         job, _, node = str(facts["job_id"]).partition(".")
@@ -79,16 +84,17 @@ class _Loading:
     def _steps(self, job: str, run: str, document: JobText, before: str) -> Iterator[Thread]:
         states = self._client.workflow_run(job, run)["node_states"]
         begun = [(node, state) for node, state in states.items() if state.get("started_at")]
-        begun.sort(key=lambda one: one[1]["status"] != "failed")
-        for node, state in sorted(begun[:THREADS_MAX], key=lambda one: one[1]["started_at"]):
+        begun.sort(key=lambda pair: pair[1]["status"] != "failed")
+        for node, state in sorted(begun[:THREADS_MAX], key=lambda pair: pair[1]["started_at"]):
             if state["execution_id"]:
-                with suppress(NotFound):  # its attempts may have been let go of before others
+                # retention may have deleted this step's attempts before the others
+                with suppress(NotFound):
                     yield from self.threads(state["execution_id"], before + node)
             else:
                 yield Thread(before + node, _without_request(run, node, state), document, node)
 
     def _document(self, job: str, version: int | None, run: str) -> tuple[JobText, bool]:
-        """The document of a job's version, and whether it is a workflow."""
+        """Return the document of a job version, and whether the job is a workflow."""
         number = version or int(self._client.execution(run)["job_version"])
         if (job, number) not in self._documents:
             try:
@@ -103,13 +109,16 @@ class _Loading:
 
 
 def _without_request(run: str, node: str, state: Json) -> Recording:
-    """A step that sent nothing, such as a condition or an approval: its beginning and its end."""
+    """Build a start-and-end recording for a workflow step that sends no request.
+
+    Conditions and approvals are such steps.
+    """
     begun, ended, status = state["started_at"], state["ended_at"], state["status"]
-    known = {name: state[name] for name in ("output", "error", "answered_by") if state[name]}
+    detail = {name: state[name] for name in ("output", "error", "answered_by") if state[name]}
     steps = [{"kind": "schedule", "at": begun, "offset_ms": 0.0, "detail": {}}]
     if ended:
         kind = "error" if status == "failed" else "complete"
-        steps.append({"kind": kind, "at": ended, "offset_ms": 0.0, "detail": known})
+        steps.append({"kind": kind, "at": ended, "offset_ms": 0.0, "detail": detail})
     attempt = {"attempt": 1, "started_at": begun, "outcome": status, "steps": steps}
     facts = {"id": run, "job_name": node, "status": status, "started_at": begun}
     return recording_of({**facts, "completed_at": ended, "attempts_detail": [attempt]})

@@ -1,4 +1,4 @@
-"""Sessions of editors: one on standard input and output, or several at a port of this machine."""
+"""Serves debugger sessions: one on standard input and output, or many on a local port."""
 
 from __future__ import annotations
 
@@ -12,22 +12,22 @@ from app.cli.session import say
 HOST: Final = "127.0.0.1"
 
 
-def converse(coming: Stream, going: Stream, connect: Connect) -> None:
-    """Answer an editor until it is done, or gone."""
+def converse(reader: Stream, writer: Stream, connect: Connect) -> None:
+    """Serve one debugger session until the editor ends it or disconnects."""
     adapter, number = Adapter(connect), 0
     try:
-        while not adapter.is_over and (message := read_message(coming)) is not None:
-            for answer in adapter.take(message):
+        while not adapter.is_over and (message := read_message(reader)) is not None:
+            for reply in adapter.take(message):
                 number += 1
-                write_message(going, {"seq": number, **answer})
+                write_message(writer, {"seq": number, **reply})
     except Garbled as error:
         say(str(error))
     except (BrokenPipeError, ConnectionError):
-        pass  # it was closed without a word
+        pass  # the editor closed the connection without a disconnect request
 
 
 class Port(socketserver.ThreadingTCPServer):
-    """Takes editors of this machine."""
+    """A TCP server that accepts debugger sessions from editors on this machine."""
 
     allow_reuse_address = True
     daemon_threads = True

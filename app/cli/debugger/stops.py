@@ -1,4 +1,4 @@
-"""Where a run stops by itself: on lines of a job's document, on kinds of steps, on failures."""
+"""Debugger breakpoints: on lines of a job document, on types of steps, and on failures."""
 
 from __future__ import annotations
 
@@ -16,15 +16,19 @@ from engine.core.errors import InvalidDocument
 Json = dict[str, Any]
 FILTERS: Final[Mapping[str, tuple[str, str, str]]] = {
     "failed": ("Failed attempts", "kind error", "Each attempt that ended with an error."),
-    "refused": ("Answers from 400 on", "detail.status >= 400", "Also where the job accepts them."),
-    "retry": ("Retries", "kind retry", "Each decision to try again."),
+    "refused": (
+        "Answers from 400 on",
+        "detail.status >= 400",
+        "Each response with status 400 or higher, even if the job accepts it.",
+    ),
+    "retry": ("Retries", "kind retry", "Each decision to retry."),
 }
-"""What an editor can count as an exception: its label, the breakpoint behind it, and its help."""
+"""The exception filters offered to editors, each as label, breakpoint and description."""
 DEFAULT: Final = "failed"
 
 
 class Stop(NamedTuple):
-    """A breakpoint: all of `conditions` hold, on that line of a document where it has one."""
+    """A breakpoint, which is hit where all `conditions` are true, on its line if it has one."""
 
     number: int
     reason: str
@@ -34,7 +38,7 @@ class Stop(NamedTuple):
 
 
 class Hit(NamedTuple):
-    """A place, why a run stops there, and by which breakpoints."""
+    """A position at which the debugger stops, with the reason and the breakpoints hit."""
 
     place: int
     reason: str
@@ -42,76 +46,80 @@ class Hit(NamedTuple):
 
 
 class Stops:
-    """The breakpoints of a session; an editor sends all of a group at once."""
+    """The breakpoints of a debugger session. An editor replaces a whole group at a time."""
 
     def __init__(self) -> None:
         self._groups: dict[str, tuple[Stop, ...]] = {}
         self._places: dict[int, list[int]] = {}
         self._numbers = count(1)
 
-    def on_lines(self, trail: Trail, document: JobText, wanted: Iterable[Line]) -> Iterator[Json]:
-        """Replace the breakpoints of a document; says where each of them is."""
+    def on_lines(
+        self, trail: Trail, document: JobText, requested: Iterable[Line]
+    ) -> Iterator[Json]:
+        """Replace the line breakpoints of a document, yielding the actual line of each."""
         lines = trail.lines(document)
-        made, answers = [], []
-        for one in wanted:
-            line = _nearest(lines, one.line)
-            conditions = [f"if {one.condition}"] if one.condition else []
-            stop, answer = self._made("breakpoint", conditions, document.path, line)
-            made += [stop] if stop else []
-            answers.append(answer | {"line": line})
-        self._keep(trail, f"lines {document.path}", made)
-        yield from answers
+        stops, responses = [], []
+        for request in requested:
+            line = _nearest(lines, request.line)
+            conditions = [f"if {request.condition}"] if request.condition else []
+            stop, response = self._made("breakpoint", conditions, document.path, line)
+            stops += [stop] if stop else []
+            responses.append(response | {"line": line})
+        self._keep(trail, f"lines {document.path}", stops)
+        yield from responses
 
-    def on_steps(self, trail: Trail, wanted: Iterable[Named]) -> Iterator[Json]:
-        """Replace the breakpoints on kinds of steps, and on expressions."""
-        made, answers = [], []
-        for one in wanted:
-            conditions = [one.name, *([f"if {one.condition}"] if one.condition else [])]
-            stop, answer = self._made("function breakpoint", conditions)
-            made += [stop] if stop else []
-            answers.append(answer)
-        self._keep(trail, "steps", made)
-        yield from answers
+    def on_steps(self, trail: Trail, requested: Iterable[Named]) -> Iterator[Json]:
+        """Replace the breakpoints on types of steps and on expressions."""
+        stops, responses = [], []
+        for request in requested:
+            conditions = [request.name, *([f"if {request.condition}"] if request.condition else [])]
+            stop, response = self._made("function breakpoint", conditions)
+            stops += [stop] if stop else []
+            responses.append(response)
+        self._keep(trail, "steps", stops)
+        yield from responses
 
     def on_failures(self, trail: Trail, filters: Iterable[str]) -> None:
-        """Replace what counts as an exception."""
-        found = [FILTERS[name][1] for name in filters if name in FILTERS]
-        made = [self._made("exception", [condition])[0] for condition in found]
-        self._keep(trail, "failures", [one for one in made if one])
+        """Replace the active exception filters."""
+        conditions = [FILTERS[name][1] for name in filters if name in FILTERS]
+        stops = [self._made("exception", [condition])[0] for condition in conditions]
+        self._keep(trail, "failures", [stop for stop in stops if stop])
 
     def look_again(self, trail: Trail) -> None:
-        """The run was read anew."""
+        """Recompute where the breakpoints are hit after the run was reloaded."""
         self._places = {stop.number: _places(trail, stop) for stop in self._all}
 
     def after(self, place: int) -> Hit | None:
-        """The next stop behind a place."""
-        ahead = (places[bisect_right(places, place) :] for places in self._places.values())
-        return self._hit(min((places[0] for places in ahead if places), default=None))
+        """Return the first breakpoint hit after a position, if any."""
+        ahead = (positions[bisect_right(positions, place) :] for positions in self._places.values())
+        return self._hit(min((positions[0] for positions in ahead if positions), default=None))
 
     def before(self, place: int) -> Hit | None:
-        """The next stop on the way back."""
-        behind = (places[: bisect_left(places, place)] for places in self._places.values())
-        return self._hit(max((places[-1] for places in behind if places), default=None))
+        """Return the last breakpoint hit before a position, if any."""
+        behind = (positions[: bisect_left(positions, place)] for positions in self._places.values())
+        return self._hit(max((positions[-1] for positions in behind if positions), default=None))
 
     @property
     def _all(self) -> list[Stop]:
         return [stop for stops in self._groups.values() for stop in stops]
 
-    def _hit(self, place: int | None) -> Hit | None:
-        if place is None:
+    def _hit(self, position: int | None) -> Hit | None:
+        if position is None:
             return None
-        here = [stop for stop in self._all if place in self._places[stop.number]]
-        reasons = {stop.reason for stop in here}
-        reason = "exception" if "exception" in reasons else here[0].reason
-        return Hit(place, reason, tuple(one.number for one in here if one.reason != "exception"))
+        matching = [stop for stop in self._all if position in self._places[stop.number]]
+        reasons = {stop.reason for stop in matching}
+        reason = "exception" if "exception" in reasons else matching[0].reason
+        return Hit(
+            position, reason, tuple(stop.number for stop in matching if stop.reason != "exception")
+        )
 
     def _made(
         self, reason: str, conditions: Iterable[str], path: str = "", line: int = 0
     ) -> tuple[Stop | None, Json]:
-        """A breakpoint, and what is answered; None with the fault where it cannot be read."""
+        """Create a breakpoint and its response, or None and an error if it cannot be parsed."""
         number = next(self._numbers)
         try:
-            read = tuple(parse_breakpoint(one, "breakpoint") for one in conditions)
+            read = tuple(parse_breakpoint(text, "breakpoint") for text in conditions)
         except InvalidDocument as error:
             return None, {"id": number, "verified": False, "message": str(error)}
         return Stop(number, reason, read, path, line), {"id": number, "verified": True}
@@ -124,12 +132,14 @@ class Stops:
 
 
 def _places(trail: Trail, stop: Stop) -> list[int]:
-    document = next((one for one in trail.documents if one.path == stop.path), None)
+    document = next(
+        (candidate for candidate in trail.documents if candidate.path == stop.path), None
+    )
     if stop.path and document is None:
-        return []  # the run that is looked at again is another one
+        return []  # the reloaded run uses a different document
     return trail.where(stop.conditions, document, stop.line)
 
 
 def _nearest(lines: Sequence[int], line: int) -> int:
-    """The line of the field that a line belongs to; else the first at which a run can stop."""
-    return max((one for one in lines if one <= line), default=lines[0])
+    """Return the nearest line at or before `line` that has steps, or else the first one."""
+    return max((candidate for candidate in lines if candidate <= line), default=lines[0])

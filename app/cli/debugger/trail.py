@@ -1,6 +1,7 @@
-"""The steps of a run in the order of their time: of one job, or of all steps of a workflow.
+"""The timeline of a run's recorded steps, for one job or for all steps of a workflow.
 
-A place is the number of a moment, from 0. What an editor calls a thread is the run of one job.
+A position is the index of a moment in the timeline, from 0. What an editor calls a thread is the
+run of one job.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from app.cli.debugger.job_text import JobText
 
 
 class Thread(NamedTuple):
-    """A run of one job; `node` is which step of the workflow in `document` it is."""
+    """The run of one job in the debugger. `node` is its step in the workflow `document`."""
 
     name: str
     recording: Recording
@@ -27,103 +28,114 @@ class Thread(NamedTuple):
     node: str = ""
 
     def line(self, step: Step) -> int:
-        """The line of its document that a step points at."""
+        """Return the line of the job document that a recorded step points to."""
         return self.document.line_of(step, self.node)
 
 
 class Moment(NamedTuple):
-    """A step of a thread; both count from 0."""
+    """One recorded step in the timeline, as a thread index and a step index, both from 0."""
 
     thread: int
     step: int
 
 
 class Trail:
-    """All moments of some threads in one line; there is at least one."""
+    """The steps of several threads merged into one timeline, which is never empty."""
 
     def __init__(self, threads: Sequence[Thread]):
         self.threads = tuple(threads)
         timed = [
-            (at, thread, step)
-            for thread, one in enumerate(self.threads)
-            for step, at in enumerate(_times(one.recording.steps))
+            (timestamp, thread, step)
+            for thread, run in enumerate(self.threads)
+            for step, timestamp in enumerate(_times(run.recording.steps))
         ]
         self.moments = [Moment(thread, step) for _, thread, step in sorted(timed)]
         self._places: list[list[int]] = [[] for _ in self.threads]
-        for place, moment in enumerate(self.moments):
-            self._places[moment.thread].append(place)
+        for position, moment in enumerate(self.moments):
+            self._places[moment.thread].append(position)
 
     def __len__(self) -> int:
         return len(self.moments)
 
     @property
     def documents(self) -> list[JobText]:
-        """The documents of all threads, each once, always in the same order."""
-        return list({id(one.document): one.document for one in self.threads}.values())
+        """The distinct job documents of all threads, in a stable order."""
+        return list({id(thread.document): thread.document for thread in self.threads}.values())
 
-    def taken(self, thread: int, place: int) -> int:
-        """How many steps a thread has taken at a place."""
-        return bisect_right(self._places[thread], place)
+    def taken(self, thread: int, position: int) -> int:
+        """Return how many steps a thread has taken at a position in the timeline."""
+        return bisect_right(self._places[thread], position)
 
     def place(self, thread: int, step: int) -> int:
-        """The place of a thread's step, which counts from 1."""
+        """Return the timeline position of a thread's step, where steps count from 1."""
         return self._places[thread][step - 1]
 
-    def next(self, thread: int, place: int) -> int:
-        """The place of a thread's next step; where it has none, of the next one of any."""
-        taken, places = self.taken(thread, place), self._places[thread]
-        return places[taken] if taken < len(places) else min(place + 1, len(self) - 1)
+    def next(self, thread: int, position: int) -> int:
+        """Return the position of a thread's next step or, if it has none, of any thread's."""
+        step_count, positions = self.taken(thread, position), self._places[thread]
+        return (
+            positions[step_count]
+            if step_count < len(positions)
+            else min(position + 1, len(self) - 1)
+        )
 
     def before(self, thread: int, place: int) -> int:
-        """The place of a thread's step before; where it has none, of the one before of any."""
-        taken, places = self.taken(thread, place), self._places[thread]
-        earlier = taken - 1 if taken and places[taken - 1] == place else taken
-        return places[earlier - 1] if earlier else max(place - 1, 0)
+        """Return the position of a thread's previous step or, if it has none, of any thread's."""
+        step_count, positions = self.taken(thread, place), self._places[thread]
+        earlier = (
+            step_count - 1 if step_count and positions[step_count - 1] == place else step_count
+        )
+        return positions[earlier - 1] if earlier else max(place - 1, 0)
 
-    def after_attempt(self, thread: int, place: int) -> int:
-        """Where a thread's next attempt begins, or its last step."""
-        steps, taken = self.threads[thread].recording.steps, self.taken(thread, place)
-        if taken == len(steps):
-            return self.next(thread, place)
-        attempt = steps[max(taken - 1, 0)].attempt
-        later = (step.number for step in steps[taken:] if step.attempt != attempt)
+    def after_attempt(self, thread: int, position: int) -> int:
+        """Return the position at which a thread's next attempt starts, or that of its last step."""
+        steps, step_count = self.threads[thread].recording.steps, self.taken(thread, position)
+        if step_count == len(steps):
+            return self.next(thread, position)
+        attempt = steps[max(step_count - 1, 0)].attempt
+        later = (step.number for step in steps[step_count:] if step.attempt != attempt)
         return self.place(thread, next(later, len(steps)))
 
     def lines(self, document: JobText) -> list[int]:
-        """The lines of a document at which steps stand, ascending."""
+        """Return the lines of a document that steps point to, in ascending order."""
         lines = zip(self.threads, self._lines, strict=True)
-        return sorted(set().union(*(found for one, found in lines if one.document is document)))
+        return sorted(
+            set().union(*(by_line for thread, by_line in lines if thread.document is document))
+        )
 
     def where(
         self, conditions: Sequence[Breakpoint], document: JobText | None = None, line: int = 0
     ) -> list[int]:
-        """The places at which all conditions hold, ascending; on a line of a document, or all."""
-        found: list[int] = []
-        for thread, one in enumerate(self.threads):
-            if document is not None and one.document is not document:
+        """Return the positions at which all conditions are true, in ascending order.
+
+        If a document and line are given, only steps that point to that line count.
+        """
+        positions: list[int] = []
+        for thread, run in enumerate(self.threads):
+            if document is not None and run.document is not document:
                 continue
-            steps = self._lines[thread].get(line, ()) if line else range(1, len(one.recording) + 1)
+            steps = self._lines[thread].get(line, ()) if line else range(1, len(run.recording) + 1)
             for condition in conditions:
-                steps = sorted({*stops(one.recording, condition)}.intersection(steps))
-            found += (self.place(thread, step) for step in steps)
-        return sorted(found)
+                steps = sorted({*stops(run.recording, condition)}.intersection(steps))
+            positions += (self.place(thread, step) for step in steps)
+        return sorted(positions)
 
     @cached_property
     def _lines(self) -> list[dict[int, list[int]]]:
-        """By thread and line the numbers of the steps there."""
-        found = []
+        """For each thread, the numbers of its steps, keyed by document line."""
+        by_thread = []
         for thread in self.threads:
             lines = defaultdict(list)
             for step in thread.recording.steps:
                 lines[thread.line(step)].append(step.number)
-            found.append(dict(lines))
-        return found
+            by_thread.append(dict(lines))
+        return by_thread
 
 
 def _times(steps: Sequence[Step]) -> list[float]:
-    """When steps were taken; what came due before its attempt counts as its beginning."""
+    """Return the timestamps of steps, moving those before their attempt to its start."""
     times: list[float] = []
     for step in steps:
-        at = datetime.fromisoformat(step.at).timestamp() if step.at else 0.0
-        times.append(max(at - min(0.0, step.offset_ms) / 1000, times[-1] if times else 0.0))
+        timestamp = datetime.fromisoformat(step.at).timestamp() if step.at else 0.0
+        times.append(max(timestamp - min(0.0, step.offset_ms) / 1000, times[-1] if times else 0.0))
     return times

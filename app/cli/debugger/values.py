@@ -1,4 +1,4 @@
-"""What is known after a step, as an editor's tree of variables."""
+"""Presents a run's state after a step as an editor's tree of variables."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from analytics.replay.view import View
 
 Json = dict[str, Any]
 SHORT: Final = 120
-"""So long is a value at most that can be opened."""
+"""Maximum length of the one-line preview of an expandable value."""
 WAITS: Final = (
     *("waited_for", "late_ms", "dns_us", "connect_us", "tls_us", "first_byte_us"),
     *("wait_ms", "next_attempt"),
@@ -23,28 +23,28 @@ _PLAIN: Final = re.compile(r"[^\W\d]\w*")
 
 
 class Inner(NamedTuple):
-    """A value that can be opened; `path` is its expression, where it has one."""
+    """An expandable value. `path` is the expression that evaluates to it, if there is one."""
 
     value: Any
     path: str = ""
 
 
 class Values:
-    """Numbers for values that can be opened, good until the run goes on."""
+    """Assigns reference numbers to expandable values, valid until the debugger moves."""
 
     def __init__(self) -> None:
         self.names_types = False
         self._opened: list[Inner] = []
 
     def forget(self) -> None:
-        """The run goes on: begin anew."""
+        """Discard all variable references, because the debugger has moved to another step."""
         self._opened.clear()
 
     def scopes(self, view: View) -> Iterator[Json]:
-        """What is known at a view, by subject; what is empty is left out."""
+        """Yield the variable scopes at a step, omitting empty ones."""
         assert view.step is not None
-        step = {name: one for name, one in view.step.document().items() if name != "detail"}
-        state = {name: one for name, one in view.summary().items() if name not in _APART}
+        step = {name: value for name, value in view.step.document().items() if name != "detail"}
+        state = {name: value for name, value in view.summary().items() if name not in _APART}
         for name, inner in (
             ("Detail", Inner(view.step.detail, "detail")),
             ("Request", Inner(view.request, "state.request")),
@@ -58,10 +58,10 @@ class Values:
                 yield {"name": name, "expensive": False, **self._sizes(inner)}
 
     def inside(self, number: int, which: str, start: int, count: int) -> list[Json]:
-        """The values in one; `which` is indexed, named, or both.
+        """Return the children of an expandable value. `which` is indexed, named, or "" for both.
 
         Raises:
-            LookupError: the run has gone on since.
+            LookupError: the reference is stale, because the debugger has moved since.
         """
         if not 0 < number <= len(self._opened):
             raise LookupError(number)
@@ -70,11 +70,11 @@ class Values:
         if which and which != ("indexed" if is_list else "named"):
             return []
         pairs = enumerate(value) if is_list else value.items()
-        some = islice(pairs, start, start + count if count else None)
-        return [self._variable(key, one, path) for key, one in some]
+        page = islice(pairs, start, start + count if count else None)
+        return [self._variable(key, child, path) for key, child in page]
 
     def result(self, value: Any, path: str = "", *, is_whole: bool = False) -> Json:
-        """What an expression came to."""
+        """Return the response body for an evaluated expression."""
         return {"result": written(value, is_whole=is_whole), **self._more(value, path)}
 
     def _variable(self, key: str | int, value: Any, parent: str) -> Json:
@@ -85,7 +85,8 @@ class Values:
     def _more(self, value: Any, path: str) -> Json:
         typed = {"type": type_of(value)} if self.names_types else {}
         inner = Inner(value, path)
-        if isinstance(value, str):  # a body of JSON can be opened, too; expressions cannot
+        # a JSON body can be expanded too, but expressions cannot reach into it
+        if isinstance(value, str):
             inner = Inner(_in_json(value))
         return typed | self._sizes(inner)
 
@@ -98,24 +99,24 @@ class Values:
 
 
 def waits(view: View) -> Json:
-    """What this attempt waited for until now, as its steps say."""
-    step, found = view.step, {"late_ms": view.state.late_ms}
-    for one in reversed(view.recording.steps[: step.number if step else 0]):
-        if step is None or one.attempt != step.attempt:
+    """Return what the current attempt has waited for so far, according to its steps."""
+    step, collected = view.step, {"late_ms": view.state.late_ms}
+    for earlier in reversed(view.recording.steps[: step.number if step else 0]):
+        if step is None or earlier.attempt != step.attempt:
             break
-        found |= {name: one.detail[name] for name in WAITS if name in one.detail}
-    return {name: found[name] for name in WAITS if found.get(name) is not None}
+        collected |= {name: earlier.detail[name] for name in WAITS if name in earlier.detail}
+    return {name: collected[name] for name in WAITS if collected.get(name) is not None}
 
 
 def written(value: Any, *, is_whole: bool = False) -> str:
-    """A value on one line; what can be opened is cut."""
+    """Format a value on one line, truncating expandable values unless `is_whole` is set."""
     text = json.dumps(value, ensure_ascii=False, default=dict)
     is_cut = not is_whole and not isinstance(value, str) and len(text) > SHORT
     return f"{text[: SHORT - 1]}…" if is_cut else text
 
 
 def type_of(value: Any) -> str:
-    """What JSON calls a value."""
+    """Return the JSON type name of a value."""
     if value is None or isinstance(value, bool):
         return "null" if value is None else "boolean"
     if isinstance(value, str):
@@ -126,7 +127,7 @@ def type_of(value: Any) -> str:
 
 
 def _part(key: str | int) -> str:
-    """What leads from a value to one in it.
+    """Return the expression suffix that selects a key or index within a value.
 
     >>> _part("url"), _part("X-Team"), _part(0)
     ('.url', '["X-Team"]', '[0]')

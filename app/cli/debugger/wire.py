@@ -1,4 +1,4 @@
-"""Messages of the Debug Adapter Protocol as bytes: a head with their length, then JSON."""
+"""Framing of Debug Adapter Protocol messages: a Content-Length header followed by JSON."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ LENGTH: Final = b"content-length"
 
 
 class Garbled(ChronosError):
-    """What came is no message; nobody knows where the next one begins."""
+    """Raised when input is not a valid message, so the start of the next one is unknown."""
 
 
 def read_message(stream: Stream) -> Json | None:
-    """The next message; None where the other side is gone.
+    """Read the next debugger message, or return None if the editor has disconnected.
 
     Raises:
-        Garbled: it is none.
+        Garbled: the input is not a valid message.
     """
     size = _size(stream)
     if size is None:
@@ -42,15 +42,18 @@ def read_message(stream: Stream) -> Json | None:
 
 
 def write_message(stream: Stream, message: Json) -> None:
-    """Send a message."""
+    """Write a debugger message to a stream, with its Content-Length header."""
     content = json.dumps(message, ensure_ascii=False, separators=(",", ":"))
-    body = content.encode("utf-8", "replace")  # half of a character pair may have been recorded
+    body = content.encode("utf-8", "replace")  # a recording may contain unpaired surrogates
     stream.write(b"Content-Length: %d\r\n\r\n%b" % (len(body), body))
     stream.flush()
 
 
 def _size(stream: Stream) -> int | None:
-    """The length that a head says. What a browser sends begins otherwise, and is refused."""
+    """Read a message header and return its content length.
+
+    Requests from browsers start differently, and are therefore refused.
+    """
     size = None
     for number in range(HEAD_LINES_MAX):
         line = stream.readline(LINE_MAX)
@@ -64,6 +67,6 @@ def _size(stream: Stream) -> int | None:
         if name.strip().lower() == LENGTH:
             text = value.strip()
             if not text.isdigit() or len(text) > 9 or int(text) > CONTENT_MAX:
-                raise Garbled(f"{text[:20]!r} is no length; at most {CONTENT_MAX} bytes")
+                raise Garbled(f"{text[:20]!r} is not a valid length of at most {CONTENT_MAX} bytes")
             size = int(text)
-    raise Garbled("a message begins with Content-Length: N and an empty line")
+    raise Garbled("a message must start with Content-Length: N and an empty line")

@@ -1,7 +1,7 @@
-"""Codes of plans: who brings one says yes to what it was made for, and to nothing else.
+"""Confirmation codes, each of which approves exactly one planned MCP change.
 
-They are signed rather than kept. The key of the write is made from the code, so that one that comes
-twice changes nothing twice.
+Codes are signed instead of stored. The write's idempotency key is derived from the code, so using a
+code twice does not apply the change twice.
 """
 
 from __future__ import annotations
@@ -20,18 +20,18 @@ _MAC_LENGTH: Final = 24
 
 
 class Codes:
-    """Makes and checks the codes of one server."""
+    """Issues and verifies the confirmation codes of one MCP server."""
 
     def __init__(self) -> None:
         self._secret = secrets.token_bytes(32)
 
     def make(self, tool: str, arguments: object, change: Change) -> str:
-        """A code for a change that a tool planned."""
+        """Return a confirmation code for a change that a tool planned."""
         head = f"{int(time.time()) + LASTS_S:x}-{secrets.token_hex(8)}"
         return f"{head}-{self._mac(head, tool, arguments, change)}"
 
     def fits(self, code: str, tool: str, arguments: object, change: Change) -> bool:
-        """Whether it was made for this change, not too long ago."""
+        """Return whether a confirmation code was issued for this change and has not expired."""
         head, _, mac = code.rpartition("-")
         right = self._mac(head, tool, arguments, change)
         if not hmac.compare_digest(mac.encode(), right.encode()):
@@ -39,6 +39,6 @@ class Codes:
         return int(head.partition("-")[0], 16) >= time.time()
 
     def _mac(self, head: str, tool: str, arguments: object, change: Change) -> str:
-        said = [head, tool, arguments, change.words, change.basis]
-        text = json.dumps(said, sort_keys=True).encode()
+        payload = [head, tool, arguments, change.words, change.basis]
+        text = json.dumps(payload, sort_keys=True).encode()
         return hmac.new(self._secret, text, hashlib.sha256).hexdigest()[:_MAC_LENGTH]

@@ -1,7 +1,8 @@
-"""The MCP server: lists the tools, calls them, and has a person say yes before anything changes.
+"""The MCP server, which lists and calls tools and has the user confirm every change.
 
-Clients of protocol 2026-07-28 are asked by an answer that they complete, earlier ones by a request
-of ours. Those that cannot ask get the code of the plan, which a second call must bring.
+For clients of protocol version 2026-07-28, the confirmation prompt is returned as a result that
+they complete. Earlier clients are sent an elicitation request. Clients that cannot prompt the user
+receive a confirmation code for the plan, which a second call must include.
 """
 
 from __future__ import annotations
@@ -46,19 +47,21 @@ QUESTION: Final[dict[str, Any]] = {
     },
     "required": [ASKED],
 }
-"""A form needs a field: some clients wait for ever on an empty one."""
+"""Schema of the confirmation form. It needs a field, as some clients hang on empty forms."""
 _SHOWN: Final = 3_000
 _AGAIN: Final = (
-    "Nothing is changed yet. Show this plan to the person. Only if they say yes, call "
+    "Nothing has changed yet. Show this plan to the user. Only if they agree, call "
     f"{{tool}} again with the same arguments and this code as `{CONFIRM}`."
 )
 _DECLINED: Final = (
-    "Nothing is changed. Do not try again unless the person asks for it. If they saw no question, "
-    "their program answers by itself: `chronosctl mcp --by-code` has you ask them instead."
+    "Nothing was changed. Do not try again unless the user asks for it. If they saw no "
+    "prompt, their client responds to prompts automatically: with `chronosctl mcp "
+    "--by-code`, you ask them instead."
 )
 _STALE: Final = (
-    "Nothing was done. The yes was for something else: it is too old, the arguments differ, or "
-    f"what it is about has changed since. Call without `{CONFIRM}` for another plan."
+    "Nothing was done. The confirmation does not match this change: it has expired, the "
+    f"arguments differ, or the object has changed since. Call without `{CONFIRM}` to get "
+    "a new plan."
 )
 _FORM: Final = types.ClientCapabilities(
     elicitation=types.ElicitationCapability(form=types.FormElicitationCapability())
@@ -67,12 +70,13 @@ Context = ServerRequestContext[Any, Any]
 
 
 class Assistant:
-    """Answers a client by the tools.
+    """Handles the requests of an MCP client by calling the Chronos tools.
 
     Args:
-        connect: makes a client of the REST API; takes the key that came with a request of HTTP.
-        read_only: whether tools that change something are left out.
-        by_code: whether the client's own questions are not trusted to reach the person.
+        connect: creates a REST API client, given the API key from an HTTP request.
+        read_only: whether to omit the tools that make changes.
+        by_code: whether to distrust the client's own prompts to reach the user, and use codes
+            instead.
     """
 
     def __init__(
@@ -86,11 +90,11 @@ class Assistant:
         self._by_code = by_code
         self._codes = Codes()
         self.tools = {
-            name: one for name, one in sorted(TOOLS.items()) if not (read_only and one.is_change)
+            name: tool for name, tool in sorted(TOOLS.items()) if not (read_only and tool.is_change)
         }
 
     def server(self) -> Server[Any]:
-        """What speaks the protocol."""
+        """Return the MCP protocol server that dispatches to these tools."""
         return Server(
             "chronos",
             title="Chronos",
@@ -103,11 +107,11 @@ class Assistant:
     async def _list(
         self, context: Context, params: types.PaginatedRequestParams | None
     ) -> types.ListToolsResult:
-        found = list(self.tools.values())
-        with suppress(ApiError, Unreachable, ValueError):  # each call will say what is wrong
-            who, _ = await self._run(context, Client.whoami)
-            found = [one for one in found if one.is_for(who["permissions"])]
-        return types.ListToolsResult(tools=[described(one) for one in found])
+        available = list(self.tools.values())
+        with suppress(ApiError, Unreachable, ValueError):  # each tool call will report the error
+            caller, _ = await self._run(context, Client.whoami)
+            available = [tool for tool in available if tool.is_for(caller["permissions"])]
+        return types.ListToolsResult(tools=[described(tool) for tool in available])
 
     async def _call(
         self, context: Context, params: types.CallToolRequestParams
@@ -115,27 +119,27 @@ class Assistant:
         if (tool := self.tools.get(params.name)) is None:
             return _failed(f"There is no tool {params.name}: {', '.join(self.tools)}")
         try:
-            taken = tool.takes.model_validate(params.arguments or {})
+            parsed = tool.takes.model_validate(params.arguments or {})
         except ValidationError as error:
             return _failed("\n".join(map(_fault, error.errors())))
-        given = {name: getattr(taken, name) for name in tool.takes.model_fields}
-        code = given.pop(CONFIRM, "")
-        call = partial(tool.call, **given)
+        arguments = {name: getattr(parsed, name) for name in tool.takes.model_fields}
+        code = arguments.pop(CONFIRM, "")
+        call = partial(tool.call, **arguments)
         try:
             if tool.is_change:
                 return await self._change(context, params, call, code)
-            found, warnings = await self._run(context, call)
+            result, warnings = await self._run(context, call)
         except (ApiError, Unreachable, InvalidDocument, ValueError) as error:
             return _failed(trouble(error))
-        return _answered(found, warnings)
+        return _answered(result, warnings)
 
     async def _run(self, context: Context, call: Callable[[Client], Any]) -> tuple[Any, list[str]]:
-        """What a call finds, and what policies warn of."""
+        """Run an API call in a thread, returning its result and any policy warnings."""
 
         def run() -> tuple[Any, list[str]]:
-            with closing(self._connect(_key(context))) as client, hearing() as heard:
-                found = call(client)
-            return found, [warning_words(one) for one in heard]
+            with closing(self._connect(_key(context))) as client, hearing() as violations:
+                result = call(client)
+            return result, [warning_words(violation) for violation in violations]
 
         return await asyncio.to_thread(run)
 
@@ -146,11 +150,11 @@ class Assistant:
         plan: Callable[[Client], Change],
         code: str,
     ) -> types.CallToolResult | types.InputRequiredResult:
-        """Carry out what somebody said yes to; ask about the rest."""
+        """Plan a change, and apply it if the user has confirmed it. Otherwise, ask them."""
         change, warnings = await self._run(context, plan)
 
-        def outcome(status: Any, **more: Any) -> types.CallToolResult:
-            return _answered(Outcome(status=status, change=change.words, **more), warnings)
+        def outcome(status: Any, **extra: Any) -> types.CallToolResult:
+            return _answered(Outcome(status=status, change=change.words, **extra), warnings)
 
         if change.carry_out is None:
             return outcome("unchanged")
@@ -170,30 +174,30 @@ class Assistant:
                 code, reply = params.request_state, (params.input_responses or {}).get(ASKED)
             else:
                 form = types.ElicitRequestFormParams(message=question, requested_schema=QUESTION)
-                asked: types.InputRequests = {ASKED: types.ElicitRequest(params=form)}
-                return types.InputRequiredResult(input_requests=asked, request_state=fresh)
+                requests: types.InputRequests = {ASKED: types.ElicitRequest(params=form)}
+                return types.InputRequiredResult(input_requests=requests, request_state=fresh)
             if not _is_yes(reply):
                 return outcome("declined", next=_DECLINED)
-            if code == fresh:  # what it is about may have changed while the person thought
+            if code == fresh:  # the object may have changed while the user was deciding
                 change, warnings = await self._run(context, plan)
         carry_out = change.carry_out
         if carry_out is None or not self._codes.fits(code, *made_for, change):
             return _failed(_STALE)
         key = f"mcp-{code}"
-        result, more = await self._run(context, lambda client: carry_out(client, key))
-        warnings += [one for one in more if one not in warnings]
+        result, new_warnings = await self._run(context, lambda client: carry_out(client, key))
+        warnings += [warning for warning in new_warnings if warning not in warnings]
         return outcome("done", result=result)
 
 
 class _Untitled(GenerateJsonSchema):
-    """Without titles that only repeat the names of fields; a model reads all of it."""
+    """A schema generator that omits titles that only repeat field names, to save tokens."""
 
     def field_title_should_be_set(self, schema: Any) -> bool:
         return False
 
 
 def described(tool: Tool) -> types.Tool:
-    """A tool as clients list it."""
+    """Return the description of a tool that MCP clients see in the tool list."""
     return types.Tool(
         name=tool.name,
         title=tool.title,
@@ -210,7 +214,7 @@ def described(tool: Tool) -> types.Tool:
 
 
 def _envelope(schema: Json) -> Json:
-    """The schema of an answer around that of what a tool found."""
+    """Wrap the schema of a tool's result in the schema of the common result envelope."""
     definitions = schema.pop("$defs", {})
     text = {"type": "string"}
     properties = {
@@ -219,17 +223,17 @@ def _envelope(schema: Json) -> Json:
         "warnings": {"type": "array", "items": text},
         "cut": text,
     }
-    whole = {"type": "object", "properties": properties, "required": ["notice", "answer"]}
-    return whole | ({"$defs": definitions} if definitions else {})
+    envelope = {"type": "object", "properties": properties, "required": ["notice", "answer"]}
+    return envelope | ({"$defs": definitions} if definitions else {})
 
 
-def _answered(found: BaseModel, warnings: list[str]) -> types.CallToolResult:
-    answer, cut = short(found.model_dump(exclude_defaults=True))
-    whole = {"notice": NOTICE, "answer": answer}
-    whole |= {"warnings": [visible(one) for one in warnings]} if warnings else {}
-    whole |= {"cut": cut} if cut else {}
-    text = types.TextContent(type="text", text=json.dumps(whole, ensure_ascii=False))
-    return types.CallToolResult(content=[text], structured_content=whole)
+def _answered(result: BaseModel, warnings: list[str]) -> types.CallToolResult:
+    payload, cut = short(result.model_dump(exclude_defaults=True))
+    envelope = {"notice": NOTICE, "answer": payload}
+    envelope |= {"warnings": [visible(warning) for warning in warnings]} if warnings else {}
+    envelope |= {"cut": cut} if cut else {}
+    text = types.TextContent(type="text", text=json.dumps(envelope, ensure_ascii=False))
+    return types.CallToolResult(content=[text], structured_content=envelope)
 
 
 def _failed(text: str) -> types.CallToolResult:
@@ -237,32 +241,32 @@ def _failed(text: str) -> types.CallToolResult:
     return types.CallToolResult(content=[content], is_error=True)
 
 
-def _fault(fault: Mapping[str, Any]) -> str:
-    """An argument that is not as its schema says."""
-    return f"{'.'.join(map(str, fault['loc']))}: {fault['msg']}"
+def _fault(error: Mapping[str, Any]) -> str:
+    """Format a validation error for a tool argument."""
+    return f"{'.'.join(map(str, error['loc']))}: {error['msg']}"
 
 
 def _key(context: Context) -> str | None:
-    """The key that a request of HTTP brought."""
-    said = context.request.headers.get("authorization", "") if context.request else ""
-    scheme, _, key = said.partition(" ")
+    """Return the bearer token of the current HTTP request, if any."""
+    header = context.request.headers.get("authorization", "") if context.request else ""
+    scheme, _, key = header.partition(" ")
     return key.strip() if scheme.lower() == "bearer" else None
 
 
 def _asks_by_answer(context: Context) -> bool:
-    """Whether the client completes answers, rather than taking requests of ours."""
+    """Return whether the client takes prompts as tool results instead of as requests."""
     return is_version_at_least(context.protocol_version, "2026-07-28")
 
 
 def _can_ask(context: Context) -> bool:
-    """Whether the client can show a person a question."""
+    """Return whether the client can show a confirmation prompt to the user."""
     session = context.session
     reaches = session.can_send_request or _asks_by_answer(context)
     return reaches and session.check_client_capability(_FORM)
 
 
 def _question(change: Change, warnings: list[str]) -> str:
-    """What a person reads before they say yes."""
+    """Return the text of the prompt that asks the user to confirm a change."""
     details = change.details
     if len(details) > _SHOWN:
         details = f"{details[:_SHOWN]}\n… ({len(details) - _SHOWN:,} more characters)"

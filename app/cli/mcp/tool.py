@@ -1,7 +1,7 @@
-"""A tool for assistants is one declared function: its name, its words, and its types say the rest.
+"""Declares MCP tools from functions, using their name, docstring and type hints.
 
-One that reads returns what it found. One that changes returns a `Change`, which is a plan until
-somebody says yes.
+A tool that reads returns its result. A tool that writes returns a `Change`, which remains a plan
+until the user confirms it.
 """
 
 from __future__ import annotations
@@ -20,20 +20,21 @@ Json = dict[str, Any]
 
 
 class Part(BaseModel):
-    """Of an answer of the API what an assistant needs; the rest is left out."""
+    """Base class of tool results, which keep only the API fields that an assistant needs."""
 
     model_config = ConfigDict(extra="ignore")
 
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """What a tool would do, before anybody said yes.
+    """A change that a tool plans to make once the user confirms it.
 
     Attributes:
-        words: what is done, in a sentence for the person who decides.
-        carry_out: does it by a client, once for a key; None where there is nothing to do.
-        details: what the sentence leaves out, for people, too.
-        basis: what must still be so when it is carried out, beside the sentence.
+        words: a one-sentence summary for the user who decides.
+        carry_out: applies the change, given a client and an idempotency key; None if there is
+            nothing to do.
+        details: further information for the user.
+        basis: state that must be unchanged when the change is applied, in addition to the summary.
     """
 
     words: str
@@ -43,28 +44,28 @@ class Change:
 
 
 class Outcome(Part):
-    """What became of a change."""
+    """The outcome of a tool call that makes a change."""
 
     status: Literal["planned", "done", "unchanged", "declined"]
-    change: str = Field(description="What is done, or would be.")
+    change: str = Field(description="Summary of the change that was made or is planned.")
     details: str = ""
-    next: str = Field("", description="What to do about it.")
-    confirm: str = Field("", description="The code of the plan.")
+    next: str = Field("", description="What the assistant should do next.")
+    confirm: str = Field("", description="Confirmation code for the planned change.")
     result: Json = Field({})
 
 
 @dataclass(frozen=True, slots=True)
 class Tool:
-    """What an assistant can call.
+    """An MCP tool that an assistant can call.
 
     Attributes:
-        words: for the model that chooses.
-        needs: permissions, or patterns of them, of which one must be held, or it is of no use.
-            The node decides; this only keeps away what it would refuse.
-        takes: its arguments.
-        gives: its answer.
-        call: the function, which takes a client before its arguments.
-        destroys: whether it takes away what was there.
+        words: the description from which the model chooses a tool.
+        needs: permissions or permission patterns, of which the caller needs at least one. The node
+            enforces permissions; this only hides tools that it would refuse.
+        takes: the model of the tool's arguments.
+        gives: the model of the tool's result.
+        call: the function, which takes a client followed by the arguments.
+        destroys: whether the tool deletes or overwrites data.
     """
 
     name: str
@@ -77,36 +78,43 @@ class Tool:
 
     @property
     def title(self) -> str:
-        """For people."""
+        """Human-readable title of the tool."""
         return self.name.replace("_", " ").capitalize()
 
     @property
     def is_change(self) -> bool:
-        """Whether somebody must say yes."""
+        """Whether the tool makes changes, and so needs the user's confirmation."""
         return self.gives is Outcome
 
-    def is_for(self, held: Iterable[str]) -> bool:
-        """Whether it is of use to somebody with these permissions."""
-        return not self.needs or any(covers(need, one) for need in self.needs for one in held)
+    def is_for(self, permissions: Iterable[str]) -> bool:
+        """Return whether a caller with the given permissions can use this tool."""
+        return not self.needs or any(
+            covers(need, permission) for need in self.needs for permission in permissions
+        )
 
 
 TOOLS: Final[dict[str, Tool]] = {}
 CONFIRM: Final = "confirm"
 _CONFIRM: Final = Annotated[
     str,
-    Field(description="Leave it out at first. The code of a plan, once the person said yes to it."),
+    Field(
+        description=(
+            "Omit this in the first call. After the user approves the plan, pass its "
+            "confirmation code."
+        )
+    ),
 ]
 
 
 def tool(*needs: str, destroys: bool = False) -> Callable[[Callable[..., Any]], Any]:
-    """Declare the function as a tool."""
+    """Register the decorated function as an MCP tool."""
 
     def declare(call: Callable[..., Any]) -> Callable[..., Any]:
         hints = get_type_hints(call, include_extras=True)
         gives = hints.pop("return")
         takes: dict[str, Any] = {
-            name: (hints[name], ... if one.default is one.empty else one.default)
-            for name, one in inspect.signature(call).parameters.items()
+            name: (hints[name], ... if parameter.default is parameter.empty else parameter.default)
+            for name, parameter in inspect.signature(call).parameters.items()
             if hints[name] is not Client
         }
         if gives is Change:

@@ -1,4 +1,4 @@
-"""How clients reach the MCP server: as its parent process, or by HTTP."""
+"""Transports of the MCP server: standard input and output, or HTTP."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from app.request_guard.middleware import RequestGuard
 
 
 async def serve_stdio(assistant: Assistant) -> None:
-    """Answer on standard input and output until the client closes them."""
+    """Serve MCP on standard input and output until the client closes them."""
     server = assistant.server()
     async with stdio_server() as (reading, writing):
         await server.run(reading, writing, server.create_initialization_options())
 
 
 async def serve_http(assistant: Assistant, node_url: str, listening: socket) -> None:
-    """Answer at `/mcp` until the program is told to stop."""
+    """Serve MCP over HTTP at `/mcp` until the process is stopped."""
     config = uvicorn.Config(http_app(assistant, node_url), log_level="warning")
     await uvicorn.Server(config).serve([listening])
 

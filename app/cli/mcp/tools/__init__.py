@@ -1,1 +1,1 @@
-"""The tools of `chronosctl mcp`: each module declares some."""
+"""The tools that `chronosctl mcp` offers to AI assistants, grouped by topic."""

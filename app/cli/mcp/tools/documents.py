@@ -1,4 +1,4 @@
-"""Documents of all kinds: what they mean, what one says, and what a change of some would do."""
+"""MCP tools that explain, read, plan, apply and delete job and resource documents."""
 
 from __future__ import annotations
 
@@ -18,27 +18,30 @@ TIMING: Final = (
     *("schedule", "timezone", "dialect", "dst", "starts_at", "ends_at", "calendar", "on_closed"),
     *("window", "window_start"),
 )
-"""Fields of a job that decide when it fires."""
+"""The fields of a job that determine when it fires."""
 _GAP: Final = re.compile(" {3,}")
 FIRES: Final = 5
 TIMED: Final = 10
-"""So many jobs of a plan show their fire times."""
+"""Maximum number of jobs in a plan whose fire times are shown."""
 
-Kind = Annotated[str, Field(description="Such as job, channel or rota.")]
-Name = Annotated[str, Field(description="Its name, or namespace/name.")]
+Kind = Annotated[str, Field(description="Kind of the object, such as job, channel or rota.")]
+Name = Annotated[str, Field(description="The job or resource, by name or as namespace/name.")]
 Documents = Annotated[
     list[Json],
     Field(
         min_length=1,
         max_length=100,
-        description="Each whole, as get_document shows it: fields that are left out get their "
-        "defaults. `kind` says what it is, else it is a job. A job runs only with `enabled: true`.",
+        description=(
+            "Complete documents, as get_document returns them. Omitted fields are reset to "
+            "their defaults. `kind` gives the kind, and defaults to job. A job only runs "
+            "with `enabled: true`."
+        ),
     ),
 ]
 
 
 class Explained(Part):
-    """Fields with their defaults and meaning."""
+    """The fields of a document, with their defaults and descriptions."""
 
     lines: list[str]
 
@@ -47,25 +50,31 @@ class Explained(Part):
 def explain_document(
     client: Client,
     field: Annotated[
-        str, Field(description="A kind, or a field of it: job.dispatch.nats.subject.")
+        str,
+        Field(
+            description=(
+                "A kind, or the path of one of its fields, such as job.dispatch.nats.subject."
+            )
+        ),
     ] = "",
 ) -> Explained:
-    """Say which fields a document has, before you write one; without a kind, which kinds there are.
+    """Describe the fields of a kind of document. Call this before writing a document.
 
-    Fields with a default of `{}` or `-` may have fields of their own: ask for them, too.
+    Without a kind, list all kinds. Fields with a default of `{}` or `-` may have nested fields,
+    which you can also look up.
     """
     return Explained(lines=[_GAP.sub("  ", line) for line in explanation(field)])
 
 
 class Document(Part):
-    """A thing as it is."""
+    """The current document of a job or resource."""
 
     document: Json
 
 
 @tool("*:read")
 def get_document(client: Client, kind: Kind, name: Name) -> Document:
-    """Show a job, or a thing of another kind, as the document that one can edit and apply."""
+    """Return a job or resource as a document that can be edited and applied."""
     return Document(document=_read(client, kind, name))
 
 
@@ -77,82 +86,86 @@ def _read(client: Client, kind: str, name: str) -> Json:
 
 
 class Planned(Part):
-    """What would become of a document."""
+    """The planned result of applying one document."""
 
     kind: str
     name: str
-    result: str = Field(description="created, updated or unchanged.")
+    result: str = Field(
+        description=("What would happen to the object: created, updated or unchanged.")
+    )
     difference: str = ""
     timing: Timing | None = Field(None, description="When the job would fire.")
-    effect: str = Field("", description="What the change does to its fire times.")
+    effect: str = Field("", description="How the change would affect the job's fire times.")
 
 
 class Plan(Part):
-    """What applying documents would do."""
+    """The planned results of applying a set of documents."""
 
     documents: list[Planned]
 
 
 @tool("*:create", "*:update")
 def plan_documents(client: Client, documents: Documents) -> Plan:
-    """Say what apply_documents would do, and change nothing.
+    """Preview what apply_documents would do, without changing anything.
 
-    It shows what differs, when jobs would fire next, and what policies have against it.
+    The result shows the differences, the next fire times of jobs, and any policy violations.
     """
-    found = client.apply_documents(documents, dry_run=True, detail=True)
-    plans = [Planned.model_validate(one) for one in found]
+    results = client.apply_documents(documents, dry_run=True, detail=True)
+    plans = [Planned.model_validate(result) for result in results]
     timed = 0
-    for plan, one in zip(plans, found, strict=True):
+    for plan, result in zip(plans, results, strict=True):
         if plan.result == "unchanged":
             continue
-        lines = difference(plan.name, one["before"], one["after"], ("before", "after"))
+        lines = difference(plan.name, result["before"], result["after"], ("before", "after"))
         plan.difference = "\n".join(lines)
-        after = one["after"]
+        after = result["after"]
         if plan.kind in (*JOB, *WORKFLOW) and after.get("schedule") and timed < TIMED:
             timed += 1
-            known = (one["before"] or {}).get("id", "")
-            shown = client.preview_schedule({name: after[name] for name in TIMING}, FIRES, known)
-            plan.timing = Timing.model_validate(shown | {"enabled": after["enabled"]})
-            plan.effect = (shown.get("effect") or {}).get("words", "")
+            job_id = (result["before"] or {}).get("id", "")
+            preview = client.preview_schedule({name: after[name] for name in TIMING}, FIRES, job_id)
+            plan.timing = Timing.model_validate(preview | {"enabled": after["enabled"]})
+            plan.effect = (preview.get("effect") or {}).get("words", "")
     return Plan(documents=plans)
 
 
 @tool("*:create", "*:update", destroys=True)
 def apply_documents(client: Client, documents: Documents) -> Change:
-    """Create or change jobs and things of other kinds; all are checked before any is written.
+    """Create or update jobs and resources. All are validated before any is written.
 
-    To change some fields, take the whole from get_document, and edit that.
+    To change some fields, get the complete document with get_document and edit it.
     """
     plan = plan_documents(client, documents)
-    changed = [one for one in plan.documents if one.result != "unchanged"]
+    changed = [planned for planned in plan.documents if planned.result != "unchanged"]
     if not changed:
-        return Change("All of it is so already", None)
+        return Change("Everything is already up to date", None)
 
     def carry_out(client: Client, key: str) -> Json:
         return {"documents": client.apply_documents(documents, idempotency_key=key)}
 
     verbs = {"created": "Create", "updated": "Change"}
-    words = "; ".join(f"{verbs[one.result]} {one.kind} {one.name}" for one in changed)
-    differences = "\n\n".join(one.difference for one in changed)
+    summary = "; ".join(
+        f"{verbs[planned.result]} {planned.kind} {planned.name}" for planned in changed
+    )
+    differences = "\n\n".join(planned.difference for planned in changed)
     details = "\n\n".join(part for part in (differences, *map(_fires, changed)) if part)
-    return Change(words, carry_out, details, basis=differences)
+    return Change(summary, carry_out, details, basis=differences)
 
 
 def _fires(plan: Planned) -> str:
-    """When a job would fire, for people."""
+    """Describe for the user when a planned job would fire."""
     if (timing := plan.timing) is None:
         return ""
     if not timing.enabled:
         return f"{plan.name} would not run: it is not enabled."
-    said = [timing.words, f"Next: {', '.join(fire.local for fire in timing.next) or 'never'}"]
+    sentences = [timing.words, f"Next: {', '.join(fire.local for fire in timing.next) or 'never'}"]
     if timing.clock_change and timing.clock_change["times"]:
-        said.append(timing.clock_change["words"].rstrip("."))
-    return f"{plan.name}: {'. '.join([*said, plan.effect]).rstrip('. ')}."
+        sentences.append(timing.clock_change["words"].rstrip("."))
+    return f"{plan.name}: {'. '.join([*sentences, plan.effect]).rstrip('. ')}."
 
 
 @tool("*:delete", destroys=True)
 def delete_document(client: Client, kind: Kind, name: Name) -> Change:
-    """Delete a job, or a thing of another kind that nothing names. The history of a job stays."""
+    """Delete a job, or a resource that nothing refers to. A job's history is retained."""
     plural, live = find_plural(kind), _read(client, kind, name)
     is_job = plural in (*JOB, *WORKFLOW)
 
@@ -161,5 +174,5 @@ def delete_document(client: Client, kind: Kind, name: Name) -> Change:
             return client.delete_job(live["id"], idempotency_key=key)
         return client.delete_resource(plural, name, idempotency_key=key)
 
-    place = f"{live['namespace']}/{live['name']}" if is_job else name
-    return Change(f"Delete {kind} {place}", carry_out, basis=live.get("version"))
+    label = f"{live['namespace']}/{live['name']}" if is_job else name
+    return Change(f"Delete {kind} {label}", carry_out, basis=live.get("version"))

@@ -1,4 +1,4 @@
-"""What there is, and when it runs."""
+"""MCP tools that search and list jobs, and preview their schedules."""
 
 from __future__ import annotations
 
@@ -10,22 +10,24 @@ from app.cli.documents import job_ref
 from app.cli.mcp.tool import Json, Part, tool
 from app.client.client import Client
 
-Ref = Annotated[str, Field(description="A job's id, or namespace/name.")]
-Limit = Annotated[int, Field(ge=1, le=100, description="At most so many.")]
-Cursor = Annotated[str, Field(description="`next_cursor` of the page before.")]
+Ref = Annotated[str, Field(description="The job, by ID or as namespace/name.")]
+Limit = Annotated[int, Field(ge=1, le=100, description="Maximum number of results to return.")]
+Cursor = Annotated[str, Field(description="The `next_cursor` of the previous page.")]
 
 
 class Hit(Part):
-    """Something that was found."""
+    """One search result."""
 
     kind: str
     title: str
     detail: str = ""
-    params: dict[str, str] = Field({}, description="Its `id`, where it has one.")
+    params: dict[str, str] = Field(
+        {}, description=("Parameters of the result, including its `id` if it has one.")
+    )
 
 
 class Hits(Part):
-    """What was found, the best first."""
+    """Search results, best match first."""
 
     results: list[Hit]
 
@@ -33,21 +35,21 @@ class Hits(Part):
 @tool("job:read")
 def search(
     client: Client,
-    words: Annotated[str, Field(description="Such as: failing backups.")],
+    words: Annotated[str, Field(description="Search terms, such as: failing backups.")],
     limit: Annotated[int, Field(ge=1, le=50)] = 10,
 ) -> Hits:
-    """Find jobs, runs, findings and templates by words.
+    """Search jobs, runs, anomalies and templates by keywords.
 
-    Start here when the person does not name a job exactly.
+    Start here if the user does not give the exact name of a job.
     """
-    found = client.search(words, 50)["results"]
-    # The others are places of the console.
-    things = [one for one in found if one["kind"] not in ("page", "action")]
-    return Hits.model_validate({"results": things[:limit]})
+    results = client.search(words, 50)["results"]
+    # Pages and actions only make sense in the web console.
+    matches = [result for result in results if result["kind"] not in ("page", "action")]
+    return Hits.model_validate({"results": matches[:limit]})
 
 
 class JobRow(Part):
-    """A job in a list."""
+    """A summary of a job, as shown in a list."""
 
     id: str
     namespace: str
@@ -74,19 +76,26 @@ class JobPage(Part):
 @tool("job:read")
 def list_jobs(
     client: Client,
-    text: Annotated[str, Field(description="In name, description, address or tags.")] = "",
+    text: Annotated[
+        str, Field(description=("Text to find in the job's name, description, URL or tags."))
+    ] = "",
     namespace: str = "",
-    tag: Annotated[str, Field(description="key:value, or key.")] = "",
+    tag: Annotated[
+        str, Field(description="Only jobs with this tag, given as key:value or key.")
+    ] = "",
     state: Literal["any", "enabled", "disabled"] = "any",
     sort: Annotated[
         Literal["name", "next_run", "-last_run", "-created_at"],
-        Field(description="next_run: what comes next is first."),
+        Field(description="Sort order. With next_run, the job that runs soonest comes first."),
     ] = "name",
     limit: Limit = 20,
     cursor: Cursor = "",
 ) -> JobPage:
-    """List jobs, each with its next run, and how its latest ended; times are in UTC."""
-    found = client.jobs(
+    """List jobs, each with its next fire time and the status of its latest run.
+
+    Times are in UTC.
+    """
+    page = client.jobs(
         q=text or None,
         namespace=namespace or None,
         tag=tag or None,
@@ -95,35 +104,39 @@ def list_jobs(
         limit=limit,
         cursor=cursor or None,
     )
-    return JobPage.model_validate(found)
+    return JobPage.model_validate(page)
 
 
 class Fire(Part):
-    """A moment at which a job fires."""
+    """An upcoming fire time of a job."""
 
     utc: str
-    local: str = Field(description="On the clock of the job's zone.")
-    held: str = Field("", description="What will keep it from running then.")
+    local: str = Field(description="The fire time in the job's time zone.")
+    held: str = Field(
+        "", description=("What will prevent the job from running at this time, if anything.")
+    )
 
 
 class Timing(Part):
-    """What a schedule means."""
+    """A schedule described in words, with its next fire times."""
 
     words: str
     timezone: str
     next: list[Fire]
-    clock_change: Json | None = Field(None, description="What the next change of clocks does.")
+    clock_change: Json | None = Field(
+        None, description=("The effect of the next daylight saving time change.")
+    )
     enabled: bool = True
 
 
-Count = Annotated[int, Field(ge=1, le=50, description="So many fire times.")]
+Count = Annotated[int, Field(ge=1, le=50, description="Number of fire times to return.")]
 
 
 @tool("job:read")
 def next_runs(client: Client, job: Ref, count: Count = 5) -> Timing:
-    """Say when one job runs next, what holds it back then, and what changes of clocks do to it.
+    """Show a job's next fire times, and any pauses or clock changes that affect them.
 
-    For the next runs of all jobs use list_jobs, sorted by next_run.
+    For the next runs of all jobs, use list_jobs sorted by next_run.
     """
     return Timing.model_validate(client.job_next(job_ref(job), count))
 
@@ -131,10 +144,17 @@ def next_runs(client: Client, job: Ref, count: Count = 5) -> Timing:
 @tool()
 def preview_schedule(
     client: Client,
-    schedule: Annotated[str, Field(description="Such as `0 3 * * 1-5`, `@daily`, `@every 90s`.")],
-    timezone: Annotated[str, Field(description="Such as Europe/Berlin.")] = "UTC",
+    schedule: Annotated[
+        str, Field(description=("The schedule, such as `0 3 * * 1-5`, `@daily` or `@every 90s`."))
+    ],
+    timezone: Annotated[
+        str, Field(description=("Time zone of the schedule, such as Europe/Berlin."))
+    ] = "UTC",
     count: Count = 5,
 ) -> Timing:
-    """Say what a schedule means and when it fires, without a job. Check schedules with it."""
+    """Describe a schedule and list its fire times, without needing a job.
+
+    Use this to check a schedule before saving it.
+    """
     timing = {"schedule": schedule, "timezone": timezone}
     return Timing.model_validate(client.preview_schedule(timing, count))

@@ -1,4 +1,4 @@
-"""Running jobs, and holding them back."""
+"""MCP tools that run, pause and resume jobs."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
 
 _SCOPES: Final = "a job, tag:NAME:VALUE, namespace:NAME, or all"
-Scope = Annotated[str, Field(description=f"Which jobs: {_SCOPES}.")]
+Scope = Annotated[str, Field(description=f"The jobs to pause: {_SCOPES}.")]
 
 
 @tool("job:trigger")
@@ -25,10 +25,11 @@ def run_job(
     client: Client,
     job: Ref,
     inputs: Annotated[
-        Json | None, Field(description="What it takes as `${{ inputs.NAME }}`.")
+        Json | None,
+        Field(description=("Input values, which the job refers to as `${{ inputs.NAME }}`.")),
     ] = None,
 ) -> Change:
-    """Run a job now, beside its schedule. get_run then shows how it ends."""
+    """Run a job now, in addition to its schedule. Use get_run to see the result."""
     live = client.job(job_ref(job))
 
     def carry_out(client: Client, key: str) -> Json:
@@ -45,27 +46,34 @@ def run_job(
 def pause_jobs(
     client: Client,
     scope: Scope,
-    length: Annotated[str, Field(description="Such as 2h; else until somebody resumes.")] = "",
+    length: Annotated[
+        str,
+        Field(
+            description=("Duration of the pause, such as 2h. By default, it lasts until resumed.")
+        ),
+    ] = "",
     until: Moment = "",
-    note: Annotated[str, Field(description="Why; everybody reads it.")] = "",
+    note: Annotated[str, Field(description="Reason for the pause, visible to other users.")] = "",
 ) -> Change:
-    """Hold back jobs: what would run meanwhile is left out, and says so."""
+    """Pause jobs. Runs that come due during the pause are recorded as skipped."""
     if length and until:
-        raise InvalidDocument([Problem("until", "stands beside length", "leave one out")])
+        raise InvalidDocument(
+            [Problem("until", "cannot be combined with length", "use only one of them")]
+        )
     if length:
         parse_duration(length, "length")
-    given, jobs = _scope(client, scope)
-    said: dict[str, Any] = {"scope": given, "for": length, "until": until, "note": note}
+    api_scope, jobs = _scope(client, scope)
+    document: dict[str, Any] = {"scope": api_scope, "for": length, "until": until, "note": note}
 
     def carry_out(client: Client, key: str) -> Json:
-        return client.pause_jobs({k: v for k, v in said.items() if v}, idempotency_key=key)
+        return client.pause_jobs({k: v for k, v in document.items() if v}, idempotency_key=key)
 
     end = f"for {length}" if length else f"until {until or 'somebody resumes'}"
-    return Change(f"Hold back {given} ({counted(jobs, 'job')}) {end}", carry_out, note, basis=jobs)
+    return Change(f"Pause {api_scope} ({counted(jobs, 'job')}) {end}", carry_out, note, basis=jobs)
 
 
 def _scope(client: Client, scope: str) -> tuple[str, int]:
-    """The scope as the API takes it, and how many jobs are in it."""
+    """Return a pause scope in the API's format, and the number of jobs that it covers."""
     kind, _, name = scope.partition(":")
     if scope == "all":
         return scope, client.jobs(limit=1)["total"]
@@ -78,24 +86,31 @@ def _scope(client: Client, scope: str) -> tuple[str, int]:
 @tool("pause:delete")
 def resume_jobs(
     client: Client,
-    pause: Annotated[str, Field(description=f"The id of a pause, or its scope: {_SCOPES}.")],
+    pause: Annotated[str, Field(description=f"The ID of a pause, or its scope: {_SCOPES}.")],
 ) -> Change:
     """End a pause. Jobs run again at their next fire times."""
-    known = client.pauses()["pauses"]
+    pauses = client.pauses()["pauses"]
     names = {pause, job_ref(pause.removeprefix("job:"))}
-    found = [one for one in known if names & {one["id"], one["scope"], one["job_name"]}]
-    if len(found) != 1:
-        ids = ", ".join(f"{one['id']} of {_paused(one)}" for one in known[:20]) or "none holds"
-        reason = f"{pause} names {len(found) or 'no'} pause{'s' if found else ''}"
+    matches = [
+        candidate
+        for candidate in pauses
+        if names & {candidate["id"], candidate["scope"], candidate["job_name"]}
+    ]
+    if len(matches) != 1:
+        ids = (
+            ", ".join(f"{candidate['id']} of {_paused(candidate)}" for candidate in pauses[:20])
+            or "none holds"
+        )
+        reason = f"{pause} names {len(matches) or 'no'} pause{'s' if matches else ''}"
         raise InvalidDocument([Problem("pause", reason, f"one of these ids: {ids}")])
-    identity = found[0]["id"]
+    identity = matches[0]["id"]
 
     def carry_out(client: Client, key: str) -> Json:
         return client.resume_jobs(identity, idempotency_key=key)
 
-    return Change(f"End the pause {identity} of {_paused(found[0])}", carry_out)
+    return Change(f"End the pause {identity} of {_paused(matches[0])}", carry_out)
 
 
 def _paused(pause: Json) -> str:
-    """What a pause holds back."""
+    """Return the job name or scope that a pause applies to."""
     return str(pause["job_name"] or pause["scope"])

@@ -1,4 +1,4 @@
-"""What happened, and why."""
+"""MCP tools that inspect and explain runs, list anomalies, and query the history."""
 
 from __future__ import annotations
 
@@ -17,13 +17,15 @@ from engine.model.reader import one_of
 Moment = Annotated[
     str,
     AfterValidator(as_rfc3339),
-    Field(description="A time with its offset: 2026-12-24T03:00:00+01:00."),
+    Field(description="A time with a UTC offset, such as 2026-12-24T03:00:00+01:00."),
 ]
-AnyJob = Annotated[str, Field(description="Only of this job: its id, or namespace/name.")]
+AnyJob = Annotated[
+    str, Field(description=("Only results for this job, given by ID or as namespace/name."))
+]
 
 
 class Run(Part):
-    """A run in a list."""
+    """A summary of a run, as shown in a list."""
 
     id: str
     namespace: str
@@ -54,18 +56,22 @@ def list_runs(
     status: Annotated[
         str,
         Field(
-            description="With commas: pending, running, success, failed, skipped, cancelled, "
-            "unknown."
+            description=(
+                "Only runs with these statuses, separated by commas: pending, running, "
+                "success, failed, skipped, cancelled, unknown."
+            )
         ),
     ] = "",
     since: Moment = "",
     until: Moment = "",
-    text: Annotated[str, Field(description="In the job's name, the reason or the error.")] = "",
+    text: Annotated[
+        str, Field(description=("Text to find in the job's name, or in the run's reason or error."))
+    ] = "",
     limit: Limit = 20,
     cursor: Cursor = "",
 ) -> RunPage:
-    """List runs, the newest first: when, how they ended, and with which error."""
-    found = client.executions(
+    """List runs with their times, statuses and errors, newest first."""
+    page = client.executions(
         job_id=job_ref(job) if job else None,
         status=status or None,
         since=since or None,
@@ -74,57 +80,60 @@ def list_runs(
         limit=limit,
         cursor=cursor or None,
     )
-    return RunPage.model_validate(found)
+    return RunPage.model_validate(page)
 
 
 class RunDetail(Run):
-    """All that is known of a run."""
+    """The full details of a run."""
 
     timezone: str = ""
     lateness_ms: float | None = None
     node_id: str = ""
-    response: str = Field("", description="What the target answered, or the command wrote.")
+    response: str = Field("", description="The target's response, or the command's output.")
     request: Json | None = None
     attempts_detail: list[Json] = Field([])
     progress: Json | None = None
 
 
 @tool("execution:read")
-def get_run(client: Client, run: Annotated[str, Field(description="Its id, exe_...")]) -> RunDetail:
-    """Show one run with its attempts, their steps, and what was answered or written."""
+def get_run(
+    client: Client,
+    run: Annotated[str, Field(description=("ID of the run, which starts with exe_."))],
+) -> RunDetail:
+    """Show one run with its attempts, their recorded steps, and its response or output."""
     return RunDetail.model_validate(client.execution(run))
 
 
 class Fact(Part):
-    """Something that was recorded."""
+    """A recorded event that helps explain why a job did or did not run."""
 
     at: str
     words: str
 
 
 class Reason(Part):
-    """Why a job ran at a moment, or did not."""
+    """An explanation of why a job did or did not run at a given time."""
 
     at: str
     verdict: str
     words: str
     execution_id: str = ""
     facts: list[Fact]
-    before: str | None = Field(None, description="The fire time before.")
-    after: str | None = Field(None, description="The fire time after.")
+    before: str | None = Field(None, description="The job's last fire time before that time.")
+    after: str | None = Field(None, description="The job's first fire time after that time.")
 
 
 @tool("job:read")
 def explain_run(client: Client, job: Ref, at: Moment = "") -> Reason:
-    """Say why a job ran at a moment or did not, from recorded facts; or whether it will.
+    """Explain why a job did or did not run at a given time, or whether it will.
 
-    Without a moment, its latest fire time is meant.
+    The explanation is based on recorded events. The time defaults to the job's latest fire time.
     """
     return Reason.model_validate(client.job_why(job_ref(job), at))
 
 
 class FindingRow(Part):
-    """What is unusual."""
+    """An anomaly detected in a job's runs."""
 
     id: str
     namespace: str
@@ -141,7 +150,7 @@ class FindingRow(Part):
 
 
 class FindingPage(Part):
-    """A page of findings."""
+    """A page of anomalies."""
 
     findings: list[FindingRow]
     total: int
@@ -156,22 +165,22 @@ def list_findings(
     limit: Limit = 20,
     cursor: Cursor = "",
 ) -> FindingPage:
-    """List what is unusual about the runs of jobs: slower, failing more, or at odd times."""
-    found = client.findings(
+    """List anomalies in jobs' runs, such as slowdowns, more failures or unusual timing."""
+    page = client.findings(
         state=state,
         job_id=job_ref(job) if job else None,
         limit=limit,
         cursor=cursor or None,
     )
-    return FindingPage.model_validate(found)
+    return FindingPage.model_validate(page)
 
 
 class Rows(Part):
-    """What a query found."""
+    """The result of an SQL query."""
 
     columns: list[dict[str, str]]
     rows: list[list[Any]]
-    truncated: bool = Field(description="Whether there are more rows than were asked for.")
+    truncated: bool = Field(description="Whether the query has more rows than the limit allows.")
     as_of: str | None = None
 
 
@@ -179,17 +188,19 @@ class Rows(Part):
 def query_history(
     client: Client,
     sql: Annotated[str, Field(description="One SELECT, in the dialect of DuckDB.")],
-    limit: Annotated[int, Field(ge=1, le=500, description="At most so many rows.")] = 50,
+    limit: Annotated[
+        int, Field(ge=1, le=500, description="Maximum number of rows to return.")
+    ] = 50,
 ) -> Rows:
-    """Ask the history in SQL, read-only: counts, averages, comparisons over many runs.
+    """Query the run history with read-only SQL, for counts, averages and comparisons.
 
-    Call describe_tables first. Have the query count and group, rather than read many rows.
+    Call describe_tables first. Aggregate in the query instead of fetching many rows.
     """
     return Rows.model_validate(client.sql(sql, limit))
 
 
 class Table(Part):
-    """A table with its columns."""
+    """A history table with its columns."""
 
     name: str
     description: str = ""
@@ -197,7 +208,7 @@ class Table(Part):
 
 
 class Tables(Part):
-    """What SQL can read."""
+    """The tables that SQL queries can read."""
 
     tables: list[Table]
 
@@ -205,21 +216,23 @@ class Tables(Part):
 @tool("execution:read")
 def describe_tables(
     client: Client,
-    table: Annotated[str, Field(description="Says of this one what each column means.")] = "",
+    table: Annotated[
+        str, Field(description=("Return only this table, with a description of each column."))
+    ] = "",
 ) -> Tables:
     """List the tables and columns that query_history can read."""
-    known = client.sql_schema()["tables"]
-    if table and table not in (names := [one["name"] for one in known]):
+    schema = client.sql_schema()["tables"]
+    if table and table not in (names := [entry["name"] for entry in schema]):
         raise InvalidDocument([Problem("table", f"there is no {table}", one_of(table, names))])
-    found = []
-    for one in known:
-        if table in ("", one["name"]):
-            columns = [_column(column, bool(table)) for column in one["columns"]]
-            found.append(Table.model_validate(one | {"columns": columns}))
-    return Tables(tables=found)
+    tables = []
+    for entry in schema:
+        if table in ("", entry["name"]):
+            columns = [_column(column, bool(table)) for column in entry["columns"]]
+            tables.append(Table.model_validate(entry | {"columns": columns}))
+    return Tables(tables=tables)
 
 
 def _column(column: Json, is_whole: bool) -> str:
-    """A column by its name and type, or with its meaning."""
+    """Format a column as its name and type, optionally with its description."""
     meaning = f": {column['description']}" if is_whole else ""
     return f"{column['name']} {column['type']}{meaning}"
