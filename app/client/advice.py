@@ -1,4 +1,4 @@
-"""Recommendations for one job, and the balance of many."""
+"""Client methods for job recommendations and for balancing start times across jobs."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from app.client.transport import Json, Transport
 
 
 class AdviceCalls(Transport):
-    """Recommendations for one job, and the balance of many."""
+    """API calls for job recommendations and for balancing start times across jobs."""
 
     def recommendations(self, ref: str) -> Json:
-        """What a job's past advises."""
+        """Return schedule and retry recommendations based on a job's run history."""
         return self._get(f"/api/v1/jobs/{ref}/recommendations")
 
     def preview_recommendations(self, ref: str) -> Json:
-        """The last 30 days with the suggested schedule."""
+        """Simulate a job's last 30 days with the recommended schedule."""
         return self._get(f"/api/v1/jobs/{ref}/recommendations/preview")
 
     def apply_recommendations(
@@ -27,7 +27,7 @@ class AdviceCalls(Transport):
         if_match: str | None = None,
         idempotency_key: str | None = None,
     ) -> Json:
-        """Follow the advice in a new version; `part` is all, schedule or retry."""
+        """Apply recommendations as a new job version. `part` is all, schedule or retry."""
         return self._write(
             "POST",
             f"/api/v1/jobs/{ref}/recommendations/apply",
@@ -37,7 +37,7 @@ class AdviceCalls(Transport):
         )
 
     def balance(self, *, switched_off: bool = False, namespace: str | None = None) -> Json:
-        """Herds of the coming week before and after the moves that windows allow."""
+        """Return a plan to spread out next week's simultaneous job starts within their windows."""
         params = {"switched_off": switched_off, "namespace": namespace}
         return self._get("/api/v1/balance", params)
 
@@ -49,7 +49,7 @@ class AdviceCalls(Transport):
         namespace: str | None = None,
         idempotency_key: str | None = None,
     ) -> Json:
-        """Move all jobs of the plan, or those given as `{"id", "version"}`."""
+        """Apply the balancing plan to all of its jobs, or to those given as `{"id", "version"}`."""
         body: dict[str, Any] = {
             "jobs": jobs,
             "switched_off": switched_off,
@@ -58,5 +58,5 @@ class AdviceCalls(Transport):
         return self._write("POST", "/api/v1/balance/apply", body, key=idempotency_key)
 
     def undo_balance(self, batch: str, *, idempotency_key: str | None = None) -> Json:
-        """Take a batch of moves back."""
+        """Undo a batch of start time changes made by `apply_balance`."""
         return self._write("POST", "/api/v1/balance/undo", {"batch": batch}, key=idempotency_key)

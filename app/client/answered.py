@@ -1,4 +1,4 @@
-"""What a target answered, in a few words: a status of HTTP, or what another protocol noted."""
+"""Summarizes a target's response: an HTTP status, or the details of another protocol."""
 
 from __future__ import annotations
 
@@ -10,22 +10,22 @@ from engine.model.targets.line import Line
 
 
 def is_call(execution: Mapping[str, Any]) -> bool:
-    """Whether an execution sends a request of HTTP."""
+    """Return whether a run sends an HTTP request."""
     return (execution.get("request") or {}).get("method") in METHODS
 
 
 def takes_change(execution: Mapping[str, Any]) -> bool:
-    """Whether it can be run again with a change; what writes a report or runs elsewhere cannot."""
+    """Return whether a run can be replayed with changes. Reports and external jobs cannot."""
     return is_call(execution) or (execution.get("request") or {}).get("options") is not None
 
 
 def runs_a_command(execution: Mapping[str, Any]) -> bool:
-    """Whether an execution runs a line of a shell."""
+    """Return whether a run executes a shell command."""
     return (execution.get("request") or {}).get("method") == Line.METHOD
 
 
 def answer_words(attempt: Mapping[str, Any], *, is_http: bool) -> str:
-    """What was answered to an attempt; empty where nothing was.
+    """Summarize the response to an attempt, or return "" if there was none.
 
     >>> answer_words({"status_code": 503, "steps": []}, is_http=True)
     'HTTP 503'
@@ -40,22 +40,22 @@ def answer_words(attempt: Mapping[str, Any], *, is_http: bool) -> str:
     code = attempt["status_code"]
     if is_http:
         return f"HTTP {code}" if code else ""
-    said = [f"status {code}"] if code else []
+    parts = [f"status {code}"] if code else []
     for step in attempt["steps"]:
         if "exit_status" in step["detail"]:
             return f"exit status {step['detail']['exit_status']}"
         if step["kind"] == "response":
-            said += [
+            parts += [
                 name.replace("_", " ") if value is True else f"{name.replace('_', ' ')} {value}"
                 for name, value in step["detail"].items()
                 if name != "status" and isinstance(value, str | int | float)
                 if value is not False and value != ""
             ]
-    return ", ".join(said)
+    return ", ".join(parts)
 
 
 def progress_words(progress: Mapping[str, Any]) -> str:
-    """How far a run is, in a few words.
+    """Summarize the progress of a run in a few words.
 
     >>> progress_words({"done": 40.0, "total": 160.0, "share": 0.25, "note": "pages"})
     '40 of 160 (25%): pages'

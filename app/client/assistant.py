@@ -1,4 +1,4 @@
-"""The assistant: drafts, plans, questions and repairs; only `carry_out_plan` writes."""
+"""Client methods for the natural-language assistant. Only `carry_out_plan` writes."""
 
 from __future__ import annotations
 
@@ -8,31 +8,31 @@ from app.client.transport import Json, Transport
 
 ASSISTANT: Final = "/api/v1/assistant"
 MODEL_PATIENCE_S: Final = 150.0
-"""Longer than the longest `assistant.timeout`."""
+"""Timeout for assistant requests, longer than the largest allowed `assistant.timeout`."""
 
 
 class AssistantCalls(Transport):
-    """What people say in their own words, and what would mend a job."""
+    """API calls that interpret natural language and suggest fixes for failing jobs."""
 
     def parse_sentence(
         self, text: str, timezone: str | None = None, namespace: str | None = None
     ) -> Json:
-        """The job that it describes: `{draft, missing, message, choices, preview, plan, ...}`."""
-        said = {"input": text, "timezone": timezone, "namespace": namespace}
-        return self._ask("parse", {name: one for name, one in said.items() if one})
+        """Parse a sentence into a job: `{draft, missing, message, choices, preview, plan, ...}`."""
+        fields = {"input": text, "timezone": timezone, "namespace": namespace}
+        return self._ask("parse", {name: value for name, value in fields.items() if value})
 
     def _ask(self, what: str, said: Json) -> Json:
-        """What a language model may answer, which takes its time."""
+        """Call an assistant endpoint with a long timeout, as it may use a language model."""
         return self._data(
             self._call("POST", f"{ASSISTANT}/{what}", json=said, timeout=MODEL_PATIENCE_S)
         )
 
     def plan_job(self, document: Json, job: str = "") -> Json:
-        """What a new job would do, or with `job` a merge patch of that one."""
+        """Preview creating a job or, if `job` is given, applying a merge patch to that job."""
         return self._write("POST", f"{ASSISTANT}/plan", {"document": document, "job": job})
 
     def carry_out_plan(self, plan: Json, *, idempotency_key: str | None = None) -> Json:
-        """Write what a plan says, unless the job was changed since; the job then."""
+        """Apply a plan and return the job. Fails if the job has changed since it was planned."""
         if plan["action"] == "create":
             return self._write("POST", "/api/v1/jobs", plan["document"], key=idempotency_key)
         return self._write(
@@ -44,19 +44,22 @@ class AssistantCalls(Transport):
         )
 
     def ask_history(self, question: str, timezone: str | None = None) -> Json:
-        """The SQL that answers a question about the past: `{sql, query, message, ...}`."""
-        said = {"input": question} | ({"timezone": timezone} if timezone else {})
-        return self._ask("query", said)
+        """Translate a question about past runs into SQL: `{sql, query, message, ...}`."""
+        body = {"input": question} | ({"timezone": timezone} if timezone else {})
+        return self._ask("query", body)
 
     def troubleshoot(self, job: str, **told: Any) -> Json:
-        """What would mend a job; `told` has `error_message` and `status_code` of one failure."""
+        """Suggest fixes for a failing job.
+
+        `told` can give the `error_message` and `status_code` of one failure.
+        """
         return self._write("POST", f"{ASSISTANT}/troubleshoot", {"job_id": job, **told})
 
     def suggest_fix(self, problem: str) -> Json:
-        """The same for a problem in somebody's own words."""
+        """Suggest fixes for a failure that is described in natural language."""
         return self._write("POST", f"{ASSISTANT}/suggest-fix", {"problem": problem})
 
     def suggest_schedule(self, description: str, timezone: str | None = None) -> Json:
-        """Schedules for what a job does, at quiet minutes."""
-        said = {"description": description} | ({"timezone": timezone} if timezone else {})
-        return self._write("POST", f"{ASSISTANT}/suggest-schedule", said)
+        """Suggest schedules at quiet times for a task described in natural language."""
+        body = {"description": description} | ({"timezone": timezone} if timezone else {})
+        return self._write("POST", f"{ASSISTANT}/suggest-schedule", body)

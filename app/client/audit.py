@@ -1,4 +1,4 @@
-"""Who did what, and the proof of it."""
+"""Client methods for searching, exporting and verifying the audit log."""
 
 from __future__ import annotations
 
@@ -12,22 +12,22 @@ from app.client.transport import Json, Transport
 
 
 class AuditCalls(Transport):
-    """The audit."""
+    """API calls for the audit log."""
 
     def audit(self, **filters: Any) -> Json:
-        """Records, the latest first: `{records, total, next_cursor}`.
+        """List audit records, newest first: `{records, total, next_cursor}`.
 
-        Filters are `user_id`, `action`, `resource`, `namespace`, `ip_address`, `success`,
+        The filters are `user_id`, `action`, `resource`, `namespace`, `ip_address`, `success`,
         `start_time`, `end_time`, `q`, `limit` and `cursor`.
         """
         return self._get("/api/v1/audit", filters)
 
     def audit_head(self) -> Json:
-        """How many records the node has, and what was signed last."""
+        """Return the number of audit records on the node, and the latest signed tree head."""
         return self._get("/api/v1/audit/head")
 
     def audit_status(self, *, thorough: bool = False) -> Json:
-        """Whether the audit log verifies on all nodes: `{verified, reason, alarms}`."""
+        """Return whether the audit log verifies on all nodes: `{verified, reason, alarms}`."""
         return self._get("/api/v1/audit/status", {"thorough": "true" if thorough else None})
 
     def resolve_audit_alarm(
@@ -38,7 +38,7 @@ class AuditCalls(Transport):
         accept_old_erasures: bool = False,
         idempotency_key: str | None = None,
     ) -> Json:
-        """Close the audit alarms, and return the status as `audit_status` does."""
+        """Resolve the audit alarms, and return the same status as `audit_status`."""
         body = {
             "reason": reason,
             "restart_signing": restart_signing,
@@ -47,16 +47,16 @@ class AuditCalls(Transport):
         return self._write("POST", "/api/v1/audit/resolve", body, key=idempotency_key)
 
     def audit_lines(self, form: str, **filters: Any) -> Iterator[bytes]:
-        """An export line by line, the oldest record first; `form` is jsonl, csv, ocsf or proof."""
-        given = {name: value for name, value in filters.items() if value not in (None, "")}
-        params = {**given, "format": form}
+        """Stream an audit export line by line, oldest first, as jsonl, csv, ocsf or proof."""
+        active = {name: value for name, value in filters.items() if value not in (None, "")}
+        params = {**active, "format": form}
         try:
-            with self._http.stream("GET", "/api/v1/audit/export", params=params) as answer:
-                if not answer.is_success:
-                    answer.read()
-                    raise self._refusal(answer)
+            with self._http.stream("GET", "/api/v1/audit/export", params=params) as response:
+                if not response.is_success:
+                    response.read()
+                    raise self._refusal(response)
                 rest = b""
-                for part in answer.iter_bytes():
+                for part in response.iter_bytes():
                     *lines, rest = (rest + part).split(b"\n")
                     for line in lines:
                         yield line + b"\n"
@@ -66,6 +66,9 @@ class AuditCalls(Transport):
             raise Unreachable(self.url, str(error) or type(error).__name__) from error
 
     def erase_person(self, person: str, *, idempotency_key: str | None = None) -> Json:
-        """Forget somebody's name and addresses; `person` is what stands in their place."""
+        """Erase a person's name and IP addresses from the audit log.
+
+        The response's `person` field is the pseudonym that replaces the name.
+        """
         body = {"person": person}
         return self._write("POST", "/api/v1/audit/erase", body, key=idempotency_key)

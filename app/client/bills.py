@@ -1,7 +1,7 @@
-"""Bills of clouds: what some of their rows cost, and of which time.
+"""Reads cloud bills, and sums the cost and time range of selected rows.
 
-They come as FOCUS, which all large clouds write, or as AWS' Cost and Usage Report, 1 or 2. Of each
-row counts what its use cost; taxes, credits and what was paid in advance have rows of their own.
+Bills can be in FOCUS format, which all large clouds export, or an AWS Cost and Usage Report,
+version 1 or 2. Only usage costs are counted. Taxes, credits and prepayments have separate rows.
 """
 
 from __future__ import annotations
@@ -25,7 +25,10 @@ _GZIP: Final = b"\x1f\x8b"
 
 
 class _Form(NamedTuple):
-    """The columns of a bill, as `plain` has them; `costs` by the kind of charge that a row is."""
+    """The column names of a bill format, normalized by `plain`.
+
+    `costs` maps each type of charge to the column that holds its cost.
+    """
 
     kind: str
     costs: Mapping[str, str]
@@ -58,68 +61,79 @@ _FORMS: Final = (
 
 _NAMES: Final = frozenset(
     name
-    for one in _FORMS
-    for name in (one.kind, one.begins, one.ends, one.currency, *one.costs.values())
+    for form in _FORMS
+    for name in (form.kind, form.begins, form.ends, form.currency, *form.costs.values())
 )
 
 
 class Charge(NamedTuple):
-    """What was billed in dollars, for a span of time."""
+    """An amount billed in US dollars for a period of time."""
 
     billed: Decimal
     since: datetime
     until: datetime
 
     def and_also(self, other: Charge) -> Charge:
-        """Both together."""
+        """Return the sum of two charges, covering both of their periods."""
         since, until = min(self.since, other.since), max(self.until, other.until)
         return Charge(self.billed + other.billed, since, until)
 
 
 def read_bill(file: BinaryIO, name: str, where: Sequence[str] = (), encoding: str = "") -> Charge:
-    """What the rows of a bill cost together.
+    """Return the total cost and time range of the selected rows of a cloud bill.
 
     Args:
-        file: seekable; CSV, Parquet or JSON, also squeezed by gzip.
-        name: of the file.
-        where: which rows count, each as COLUMN=TEXT; `*` stands for any text.
-        encoding: of a text that is not Unicode.
+        file: a seekable CSV, Parquet or JSON file, optionally compressed with gzip.
+        name: the file name.
+        where: row filters, each as COLUMN=TEXT, where `*` matches any text.
+        encoding: the encoding of a text file that is not Unicode.
 
     Raises:
-        InvalidDocument: it is no bill, not in dollars, or no row counts.
+        InvalidDocument: the file is not a bill, is not in dollars, or has no matching rows.
     """
     file.seek(0)
-    is_squeezed = file.read(len(_GZIP)) == _GZIP
+    is_gzip = file.read(len(_GZIP)) == _GZIP
     file.seek(0)
-    if is_squeezed:
+    if is_gzip:
         try:
-            with gzip.GzipFile(fileobj=file) as squeezed:
+            with gzip.GzipFile(fileobj=file) as unpacked:
                 return read_bill(
-                    cast("BinaryIO", squeezed), name.removesuffix(".gz"), where, encoding
+                    cast("BinaryIO", unpacked), name.removesuffix(".gz"), where, encoding
                 )
         except (EOFError, gzip.BadGzipFile, zlib.error):
-            problem = Problem("file", "is damaged, or was not copied whole", "download it again")
+            problem = Problem("file", "is damaged or incomplete", "download it again")
             raise InvalidDocument([problem]) from None
     sheet = Sheet(file, form_of(name, file), encoding, _NAMES)
     columns = {plain(column): column for column in sheet.columns}
-    form = next((one for one in _FORMS if {one.kind, one.begins, one.ends} <= {*columns}), None)
+    form = next(
+        (
+            candidate
+            for candidate in _FORMS
+            if {candidate.kind, candidate.begins, candidate.ends} <= {*columns}
+        ),
+        None,
+    )
     if form is None:
-        hint = "FOCUS, or AWS' Cost and Usage Report"
-        raise InvalidDocument([Problem("file", "has not the columns of a bill", hint)])
-    wanted = [_wanted(columns, one) for one in where]
-    whole: Charge | None = None
-    for charge in _charges(sheet, form, columns, wanted):
-        whole = charge if whole is None else whole.and_also(charge)
-    if whole is None:
-        field, hint = ("where", "another text, or *") if where else ("file", "a bill with usage")
-        raise InvalidDocument([Problem(field, "no charge is so", hint)])
-    return whole
+        hint = "use a FOCUS export or an AWS Cost and Usage Report"
+        raise InvalidDocument([Problem("file", "does not have the columns of a bill", hint)])
+    filters = [_wanted(columns, text) for text in where]
+    total: Charge | None = None
+    for charge in _charges(sheet, form, columns, filters):
+        total = charge if total is None else total.and_also(charge)
+    if total is None:
+        field, hint = (
+            ("where", "use a different text, or *")
+            if where
+            else ("file", "use a bill that has usage charges")
+        )
+        raise InvalidDocument([Problem(field, "has no matching usage charges", hint)])
+    return total
 
 
 def _charges(
     sheet: Sheet, form: _Form, columns: Mapping[str, str], wanted: Sequence[tuple[str, str]]
 ) -> Iterator[Charge]:
-    how = Spelling(commas=sheet.has_commas)
+    spelling = Spelling(commas=sheet.has_commas)
     for line in sheet.lines():
         if line.fault is not None:
             raise _at(line, line.fault.reason, line.fault.hint)
@@ -131,15 +145,19 @@ def _charges(
             continue
         currency = str(row.get(columns.get(form.currency, "")) or CURRENCY)
         if currency.upper() != CURRENCY:
-            raise _at(line, f"is in {currency[:20]}", "prices here are in dollars: convert it")
+            raise _at(line, f"is in {currency[:20]}", "convert the bill to US dollars")
         try:
-            billed = number_of(row.get(columns.get(cost, "")), how)
-            since, until = (moment(row.get(columns[one]), how) for one in (form.begins, form.ends))
+            billed = number_of(row.get(columns.get(cost, "")), spelling)
+            since, until = (
+                moment(row.get(columns[key]), spelling) for key in (form.begins, form.ends)
+            )
         except Unreadable as error:
             raise _at(line, str(error), error.hint) from None
         if billed is None:
             raise _at(
-                line, f"has no number in {columns.get(cost, cost)}", "export it with all costs"
+                line,
+                f"has no number in {columns.get(cost, cost)}",
+                "export the bill with all cost columns",
             )
         yield Charge(billed, since, until)
 
@@ -149,15 +167,15 @@ def _at(line: Line, reason: str, hint: str) -> InvalidDocument:
 
 
 def _wanted(columns: Mapping[str, str], said: str) -> tuple[str, str]:
-    """A column, and what must stand there; capitals are the same.
+    """Parse a COLUMN=TEXT filter into a column and a case-insensitive pattern.
 
     Raises:
-        InvalidDocument: it names no column of the bill.
+        InvalidDocument: the filter does not name a column of the bill.
     """
     name, mark, text = said.partition("=")
     column = columns.get(plain(name))
     if not mark or column is None:
-        known = ", ".join([*columns.values()][:COLUMNS_SHOWN])
+        available = ", ".join([*columns.values()][:COLUMNS_SHOWN])
         reason = f"{said[:60]!r} names no column" if mark else f"{said[:60]!r} is not COLUMN=TEXT"
-        raise InvalidDocument([Problem("where", reason, f"one of {known}")])
+        raise InvalidDocument([Problem("where", reason, f"one of {available}")])
     return column, text.strip().lower()
