@@ -1,4 +1,4 @@
-"""Capacity and scalers."""
+"""Client methods for capacity planning and autoscalers."""
 
 from __future__ import annotations
 
@@ -8,21 +8,28 @@ from app.client.transport import Json, Transport
 
 
 class CapacityCalls(Transport):
-    """How many workers are needed when."""
+    """API calls that report how many workers are needed, and when."""
 
     def capacity_plan(self, **asked: Any) -> Json:
-        """The next day; for a `scaler`, or as much of one as is said."""
+        """Return the worker capacity plan for the next day.
+
+        Pass `scaler` to plan for an existing autoscaler, or pass individual autoscaler settings.
+        """
         return self._get("/api/v1/capacity/plan", asked)
 
     def capacity_backtest(self, **asked: Any) -> Json:
-        """The last `days` by the plan, and by what runs and waits; as `capacity_plan`."""
+        """Compare planned scaling with reactive scaling over the last `days` days.
+
+        Reactive scaling follows the number of running and waiting runs. Takes the same parameters
+        as `capacity_plan`.
+        """
         return self._get("/api/v1/capacity/backtest", asked)
 
     def scaler_states(self) -> list[Json]:
-        """How many workers each scaler asks for."""
-        found: list[Json] = self._get("/api/v1/scalers/-/status")["scalers"]
-        return found
+        """Return the number of workers that each autoscaler requests."""
+        scalers: list[Json] = self._get("/api/v1/scalers/-/status")["scalers"]
+        return scalers
 
     def scaler_status(self, ref: str) -> Json:
-        """How many workers one asks for."""
+        """Return the number of workers that one autoscaler requests."""
         return self._get(f"/api/v1/scalers/{ref}/-/status")

@@ -1,6 +1,6 @@
-"""A typed client of the REST API, for chronosctl, the console and people's own scripts.
+"""Typed client for the REST API, used by chronosctl, the console and users' scripts.
 
-Every method returns the `data` of the envelope as plain values.
+Every method returns the `data` field of the response envelope as plain Python values.
 """
 
 from __future__ import annotations
@@ -89,4 +89,4 @@ class Client(
     StudioCalls,
     ImportCalls,
 ):
-    """All calls; how they are carried stands in `Transport`."""
+    """REST API client with a method for every call. `Transport` handles the HTTP requests."""

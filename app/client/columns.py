@@ -1,7 +1,7 @@
-"""Which column of somebody else's file says what of a run. Pure.
+"""Maps the columns of an imported history file to run fields, without any I/O.
 
-Columns are guessed by their names and their first values, what was guessed is told, and people say
-otherwise.
+The mapping is guessed from the column names and their first values. It is reported to the user, who
+can override it.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ DURATIONS: Final = {
     "duration_ms": 1_000,
     "duration_us": 1,
 }
-"""What one is, in microseconds, where a duration is a number; text carries its own unit."""
+"""Microseconds per unit for each numeric duration field. Text values include a unit."""
 
 GUESSES: Final[Mapping[str, tuple[str, ...]]] = {
     "job_name": (
@@ -76,14 +76,14 @@ GUESSES: Final[Mapping[str, tuple[str, ...]]] = {
         *("run_number", "number", "metadata_uid"),
     ),
 }
-"""The fields that a column may be mapped to, and the names by which each is guessed, best first."""
+"""For each run field, the column names that are recognized as it, best match first."""
 
 _HTTP: Final = range(200, 600)
 
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """Which column is read for which field, and what a person should know of it."""
+    """The column to read for each run field, with notes about the mapping for the user."""
 
     columns: dict[str, str]
     unused: tuple[str, ...]
@@ -97,41 +97,42 @@ def make_plan(
     job: str = "",
     sample: Sequence[Mapping[str, Any]] = (),
 ) -> Plan:
-    """Guess a field for each column, after what a person said.
-
-    Args:
-        columns: of the file.
-        said: field by column; `-` leaves a column out.
-        job: the job of every row, if it is the same.
-        sample: the first rows, which tell columns of one name apart.
-
-    Raises:
-        InvalidDocument: what was said does not fit, or a field that must be is not there.
+    """Map columns to run fields, applying the user's mapping first and guessing the rest.
 
     >>> make_plan(["dag_id", "end", "rc"], {}).columns
     {'job_name': 'dag_id', 'completed_at': 'end', 'exit_code': 'rc'}
     >>> make_plan(["job", "status", "conclusion", "end"], {}).columns["status"]
     'conclusion'
+
+    Args:
+        columns: the column names in the file.
+        said: the user's mapping from column to field; `-` ignores a column.
+        job: the job name to use for every row, if all rows belong to one job.
+        sample: the first rows, used to interpret columns with ambiguous names.
+
+    Raises:
+        InvalidDocument: the user's mapping is invalid, or a required field has no column.
     """
     chosen = _said(columns, said)
     free = {plain(name): name for name in reversed(columns) if name not in said}
     for target, guesses in GUESSES.items():
         if target in chosen:
             continue
-        found = [free[name] for name in guesses if name in free]
+        candidates = [free[name] for name in guesses if name in free]
         if target == "status":
-            found = sorted(found, key=lambda column: not _says_an_end(sample, column))
-        if found:
-            chosen[target] = found[0]
-            del free[plain(found[0])]
+            candidates = sorted(candidates, key=lambda column: not _says_an_end(sample, column))
+        if candidates:
+            chosen[target] = candidates[0]
+            del free[plain(candidates[0])]
     notes = _tell_codes_apart(chosen, said, sample)
     notes += _drop_needless(chosen, said)
     _check_whole(chosen, columns, job)
     if "duration" in chosen:
         column = chosen["duration"]
         notes.append(
-            f"numbers in {column!r} are seconds, or milliseconds beside times in milliseconds; "
-            "map it to duration_s or duration_ms if they are not"
+            f"numbers in {column!r} are read as seconds, or as milliseconds if the "
+            "timestamps are in milliseconds; map the column to duration_s or duration_ms "
+            "to override this"
         )
     used = set(chosen.values())
     ordered = {target: chosen[target] for target in GUESSES if target in chosen}
@@ -143,16 +144,16 @@ def _values(sample: Sequence[Mapping[str, Any]], column: str) -> list[Any]:
 
 
 def _says_an_end(sample: Sequence[Mapping[str, Any]], column: str) -> bool:
-    """Whether the first values of a column are words for how something ended, or is going on."""
-    words = [str(value) for value in _values(sample, column)]
-    known = [word for word in words if status_of(word, {}) or plain(word) in GOING_ON]
-    return not sample or (bool(words) and 2 * len(known) >= len(words))
+    """Return whether at least half of a column's sample values are known run statuses."""
+    values = [str(value) for value in _values(sample, column)]
+    statuses = [value for value in values if status_of(value, {}) or plain(value) in GOING_ON]
+    return not sample or (bool(values) and 2 * len(statuses) >= len(values))
 
 
 def _tell_codes_apart(
     chosen: dict[str, str], said: Mapping[str, str], sample: Sequence[Mapping[str, Any]]
 ) -> list[str]:
-    """A column `code` holds HTTP's answers, or what a program exited with; its values tell."""
+    """Remap a column named `code` to exit codes if its values are not HTTP status codes."""
     column = chosen.get("status_code", "")
     if plain(column) != "code" or column in said or "exit_code" in chosen:
         return []
@@ -163,7 +164,9 @@ def _tell_codes_apart(
     if not numbers or all(number is not None and int(number) in _HTTP for number in numbers):
         return []
     chosen["exit_code"] = chosen.pop("status_code")
-    return [f"{column!r} holds exit codes, since not all of them are answers of HTTP"]
+    return [
+        (f"{column!r} is read as exit codes, because not all of its values are HTTP status codes")
+    ]
 
 
 def _said(columns: Sequence[str], said: Mapping[str, str]) -> dict[str, str]:
@@ -172,14 +175,20 @@ def _said(columns: Sequence[str], said: Mapping[str, str]) -> dict[str, str]:
     for column, target in said.items():
         if column not in columns:
             hint = "one of " + ", ".join(columns)
-            problems.append(Problem("map", f"there is no column {column!r}", hint))
+            problems.append(Problem("map", f"the file has no column {column!r}", hint))
         elif target == IGNORED:
             continue
         elif target not in GUESSES:
-            hint = f"one of {', '.join(GUESSES)}, or {IGNORED} to leave it out"
+            hint = f"use one of {', '.join(GUESSES)}, or {IGNORED} to ignore the column"
             problems.append(Problem("map", f"there is no field {target!r}", hint))
         elif target in chosen:
-            problems.append(Problem("map", f"two columns for {target}", "one column a field"))
+            problems.append(
+                Problem(
+                    "map",
+                    f"two columns are mapped to {target}",
+                    "map only one column to each field",
+                )
+            )
         else:
             chosen[target] = column
     if problems:
@@ -188,29 +197,42 @@ def _said(columns: Sequence[str], said: Mapping[str, str]) -> dict[str, str]:
 
 
 def _drop_needless(chosen: dict[str, str], said: Mapping[str, str]) -> list[str]:
-    """One duration is enough, and none is needed between two times; a job's name beats its id."""
+    """Remove redundant columns from the mapping, and return a note for each.
+
+    One duration column is enough, and none is needed if both start and end times are present. A job
+    name takes precedence over a job ID.
+    """
     has_times = "started_at" in chosen and "completed_at" in chosen
     durations = [target for target in chosen if target in DURATIONS]
     keep = [target for target in durations if chosen[target] in said] or durations
     needless = [target for target in durations if has_times or target != keep[0]]
-    notes = [f"{chosen.pop(target)!r} is not needed: other columns say it" for target in needless]
+    notes = [
+        f"{chosen.pop(target)!r} is not needed: other columns already give the duration"
+        for target in needless
+    ]
     if "job_name" in chosen and chosen.get("job_id", "") not in said and "job_id" in chosen:
-        notes.append(f"{chosen.pop('job_id')!r} is left out: jobs are found by their names")
+        notes.append(f"{chosen.pop('job_id')!r} is ignored: jobs are matched by name")
     return notes
 
 
 def _check_whole(chosen: Mapping[str, str], columns: Sequence[str], job: str) -> None:
-    there = "the columns are " + ", ".join(columns)
+    available = "the columns are " + ", ".join(columns)
     problems = []
     if not job and not {"job_name", "job_id"} & set(chosen):
-        problems.append(Problem("job_name", f"no column names the job: {there}", "--map or --job"))
+        problems.append(
+            Problem("job_name", f"no column contains the job name: {available}", "--map or --job")
+        )
     if "completed_at" not in chosen and not (
         "started_at" in chosen and set(DURATIONS) & set(chosen)
     ):
         hint = "--map COLUMN=completed_at, or started_at and duration_s"
-        problems.append(Problem("completed_at", f"no column says when it ended: {there}", hint))
+        problems.append(
+            Problem("completed_at", f"no column contains the run's end time: {available}", hint)
+        )
     if not {"status", "exit_code", "status_code"} & set(chosen):
         hint = "--map COLUMN=status, exit_code or status_code"
-        problems.append(Problem("status", f"no column says how it ended: {there}", hint))
+        problems.append(
+            Problem("status", f"no column contains the run's outcome: {available}", hint)
+        )
     if problems:
         raise InvalidDocument(problems)

@@ -1,4 +1,4 @@
-"""Makes jobs of a crontab's lines, many with one request."""
+"""Creates jobs from crontab lines, in batches."""
 
 from __future__ import annotations
 
@@ -19,37 +19,39 @@ _PLACE: Final = re.compile(r"jobs\[([0-9]+)\]\.(.+)")
 
 
 def present_jobs(client: Client, namespace: str) -> dict[str, str]:
-    """The names of a namespace's jobs, each with the crontab's line that it was made of, or ""."""
-    found: dict[str, str] = {}
+    """Map each job name in a namespace to the crontab line it was imported from, or ""."""
+    lines_by_name: dict[str, str] = {}
     cursor: str | None = None
     while True:
         page = client.jobs(namespace=namespace, limit=_PAGE, cursor=cursor)
-        found |= {job["name"]: line_of(job["description"]) for job in page["jobs"]}
+        lines_by_name |= {job["name"]: line_of(job["description"]) for job in page["jobs"]}
         cursor = page["next_cursor"]
         if cursor is None:
-            return found
+            return lines_by_name
 
 
 def over_ssh(client: Client) -> dict[str, Commands]:
-    """How lines run over each connection by SSH, by its `namespace/name`."""
-    places = {
-        f"{one['namespace']}/{one['name']}": one["username"]
-        for one in client.resources("connections")
-        if one["url"].startswith("ssh:")
+    """Return the command settings for each SSH connection, keyed by `namespace/name`."""
+    usernames = {
+        f"{connection['namespace']}/{connection['name']}": connection["username"]
+        for connection in client.resources("connections")
+        if connection["url"].startswith("ssh:")
     }
-    return {place: Commands(connection=place, user=user) for place, user in places.items()}
+    return {ref: Commands(connection=ref, user=user) for ref, user in usernames.items()}
 
 
 def create_jobs(client: Client, rows: Sequence[Row]) -> Iterator[list[tuple[Row, str]]]:
-    """Create the jobs of the rows that have one; a job that is refused holds up no other.
+    """Create a job for each row that defines one. A rejected job does not block the rest.
 
-    Begun again after it broke off, it does the rest, if `present_jobs` are looked up anew.
+    An interrupted import can be restarted and creates the remaining jobs, provided that
+    `present_jobs` is called again first.
 
     Yields:
-        After each request its rows, each with the id of its job, or refused with the reason.
+        After each request, its rows. Each has the ID of its new job, or is marked as rejected with
+        the reason.
 
     Raises:
-        Unreachable: no node answers.
+        Unreachable: no node responds.
     """
     chosen = [row for row in rows if row.document is not None]
     for start in range(0, len(chosen), BATCH):
@@ -58,34 +60,34 @@ def create_jobs(client: Client, rows: Sequence[Row]) -> Iterator[list[tuple[Row,
 
 def _create(client: Client, rows: list[Row]) -> list[tuple[Row, str]]:
     done: list[tuple[Row, str]] = []
-    left = rows
-    while left:
-        documents = [row.document for row in left if row.document is not None]
+    remaining = rows
+    while remaining:
+        documents = [row.document for row in remaining if row.document is not None]
         try:
             ids = client.create_jobs(documents, idempotency_key=new_request_id())["ids"]
         except ApiError as error:
-            refused = _refused(left, error)
+            refused = _refused(remaining, error)
             done += [(row, "") for row in refused.values()]
-            left = [row for place, row in enumerate(left) if place not in refused]
+            remaining = [row for index, row in enumerate(remaining) if index not in refused]
         else:
-            done += zip(left, ids, strict=True)
+            done += zip(remaining, ids, strict=True)
             break
     return sorted(done, key=lambda pair: pair[0].number)
 
 
 def _refused(rows: list[Row], error: ApiError) -> dict[int, Row]:
-    """The rows that an answer names, by their place; all of them where it names none."""
+    """Return the rows that an API error rejects, by index; all rows if it names none."""
     refused: dict[int, Row] = {}
     for detail in error.details:
-        if found := _PLACE.fullmatch(str(detail.get("field", ""))):
-            place = int(found[1])
-            reason = f"{found[2]}: {detail.get('reason', error.message)}"
+        if match := _PLACE.fullmatch(str(detail.get("field", ""))):
+            index = int(match[1])
+            reason = f"{match[2]}: {detail.get('reason', error.message)}"
             hint = detail.get("hint", "")
             refused.setdefault(
-                place, replace(rows[place], outcome=REFUSED, reason=reason, hint=hint)
+                index, replace(rows[index], outcome=REFUSED, reason=reason, hint=hint)
             )
     if refused:
         return refused
     return {
-        place: replace(row, outcome=REFUSED, reason=error.message) for place, row in enumerate(rows)
+        index: replace(row, outcome=REFUSED, reason=error.message) for index, row in enumerate(rows)
     }

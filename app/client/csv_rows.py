@@ -1,4 +1,4 @@
-"""CSV as programs, people and spreadsheets write it: found are its separator and its heading."""
+"""Reads CSV written by programs, people or spreadsheets, detecting delimiter and header."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ _DELIMITERS: Final = ",;\t|"
 _CELL_MAX: Final = 16 << 20
 _HEAD_LINES: Final = 40
 NAMES: Final = frozenset(name for guesses in GUESSES.values() for name in guesses)
-"""Of columns of past runs."""
+"""All column names that are recognized in a file of past runs."""
 _NAMES_MIN: Final = 2
-"""So many known names make a heading of a line below the first."""
+"""Number of recognized column names needed to treat a later line as the header row."""
 
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """One line: its values by column, or why it could not be read.
+    """One input row: its values by column, or the reason why it could not be read.
 
-    `number` counts the lines of a text from 1, and the rows of Parquet and of a JSON list.
+    `number` starts at 1. It counts lines in a text file, and rows in Parquet or a JSON list.
     """
 
     number: int
@@ -40,19 +40,19 @@ class Line:
 @dataclass(frozen=True, slots=True)
 class _Heading:
     delimiter: str
-    number: int  # of the record that names the columns, from 0
-    names: tuple[str, ...]  # "" for a column without a name or a value
+    number: int  # index of the header record, starting at 0
+    names: tuple[str, ...]  # "" for a column that has neither a name nor any values
 
 
 class CsvRows:
-    """The rows of a CSV text.
+    """Iterable over the rows of a CSV text.
 
     Args:
-        lines: gives the lines of the text anew, with their ends.
-        names: by which a heading is known, as `plain` has them.
+        lines: returns a new iterator over the text's lines, including their line endings.
+        names: the column names that identify the header row, normalized with `plain`.
 
     Raises:
-        InvalidDocument: there is no heading that can be used.
+        InvalidDocument: the text has no usable header row.
     """
 
     def __init__(self, lines: Callable[[], Iterator[str]], names: frozenset[str] = NAMES):
@@ -61,7 +61,7 @@ class CsvRows:
         try:
             head = list(islice(lines(), _HEAD_LINES))
         except ValueError as error:
-            hint = "rows that end in a line break"
+            hint = "end each row with a line break"
             raise InvalidDocument([Problem("file", f"a line {error}", hint)]) from None
         self._skips = bool(head) and head[0].strip().lower().startswith("sep=")
         self._heading = _heading(head, names)
@@ -69,14 +69,16 @@ class CsvRows:
         self.columns = [name for name in self._heading.names if name]
         if len(self.columns) > COLUMNS_MAX:
             reason = f"has {len(self.columns)} columns, more than {COLUMNS_MAX}"
-            raise InvalidDocument([Problem("file", reason, "leave out those that are not needed")])
+            raise InvalidDocument(
+                [Problem("file", reason, "remove the columns that are not needed")]
+            )
         for name in self.columns:
             if not is_text(name):
                 raise NotUnicode([Problem("heading", *undecoded(name))])
         twice = sorted(name for name, count in Counter(self.columns).items() if count > 1)
         if twice:
-            reason = f"the column {twice[0]!r} stands there twice"
-            raise InvalidDocument([Problem("file", reason, "give each column a name of its own")])
+            reason = f"the column {twice[0]!r} appears more than once"
+            raise InvalidDocument([Problem("file", reason, "give each column a unique name")])
 
     def __iter__(self) -> Iterator[Line]:
         lines = self._lines()
@@ -91,10 +93,12 @@ class CsvRows:
             except StopIteration:
                 return
             except csv.Error as error:
-                yield Line(number, {}, Problem("", f"is not CSV: {error}", "quote the cell"))
+                yield Line(
+                    number, {}, Problem("", f"is not valid CSV: {error}", "put the cell in quotes")
+                )
                 continue
             except ValueError as error:
-                yield Line(number, {}, Problem("", str(error), "rows that end in a line break"))
+                yield Line(number, {}, Problem("", str(error), "end each row with a line break"))
                 return
             record += 1
             if record <= self._heading.number + 1 or not any(map(str.strip, cells)):
@@ -104,22 +108,25 @@ class CsvRows:
     def _line(self, number: int, cells: list[str], height: int) -> Line:
         names = self._heading.names
         if len(cells) < len(names) or any(map(str.strip, cells[len(names) :])):
-            reason = f"has {len(cells)} cells where the heading has {len(names)}"
-            hint = "quote cells that hold the delimiter"
+            reason = f"has {len(cells)} cells, but the header row has {len(names)}"
+            hint = "put quotes around cells that contain the delimiter"
             if height > 1:
-                reason, hint = f"{reason}, and goes on for {height} lines", "close the quotes"
+                reason, hint = (
+                    f"{reason}, and spans {height} lines",
+                    "add the missing closing quote",
+                )
             return Line(number, {}, Problem("", reason, hint))
         for cell in cells:
             if not is_text(cell):
                 return Line(number, {}, Problem("", *undecoded(cell)))
-        pairs = zip(names, cells, strict=False)  # what is beyond the heading is empty
+        pairs = zip(names, cells, strict=False)  # any cells beyond the header's columns are empty
         return Line(number, {name: cell for name, cell in pairs if name})
 
 
 def _unwrapped(cells: list[str], delimiter: str) -> list[str]:
-    """The cells of a row that stands in quotes as a whole.
+    """Split a CSV row that is quoted as a whole into its cells.
 
-    So writes a spreadsheet that took the row for one cell, being used to another delimiter.
+    A spreadsheet writes such rows if it expected another delimiter and read the row as one cell.
     """
     if len(cells) != 1 or delimiter not in cells[0]:
         return cells
@@ -127,33 +134,35 @@ def _unwrapped(cells: list[str], delimiter: str) -> list[str]:
 
 
 def _heading(head: list[str], known_names: frozenset[str]) -> _Heading:
-    """The line that names the columns: below a title, if most known names stand there."""
-    told = ""
+    """Find the CSV header row: the line with most recognized names, even below a title."""
+    declared_delimiter = ""
     if head and head[0].strip().lower().startswith("sep="):
-        told, head = head[0].strip()[4:5], head[1:]
+        declared_delimiter, head = head[0].strip()[4:5], head[1:]
     best: tuple[int, int, str, list[list[str]]] | None = None
-    for delimiter in told or _DELIMITERS:
+    for delimiter in declared_delimiter or _DELIMITERS:
         try:
             records = [_unwrapped(row, delimiter) for row in csv.reader(head, delimiter=delimiter)]
         except csv.Error:
             continue
         for number, cells in enumerate(records):
-            # A row of values may hold such words, too, but has a time or a number besides.
+            # A data row can contain such names too, but it also contains a time or a number.
             is_row = any(cell.strip()[:1].isdigit() for cell in cells)
-            known = 0 if is_row else sum(plain(cell) in known_names for cell in cells)
-            if known >= _NAMES_MIN and (best is None or known > best[0]):
-                best = known, number, delimiter, records
+            known_count = 0 if is_row else sum(plain(cell) in known_names for cell in cells)
+            if known_count >= _NAMES_MIN and (best is None or known_count > best[0]):
+                best = known_count, number, delimiter, records
     if best is None:
-        first = next((place for place, line in enumerate(head) if line.strip()), 0)
-        delimiter = told or max(_DELIMITERS, key="".join(head[first : first + 1]).count)
+        first = next((index for index, line in enumerate(head) if line.strip()), 0)
+        delimiter = declared_delimiter or max(
+            _DELIMITERS, key="".join(head[first : first + 1]).count
+        )
         rows = csv.reader(head, delimiter=delimiter)
         best = 0, first, delimiter, [_unwrapped(row, delimiter) for row in rows]
     _, number, delimiter, records = best
     cells = records[number] if number < len(records) else []
     below = records[number + 1 :]
-    filled = {place for row in below for place, cell in enumerate(row) if cell.strip()}
+    filled = {index for row in below for index, cell in enumerate(row) if cell.strip()}
     names = [
-        cell.strip() or (f"column {place + 1}" if place in filled else "")
-        for place, cell in enumerate(cells)
+        cell.strip() or (f"column {index + 1}" if index in filled else "")
+        for index, cell in enumerate(cells)
     ]
     return _Heading(delimiter, number, tuple(names))

@@ -1,4 +1,4 @@
-"""Depots."""
+"""Client methods for cold storage (`depot` resources)."""
 
 from __future__ import annotations
 
@@ -6,14 +6,14 @@ from app.client.transport import Json, Transport
 
 
 class DepotCalls(Transport):
-    """What depots have."""
+    """API calls that report the contents of cold storage."""
 
     def depot_states(self) -> list[Json]:
-        """What each has."""
-        found: list[Json] = self._get("/api/v1/depots/-/status")["depots"]
-        return found
+        """Return the status and contents of every cold storage location."""
+        depots: list[Json] = self._get("/api/v1/depots/-/status")["depots"]
+        return depots
 
     def depot_status(self, name: str) -> Json:
-        """What one has."""
-        found: Json = self._get(f"/api/v1/depots/{name}/-/status")
-        return found
+        """Return the status and contents of one cold storage location."""
+        status: Json = self._get(f"/api/v1/depots/{name}/-/status")
+        return status

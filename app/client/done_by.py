@@ -1,4 +1,4 @@
-"""What it takes for a workflow to be over by a deadline, in words."""
+"""Describes what would have to change for a workflow to finish by a deadline."""
 
 from __future__ import annotations
 
@@ -10,36 +10,39 @@ from engine.core.durations import format_duration
 
 
 def done_by(plan: Mapping[str, Any]) -> list[str]:
-    """What to say of a plan's deadline: whether it holds, and else each way to hold it.
+    """Describe whether a workflow plan meets its deadline and, if not, each way to meet it.
 
     >>> late = {"late_ms": 6e5, "begin_by": "2027-01-01T01:50:00Z", "alone": {"load": 6e5},
     ...         "share": 0.75}
     >>> steps = {"load": {"usual_ms": 12e5}}
     >>> plan = {"by": "2027-01-01T06:00:00Z", "quicker": late, "steps": steps}
     >>> for line in done_by(plan): print(line)
-    10m late for 2027-01-01T06:00:00Z. One of these would do:
+    10m late for 2027-01-01T06:00:00Z. Any one of these would meet the deadline:
     begin by 2027-01-01T01:50:00Z
     load takes 10m, not 20m
     all steps take 75% of their time
     """
-    told = plan["quicker"]
-    if told is None:
+    speedup = plan["quicker"]
+    if speedup is None:
         return []
-    if not told["late_ms"]:
-        return [f"over in time for {plan['by']}"]
-    late = f"{_rounded(told['late_ms'])} late for {plan['by']}. One of these would do:"
-    return [late, *_ways(told, plan["steps"])]
+    if not speedup["late_ms"]:
+        return [f"finishes in time for {plan['by']}"]
+    late = (
+        f"{_rounded(speedup['late_ms'])} late for {plan['by']}. Any one of these would meet the "
+        "deadline:"
+    )
+    return [late, *_ways(speedup, plan["steps"])]
 
 
 def _ways(told: Mapping[str, Any], steps: Mapping[str, Any]) -> Iterator[str]:
     yield f"begin by {told['begin_by']}"
-    for name, takes in told["alone"].items():
-        yield f"{name} takes {_rounded(takes)}, not {_rounded(steps[name]['usual_ms'])}"
+    for name, needed_ms in told["alone"].items():
+        yield f"{name} takes {_rounded(needed_ms)}, not {_rounded(steps[name]['usual_ms'])}"
     if told["share"]:
         yield f"all steps take {told['share']:.0%} of their time"
 
 
 def _rounded(ms: float) -> str:
-    """To the second, where it is longer than one."""
+    """Format milliseconds as a duration, rounded down to whole seconds if over a second."""
     us = round(ms * 1_000)
     return format_duration(us if us < SECOND_US else us // SECOND_US * SECOND_US)

@@ -1,4 +1,4 @@
-"""What a client of the REST API can meet."""
+"""Exceptions that the REST API client raises."""
 
 from __future__ import annotations
 

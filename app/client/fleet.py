@@ -1,4 +1,4 @@
-"""The fleet: other clusters that this one looks after."""
+"""Client methods for the fleet: the other clusters that this cluster manages."""
 
 from __future__ import annotations
 
@@ -6,23 +6,29 @@ from app.client.transport import Json, Transport
 
 
 class FleetCalls(Transport):
-    """How the clusters of the fleet do, and what they have in common."""
+    """API calls for the health of the fleet's clusters and their shared baselines."""
 
     def fleet(self) -> list[Json]:
-        """Each with its state, first what is wrong."""
-        found: list[Json] = self._get("/api/v1/fleet")["clusters"]
-        return found
+        """List the fleet's clusters with their state, unhealthy clusters first."""
+        clusters: list[Json] = self._get("/api/v1/fleet")["clusters"]
+        return clusters
 
     def upgrade_order(self, version: str | None = None) -> Json:
-        """Who may be upgraded, and what others wait for: `{version, next, done, clusters}`."""
+        """Return which clusters can be upgraded next, and what the others are waiting for.
+
+        The result is `{version, next, done, clusters}`.
+        """
         return self._get("/api/v1/fleet/order", {"version": version})
 
     def baseline_plan(self, name: str) -> Json:
-        """What pushing a baseline would change: `{baseline, version, plan_id, clusters}`."""
+        """Preview what pushing a baseline would change in the fleet's clusters.
+
+        The result is `{baseline, version, plan_id, clusters}`.
+        """
         return self._get(f"/api/v1/baselines/{name}/-/plan")
 
     def baseline_status(self, name: str) -> Json:
-        """How clusters keep to a baseline: `{baseline, is_pushed, clusters}`."""
+        """Return whether each cluster matches a baseline: `{baseline, is_pushed, clusters}`."""
         return self._get(f"/api/v1/baselines/{name}/-/status")
 
     def push_baseline(

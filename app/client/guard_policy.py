@@ -16,7 +16,7 @@ CACHE_US: Final = 5_000_000
 
 
 class FrontendPolicy(Policy):
-    """The policy of the MCP server, and the base of the console's.
+    """Request guard policy of the MCP server, and base class of the console's policy.
 
     The node sees all calls from such a server as coming from the user who runs it. The server
     therefore refuses the users whose changes the node would refuse.
@@ -32,20 +32,20 @@ class FrontendPolicy(Policy):
         self._valid_until_us = 0
 
     def accepts_cross_site(self, request: Request) -> bool:
-        """Accept none."""
+        """Reject all cross-site requests."""
         return False
 
     async def accepts_host(self, request: Request) -> bool:
-        """Accept none."""
+        """Reject every host name that the request guard does not already allow."""
         return False
 
     async def accepts_user(self, request: Request) -> bool:
-        """Accept the users that the node accepts."""
+        """Accept a request only from an operating system user that the node would accept."""
         exposure = await self.exposure()
         return not exposure.restricted or request.peer_uid() in exposure.trusted_uids
 
     async def exposure(self) -> Exposure:
-        """Return the node's exposure, or a cautious assumption while the node is down."""
+        """Return the node's access restrictions, or a cautious guess if it is unreachable."""
         now_us = self._clock.monotonic_us()
         if self._last is not None and now_us < self._valid_until_us:
             return self._last
@@ -57,7 +57,7 @@ class FrontendPolicy(Policy):
             # Only a node on loopback can run without authentication.
             is_remote = not is_this_machine(url)
             self._last = Exposure(authenticates=is_remote, restricted=not is_remote)
-        elif not self._last.authenticates:  # it may be restarting with commands enabled
+        elif not self._last.authenticates:  # the node may be restarting with command jobs enabled
             self._last = self._last._replace(restricted=True)
         self._valid_until_us = now_us + (CACHE_US if self._last.authenticates else 0)
         return self._last

@@ -1,4 +1,4 @@
-"""What the node warns of beside its answers, for whoever listens."""
+"""Collects the warnings that a node sends in its response headers."""
 
 from __future__ import annotations
 
@@ -14,34 +14,37 @@ _HEARD: Final[ContextVar[list[dict[str, Any]] | None]] = ContextVar("heard", def
 
 @contextmanager
 def hearing() -> Iterator[list[dict[str, Any]]]:
-    """A list that gets each warning of the calls made inside, once.
+    """Yield a list that collects each distinct warning from the API calls in the block.
 
-    A warning has `policy`, `rule`, `field` and `message`.
+    A warning has the keys `policy`, `rule`, `field` and `message`.
     """
-    heard: list[dict[str, Any]] = []
-    token = _HEARD.set(heard)
+    warnings: list[dict[str, Any]] = []
+    token = _HEARD.set(warnings)
     try:
-        yield heard
+        yield warnings
     finally:
         _HEARD.reset(token)
 
 
 def hear(text: str | None) -> None:
-    """Take the header of an answer; a node of another release may say something else in it."""
-    heard = _HEARD.get()
-    if not text or heard is None:
+    """Record the warnings in a response header, if a caller is collecting them.
+
+    Unexpected content is ignored, because a node of another release may use a different format.
+    """
+    collected = _HEARD.get()
+    if not text or collected is None:
         return
     try:
-        found = json.loads(text)
+        parsed = json.loads(text)
     except ValueError:
         return
-    for one in found if isinstance(found, list) else []:
-        if isinstance(one, dict) and one not in heard:
-            heard.append(one)
+    for warning in parsed if isinstance(parsed, list) else []:
+        if isinstance(warning, dict) and warning not in collected:
+            collected.append(warning)
 
 
 def warning_words(warning: Mapping[str, Any]) -> str:
-    """A warning in a sentence.
+    """Format a policy warning as a sentence.
 
     >>> warning_words({"policy": "timeout-set", "message": "Jobs must have a timeout"})
     'Jobs must have a timeout (policy timeout-set)'

@@ -1,4 +1,4 @@
-"""Brings the rows of a file into the history, batch by batch, and keeps account of each line."""
+"""Imports a file's rows into the run history in batches, tracking each line's outcome."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import new_request_id
 
 BATCH_ROWS: Final = 2_000
-BATCH_TEXT: Final = 1 << 20  # characters of errors: a batch has a bound in bytes too
+BATCH_TEXT: Final = 1 << 20  # characters of error text; batches are also limited in bytes
 REFUSALS_MAX: Final = 1_000
 _NOT_IN_LABELS: Final = re.compile(r"[^A-Za-z0-9._-]+")
 
 
 @dataclass(frozen=True, slots=True)
 class Refusal:
-    """Why one line was not taken."""
+    """The reason why one line of a history file was rejected."""
 
     line: int
     field: str
@@ -34,7 +34,7 @@ class Refusal:
 
 @dataclass(slots=True)
 class Account:
-    """What became of the lines so far; only the first refusals are kept in words."""
+    """Running totals of a history import. Only the first rejections are kept in detail."""
 
     lines: int = 0
     imported: int = 0
@@ -42,10 +42,10 @@ class Account:
     refused: int = 0
     refusals: list[Refusal] = field(default_factory=list)
     words: Counter[tuple[str, str]] = field(default_factory=Counter)
-    """Each word for how a run ended with the status that it was read as."""
+    """Number of rows for each pair of source status word and the status it was read as."""
 
     def told_words(self) -> list[dict[str, Any]]:
-        """The words that do not say it themselves, the most frequent first."""
+        """Return the source status words that differ from their status, most frequent first."""
         return [
             {"word": word, "status": status, "rows": count}
             for (word, status), count in self.words.most_common()
@@ -53,7 +53,7 @@ class Account:
         ]
 
     def refuse(self, line: int, problems: Iterable[Problem]) -> None:
-        """One line is refused, for these faults."""
+        """Record that a line was rejected because of the given problems."""
         self.refused += 1
         for problem in problems:
             self._keep(Refusal(line, problem.field, problem.reason, problem.hint))
@@ -63,13 +63,13 @@ class Account:
             self.refusals.append(refusal)
 
     def add(self, answer: dict[str, Any], numbers: list[int]) -> None:
-        """Count a batch's answer; `numbers` are the lines of its rows."""
+        """Add a batch's response to the totals. `numbers` are the line numbers of its rows."""
         self.imported += answer["imported"]
         self.duplicates += answer["duplicates"]
         self.refused += answer["refused"]
-        for fault in answer["refusals"]:
-            line = numbers[fault["row"]]
-            self._keep(Refusal(line, fault["field"], fault["reason"], fault["hint"]))
+        for refusal in answer["refusals"]:
+            line = numbers[refusal["row"]]
+            self._keep(Refusal(line, refusal["field"], refusal["reason"], refusal["hint"]))
 
 
 def import_lines(
@@ -81,22 +81,23 @@ def import_lines(
     *,
     dry_run: bool = False,
 ) -> Iterator[Account]:
-    """Send the lines in batches; the account after each of them, at least once.
+    """Import lines in batches, yielding the totals after each batch and at least once.
 
-    Interrupted, it can be begun again from the first line: what is there already is a duplicate.
+    An interrupted import can be restarted from the first line, because rows that were already
+    imported count as duplicates.
 
     Raises:
-        ApiError: the node refuses the whole of a batch.
-        Unreachable: no node answers.
+        ApiError: the node rejects a whole batch.
+        Unreachable: no node responds.
     """
     account = Account()
     reading = replace(reading, seen=account.words)
     for numbers, documents in _batches(lines, plan, reading, account):
         if documents:
-            answer = client.import_history(
+            response = client.import_history(
                 label, documents, dry_run=dry_run, idempotency_key=new_request_id()
             )
-            account.add(answer, numbers)
+            account.add(response, numbers)
         yield account
 
 
@@ -126,7 +127,7 @@ def _batches(
 
 
 def label_of(file_name: str) -> str:
-    """The label that a file gets where nobody says another: the same file, the same label.
+    """Derive the default import label from a file name, so a file always gets the same one.
 
     >>> label_of("/tmp/Airflow runs (2026).csv")
     'Airflow-runs-2026'

@@ -1,4 +1,4 @@
-"""Jobs that come from other schedulers, and go there."""
+"""Client methods for importing jobs from other schedulers and exporting jobs to them."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from app.client.transport import Json, Transport
 
 
 class ImportCalls(Transport):
-    """Jobs that come from other systems."""
+    """API calls that import jobs from other systems and export jobs to them."""
 
     def import_systems(self) -> Json:
-        """The systems that jobs come from: `{systems}`."""
+        """List the systems that jobs can be imported from, as `{systems}`."""
         return self._get("/api/v1/imports")
 
     def import_jobs(
@@ -24,17 +24,19 @@ class ImportCalls(Transport):
         idempotency_key: str | None = None,
         **options: Any,
     ) -> Json:
-        """Make jobs of a system's export: `{created, counts, remarks, items}`.
+        """Create jobs from another system's export: `{created, counts, remarks, items}`.
 
         Args:
-            system: its name, such as `kubernetes`.
-            data: the file, or a tar of a folder.
-            dry_run: say what would become of each thing, and create nothing.
-            idempotency_key: names the intention.
-            options: as in the contract, such as `namespace` and `connection`.
+            system: the name of the source system, such as `kubernetes`.
+            data: the exported file, or a tar archive of a directory.
+            dry_run: report what would happen to each item, without creating anything.
+            idempotency_key: identifies the request, so that a retry is not applied twice.
+            options: the API's query parameters, such as `namespace` and `connection`.
         """
-        given = {name: one for name, one in options.items() if one not in (None, "", False)}
-        params = {name: "true" if one is True else one for name, one in given.items()}
+        set_options = {
+            name: value for name, value in options.items() if value not in (None, "", False)
+        }
+        params = {name: "true" if value is True else value for name, value in set_options.items()}
         if dry_run:
             params["dry_run"] = "true"
         headers = {"Content-Type": "application/octet-stream"}
@@ -46,6 +48,6 @@ class ImportCalls(Transport):
     def export_jobs(
         self, form: str, namespace: str | None = None, tags: Sequence[str] = ()
     ) -> bytes:
-        """Jobs as a `crontab`, or as `kubernetes` CronJobs."""
+        """Export jobs as a crontab (`crontab`) or as Kubernetes CronJobs (`kubernetes`)."""
         params = {"tag": [*tags]} | ({"namespace": namespace} if namespace else {})
         return self._call("GET", f"/api/v1/exports/{form}", params=params).content

@@ -1,4 +1,4 @@
-"""Jobs, their versions and their fire times."""
+"""Client methods for jobs, their versions and their fire times."""
 
 from __future__ import annotations
 
@@ -14,44 +14,47 @@ SET_BY_CHRONOS: Final = frozenset(
         *("words", "next", "clock_change", "effect", "paused", "canary", "suspended_reason"),
     }
 )
-"""What of a job's document nobody writes."""
+"""Read-only fields of a job document, which Chronos sets itself."""
 
 
 class JobCalls(Transport):
-    """Jobs, their versions and their fire times."""
+    """API calls for jobs, their versions and their fire times."""
 
     def jobs(self, **filters: Any) -> Json:
-        """A page of jobs: `{jobs, total, next_cursor}`; filters as in the contract."""
+        """Return a page of jobs as `{jobs, total, next_cursor}`, using the API's filters."""
         return self._get("/api/v1/jobs", filters)
 
     def act_on_jobs(
         self, request: Json, *, dry_run: bool = False, idempotency_key: str | None = None
     ) -> Json:
-        """Do one thing to many jobs: `{changed, skipped, undo}`; send `undo` to take it back."""
+        """Apply one action to many jobs, and return `{changed, skipped, undo}`.
+
+        To revert the action, send `undo` as a new request.
+        """
         params = {"dry_run": "true"} if dry_run else {}
         return self._write("POST", "/api/v1/bulk", request, params, key=idempotency_key)
 
     def bulk_changes(self) -> Json:
-        """Changes of many jobs that can be taken back: `{batches}`."""
+        """List the bulk job changes that can still be undone, as `{batches}`."""
         return self._get("/api/v1/bulk")
 
     def groups(self) -> Json:
-        """The namespaces and tags that jobs have: `{namespaces, tags}`, the largest first."""
+        """List the namespaces and tags that jobs use, largest first: `{namespaces, tags}`."""
         return self._get("/api/v1/groups")
 
     def job(self, ref: str) -> Json:
-        """A job by id or namespace/name."""
+        """Return a job by its ID or namespace/name."""
         return self._get(f"/api/v1/jobs/{ref}")
 
     def create_job(
         self, document: Json, *, dry_run: bool = False, idempotency_key: str | None = None
     ) -> Json:
-        """Create a job, or with `dry_run` only check it and see what it would be."""
+        """Create a job, or with `dry_run` only validate and preview it."""
         params = {"dry_run": "true"} if dry_run else {}
         return self._write("POST", "/api/v1/jobs", document, params, key=idempotency_key)
 
     def create_jobs(self, documents: list[Json], *, idempotency_key: str | None = None) -> Json:
-        """Create all of these jobs or none: `{created, ids}`."""
+        """Create several jobs atomically (all or none), and return `{created, ids}`."""
         body = {"jobs": documents}
         return self._write("POST", "/api/v1/jobs/batch", body, key=idempotency_key)
 
@@ -63,9 +66,9 @@ class JobCalls(Transport):
         detail: bool = False,
         idempotency_key: str | None = None,
     ) -> Json:
-        """Create or update up to 1,000 jobs by their names: `{jobs: [{job, result, id}]}`.
+        """Create or update up to 1,000 jobs by name, and return `{jobs: [{job, result, id}]}`.
 
-        A dry run with `detail` shows each job that changes before and after.
+        A dry run with `detail` shows each changed job before and after the change.
         """
         params = {"dry_run": "true"} if dry_run else {}
         if detail:
@@ -83,9 +86,9 @@ class JobCalls(Transport):
         dry_run: bool = False,
         idempotency_key: str | None = None,
     ) -> Json:
-        """Replace a job by a new version; refused when `if_match` is not the current one.
+        """Replace a job with a new version. Fails if `if_match` is not the current version.
 
-        A dry run answers with the present version if nothing would change.
+        A dry run returns the current version if nothing would change.
         """
         headers = {"If-Match": if_match} if if_match else {}
         params = {"comment": comment} if comment else {}
@@ -104,7 +107,10 @@ class JobCalls(Transport):
         dry_run: bool = False,
         idempotency_key: str | None = None,
     ) -> Json:
-        """Change some fields of a job and keep the rest; null resets one. See `update_job`."""
+        """Change only the given fields of a job. A null value resets a field to its default.
+
+        The other arguments are the same as for `update_job`.
+        """
         headers = {"If-Match": if_match} if if_match else {}
         params = {"comment": comment} if comment else {}
         if dry_run:
@@ -113,15 +119,15 @@ class JobCalls(Transport):
         return self._write("PATCH", path, patch, params, key=idempotency_key, headers=headers)
 
     def delete_job(self, ref: str, *, idempotency_key: str | None = None) -> Json:
-        """Delete a job; its history stays."""
+        """Delete a job. Its run history is kept."""
         return self._write("DELETE", f"/api/v1/jobs/{ref}", key=idempotency_key)
 
     def enable_job(self, ref: str, *, idempotency_key: str | None = None) -> Json:
-        """Let a job fire."""
+        """Enable a job, so that it runs on its schedule."""
         return self._write("POST", f"/api/v1/jobs/{ref}/enable", key=idempotency_key)
 
     def disable_job(self, ref: str, *, idempotency_key: str | None = None) -> Json:
-        """Stop a job from firing."""
+        """Disable a job, so that it no longer runs on its schedule."""
         return self._write("POST", f"/api/v1/jobs/{ref}/disable", key=idempotency_key)
 
     def trigger_job(
@@ -133,10 +139,10 @@ class JobCalls(Transport):
         version: int = 0,
         idempotency_key: str | None = None,
     ) -> Json:
-        """Run a job now; with `wait` ("30s") answer when it ended.
+        """Run a job now. With `wait`, such as "30s", wait that long for the run to finish.
 
-        `inputs` are what its request takes as `${{ inputs.NAME }}`. `version` is one of two, while
-        a new one is tried.
+        `inputs` supplies the values of `${{ inputs.NAME }}` in the job's request. During a canary
+        rollout, `version` selects which of the two versions runs.
         """
         params = ({"wait": wait} if wait else {}) | ({"version": str(version)} if version else {})
         path = f"/api/v1/jobs/{ref}/trigger"
@@ -144,69 +150,75 @@ class JobCalls(Transport):
         return self._write("POST", path, body, params, key=idempotency_key)
 
     def job_executions(self, ref: str, limit: int = 20, cursor: str | None = None) -> Json:
-        """A job's executions, newest first: `{executions, total, next_cursor}`."""
+        """List a job's runs, newest first, as `{executions, total, next_cursor}`."""
         return self._get(f"/api/v1/jobs/{ref}/executions", {"limit": limit, "cursor": cursor})
 
     def job_versions(self, ref: str) -> Json:
-        """A job's versions, newest first: `{versions, total}`."""
+        """List a job's versions, newest first, as `{versions, total}`."""
         return self._get(f"/api/v1/jobs/{ref}/versions")
 
     def job_version(self, ref: str, number: int) -> Json:
-        """One version of a job."""
+        """Return one version of a job."""
         return self._get(f"/api/v1/jobs/{ref}/versions/{number}")
 
     def rollback_job(self, ref: str, number: int, *, idempotency_key: str | None = None) -> Json:
-        """Make an earlier version the newest."""
+        """Roll a job back by making an earlier version the newest one."""
         return self._write("POST", f"/api/v1/jobs/{ref}/rollback/{number}", key=idempotency_key)
 
     def start_canary(self, ref: str, request: Json, *, idempotency_key: str | None = None) -> Json:
-        """Try a new version on a share of the fires: `changes`, `steps`, and what ends them."""
+        """Start a canary rollout, which tries a new job version on a share of the runs.
+
+        The request has `changes`, `steps` and the conditions that end each step.
+        """
         return self._write("POST", f"/api/v1/jobs/{ref}/canary", request, key=idempotency_key)
 
     def canary(self, ref: str) -> Json:
-        """How a job's new version does beside the one before."""
+        """Compare the results of a job's canary version with those of the previous version."""
         return self._get(f"/api/v1/jobs/{ref}/canary")
 
     def raise_canary(
         self, ref: str, reason: str = "", *, idempotency_key: str | None = None
     ) -> Json:
-        """Give the new version its next share."""
+        """Advance a canary rollout to its next step, giving the new version more runs."""
         path = f"/api/v1/jobs/{ref}/canary/next"
         return self._write("POST", path, {"reason": reason}, key=idempotency_key)
 
     def promote_canary(
         self, ref: str, reason: str = "", *, idempotency_key: str | None = None
     ) -> Json:
-        """Give all runs to the new version."""
+        """Promote a job's canary version, so that it handles all runs."""
         path = f"/api/v1/jobs/{ref}/canary/promote"
         return self._write("POST", path, {"reason": reason}, key=idempotency_key)
 
     def roll_back_canary(
         self, ref: str, reason: str = "", *, idempotency_key: str | None = None
     ) -> Json:
-        """Give all runs to the version before again."""
+        """Roll back a canary rollout, so that the job's previous version handles all runs."""
         path = f"/api/v1/jobs/{ref}/canary/rollback"
         return self._write("POST", path, {"reason": reason}, key=idempotency_key)
 
     def job_next(self, ref: str, count: int = 10, past: int = 0) -> Json:
-        """A job's coming fire times, and the latest that passed."""
+        """Return a job's upcoming fire times and its most recent past ones."""
         params = {"count": count, "past": past} if past else {"count": count}
         return self._get(f"/api/v1/jobs/{ref}/next", params)
 
     def job_why(self, ref: str, at: str = "") -> Json:
-        """Why a job ran at a moment (RFC 3339; else its latest fire time), or did not."""
+        """Explain why a job did or did not run at a given time.
+
+        `at` is an RFC 3339 timestamp, and defaults to the job's latest fire time.
+        """
         return self._get(f"/api/v1/jobs/{ref}/why", {"at": at} if at else {})
 
     def pauses(self, *, past: bool = False) -> Json:
-        """The pauses that hold or are planned; with `past` those that are over, too."""
+        """List active and planned job pauses. With `past`, include those that have ended."""
         return self._get("/api/v1/pauses", {"past": "true"} if past else {})
 
     def pause_jobs(self, pause: Json, *, idempotency_key: str | None = None) -> Json:
-        """Hold back jobs: `scope`, and perhaps `from`, `until` or `for`, and `note`."""
+        """Pause the jobs in `scope`, with optional `from`, `until` or `for`, and `note`."""
         return self._write("POST", "/api/v1/pauses", pause, key=idempotency_key)
 
     def resume_jobs(self, identity: str, *, idempotency_key: str | None = None) -> Json:
-        """End a pause."""
+        """End a pause, so that its jobs run again."""
         return self._write("DELETE", f"/api/v1/pauses/{identity}", key=idempotency_key)
 
     def start_backfill(
@@ -217,55 +229,59 @@ class JobCalls(Transport):
         dry_run: bool = False,
         idempotency_key: str | None = None,
     ) -> Json:
-        """Run past fire times: `from`, `until`, `which`, `parallel`, `note`."""
+        """Start a backfill, which runs a job for past fire times.
+
+        The request has `from`, `until`, `which`, `parallel` and `note`.
+        """
         params = {"dry_run": "true"} if dry_run else {}
         path = f"/api/v1/jobs/{ref}/backfill"
         return self._write("POST", path, request, params, key=idempotency_key)
 
     def backfills(self, job: str = "") -> Json:
-        """Backfills, the newest first."""
+        """List backfills, newest first."""
         return self._get("/api/v1/backfills", {"job": job} if job else {})
 
     def backfill(self, identity: str) -> Json:
-        """How far a backfill is."""
+        """Return the progress of a backfill."""
         return self._get(f"/api/v1/backfills/{identity}")
 
     def cancel_backfill(self, identity: str, *, idempotency_key: str | None = None) -> Json:
-        """Begin no more of a backfill."""
+        """Cancel a backfill, so that it starts no more runs."""
         return self._write("DELETE", f"/api/v1/backfills/{identity}", key=idempotency_key)
 
     def missed(self, since: str = "", job: str = "") -> Json:
-        """Fire times that nobody could decide in time, as stretches, the newest first."""
+        """List the ranges of fire times that no node could process in time, newest first."""
         params = {"since": since, "job": job}
         return self._get("/api/v1/missed", {name: text for name, text in params.items() if text})
 
     def job_stats(self, ref: str, window: str = "24h") -> Json:
-        """A job's counts, quantiles and latest durations within `window`."""
+        """Return a job's run counts, duration quantiles and latest durations in `window`."""
         return self._get(f"/api/v1/jobs/{ref}/stats", {"window": window})
 
     def job_statistics(self, ref: str) -> Json:
-        """What all scheduled runs of a job came to, by hour of its week, and its trend."""
+        """Return statistics of all scheduled runs of a job by hour of the week, with a trend."""
         return self._get(f"/api/v1/jobs/{ref}/statistics")
 
     def preview_schedule(
         self, timing: Mapping[str, str | None], count: int = 10, job: str = ""
     ) -> Json:
-        """A timing in words, with its next fire times.
+        """Describe a schedule in words and list its next fire times.
 
         Args:
-            timing: fields of a job's document, from `schedule` to `window_start`.
-            count: how many fire times.
-            job: whose timing it would be; then the answer tells what the edit changes.
+            timing: the scheduling fields of a job document, from `schedule` to `window_start`.
+            count: the number of fire times to return.
+            job: the job that would get this schedule. If given, the response also describes what
+                the edit would change.
         """
         written = {name: text for name, text in timing.items() if text}
         params = {"schedule": "", **written, "count": count, "job": job}
         return self._get("/api/v1/schedules/preview", params)
 
     def load_demo(self, history: str | None = None) -> Json:
-        """Create the labelled demo jobs; with `history`, such as "90d", a synthetic past too."""
+        """Create the labelled demo jobs. With `history`, such as "90d", add synthetic runs."""
         params = {"history": history} if history else {}
         return self._write("POST", "/api/v1/demo", params=params)
 
     def clear_demo(self, *, idempotency_key: str | None = None) -> Json:
-        """Delete the demo jobs: `{deleted}`."""
+        """Delete the demo jobs, and return `{deleted}`."""
         return self._write("DELETE", "/api/v1/demo", key=idempotency_key)

@@ -1,4 +1,4 @@
-"""JSON as the APIs and commands of other schedulers write it: a list, pages of one, or lines."""
+"""Reads rows from other schedulers' JSON output: a list, paginated lists or JSON Lines."""
 
 from __future__ import annotations
 
@@ -14,39 +14,40 @@ _TIMES: Final = frozenset(
     name for field in ("started_at", "completed_at", "scheduled_time") for name in GUESSES[field]
 )
 _LAST_COUNTS: Final = frozenset({"conditions", "ownerReferences"})
-"""Lists of Kubernetes, whose last entry is the one in force."""
+"""Kubernetes list fields in which only the last entry applies."""
 
 
 def row_of(line: str) -> dict[str, Any]:
-    """The row of a line that is one JSON object.
+    """Parse one line of JSON Lines into a flat row.
 
     Raises:
-        ValueError: it is none, or a list of rows, or an answer that holds such a list.
+        ValueError: the line is not a JSON object, or is a list of rows or a response that contains
+            such a list.
     """
     value = json.loads(line, object_pairs_hook=object_once)
     if not isinstance(value, dict) or _list_in(value) is not None:
-        raise ValueError("is not one object a line")
+        raise ValueError("does not contain one JSON object per line")
     return flat(value)
 
 
 def rows_in(value: Any) -> Iterator[Any]:
-    """The rows of a list, of an answer that holds one, or the value itself."""
+    """Yield the rows of a JSON list or of a response with one, or else the value itself."""
     inner = value if isinstance(value, list) else _list_in(value)
     if inner is None:
         yield flat(value) if isinstance(value, dict) else value
         return
-    for one in inner:
-        yield from rows_in(one)
+    for item in inner:
+        yield from rows_in(item)
 
 
 def _list_in(value: Any) -> list[Any] | None:
-    """The one list of objects in an answer such as `{"total": 2, "runs": [...]}`.
+    """Return the only list of objects in a response such as `{"total": 2, "runs": [...]}`.
 
-    What says a time itself is a row, whatever lists it has.
+    An object with its own timestamp field is a row, whatever lists it contains.
     """
     if not isinstance(value, dict) or any(plain(name) in _TIMES for name in flat(value)):
         return None
-    lists = [one for one in value.values() if isinstance(one, list) and _objects(one)]
+    lists = [member for member in value.values() if isinstance(member, list) and _objects(member)]
     return lists[0] if len(lists) == 1 else None
 
 
@@ -55,23 +56,23 @@ def _objects(values: list[Any]) -> bool:
 
 
 def flat(value: dict[str, Any], within: str = "") -> dict[str, Any]:
-    """An object whose members' members stand beside them, under names with a dot.
+    """Flatten a nested JSON object, joining nested keys with dots.
 
     >>> flat({"job": {"name": "a"}, "id": 1})
     {'job.name': 'a', 'id': 1}
     """
-    found: dict[str, Any] = {}
+    flattened: dict[str, Any] = {}
     for name, member in value.items():
         is_last = name in _LAST_COUNTS and isinstance(member, list) and _objects(member)
-        one = _condition(member[-1]) if is_last else member
-        if isinstance(one, dict):
-            found |= flat(one, f"{within}{name}.")
+        current = _condition(member[-1]) if is_last else member
+        if isinstance(current, dict):
+            flattened |= flat(current, f"{within}{name}.")
         else:
-            found[within + name] = one
-    return found
+            flattened[within + name] = current
+    return flattened
 
 
 def _condition(value: dict[str, Any]) -> dict[str, Any]:
-    """`Succeeded: False` is a failure, and `Succeeded: Unknown` goes on."""
-    told = {"False": "Failed", "Unknown": "Running"}.get(str(value.get("status")))
-    return value | {"type": told} if value.get("type") == "Succeeded" and told else value
+    """Convert a Kubernetes `Succeeded` condition: False is Failed, Unknown is Running."""
+    state = {"False": "Failed", "Unknown": "Running"}.get(str(value.get("status")))
+    return value | {"type": state} if value.get("type") == "Succeeded" and state else value

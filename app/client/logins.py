@@ -1,4 +1,4 @@
-"""Login by an identity provider, as a client of a node goes about it."""
+"""Client side of single sign-on through an identity provider."""
 
 from __future__ import annotations
 
@@ -12,26 +12,29 @@ from app.client.transport import Json, Transport
 
 
 class Question(NamedTuple):
-    """What only who asks knows, and the address that a person opens for it."""
+    """A pending login: the client's secret verifier and the URL that the user must open."""
 
     verifier: str
     url: str
 
 
 class LoginCalls(Transport):
-    """Asks for a session that a person gets at the identity provider."""
+    """API calls that get a session for a user who logs in at the identity provider."""
 
     def identity_provider(self) -> Json | None:
-        """Its title and where a login begins; None where the node knows none."""
+        """Return the identity provider's title and login URL, or None if none is configured."""
         return self._get("/auth/provider") or None
 
     def exchange_code(self, code: str, verifier: str) -> Json:
-        """The session for a code, and whose it is; to who asked, once, and within a minute."""
+        """Exchange a login code for a session and the identity of its user.
+
+        A code works once, within a minute, and only for the client that started the login.
+        """
         return self._write("POST", "/auth/session", {"code": code, "verifier": verifier})
 
 
 def question(login_url: str, return_to: str = "") -> Question:
-    """A new login that is answered to `return_to`, or by a code that the person is shown."""
+    """Start a login that redirects to `return_to`, or else shows the user a code."""
     verifier = secrets.token_urlsafe(32)
     digest = hashlib.sha256(verifier.encode()).digest()
     query = {"challenge": base64.urlsafe_b64encode(digest).rstrip(b"=").decode()}

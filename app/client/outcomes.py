@@ -1,8 +1,8 @@
-"""How other systems say that a run ended, in the five words of Chronos. Pure.
+"""Maps other systems' run status words to the five Chronos statuses, without any I/O.
 
-Beside the words of GitHub Actions, GitLab, Jenkins, Azure, Airflow, Prefect, Dagster, Argo,
+It covers the words of GitHub Actions, GitLab, Jenkins, Azure, Airflow, Prefect, Dagster, Argo,
 Kubernetes, Nomad, systemd, Slurm, Databricks, AWS, Google Cloud, Rundeck, Quartz, Spring Batch,
-Celery, Control-M, Oracle, Healthchecks and others, people name their own.
+Celery, Control-M, Oracle, Healthchecks and others. Users can add their own.
 """
 
 from __future__ import annotations
@@ -25,7 +25,10 @@ OVER: Final = frozenset(
         *("inactive", "terminated", "closed"),
     }
 )
-"""Words that say that a run is over. How, another column may say; if none does, it went well."""
+"""Status words that only mean that a run has finished.
+
+Another column may give the outcome. If none does, the run counts as successful.
+"""
 
 _WORDS: Final[Mapping[str, str]] = {
     SUCCESS: """
@@ -64,7 +67,7 @@ _GOING_ON: Final = """
     canceling cancelling stopping terminating enqueued not_started submitted suspended
     sending connecting waiting_for_resource waiting_for_retry building new log ign"""
 GOING_ON: Final = frozenset(_GOING_ON.split())
-"""Words for a run that is not over, or for something that is no run."""
+"""Status words for a run that has not finished, or for a record that is not a run."""
 
 _NOT_LETTERS: Final = re.compile(r"[\W_]+")
 _HUMP: Final = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
@@ -72,7 +75,7 @@ _BY_WHOM: Final = re.compile(r"_by_.*")
 
 
 def plain(name: str) -> str:
-    """A name or a word without its style of writing.
+    """Normalize a column name or status word to lower-case snake_case.
 
     >>> plain("startedAt"), plain("Duration (s)"), plain("TIMED OUT"), plain("成功")
     ('started_at', 'duration_s', 'timed_out', '成功')
@@ -81,13 +84,16 @@ def plain(name: str) -> str:
 
 
 def _joined(name: str) -> str:
-    # One letter may be written in several ways: é as two characters, or a full-width a.
+    # Unicode has several forms of one letter, such as é as two characters or a full-width a.
     name = normalize("NFKC", name).lower().strip()
-    return _NOT_LETTERS.sub("_", name).strip("_") or name  # some say it by a sign alone, as with ✓
+    # some statuses are only a symbol, such as ✓
+    return _NOT_LETTERS.sub("_", name).strip("_") or name
 
 
 def status_of(word: str, own: Mapping[str, str]) -> str | None:
-    """The status that a word means, to a person first; None for a word that is not known.
+    """Return the run status that a word means, or None if the word is unknown.
+
+    The user's own mapping takes precedence over the built-in one.
 
     >>> status_of("TimedOut", {}), status_of("CANCELLED by 1000", {}), status_of("UNSTABLE", {})
     ('failed', 'cancelled', 'failed')
@@ -95,7 +101,7 @@ def status_of(word: str, own: Mapping[str, str]) -> str | None:
     ('success', None)
     """
     for name in (plain(word), _joined(word)):
-        found = own.get(name) or STATUS_WORDS.get(name) or STATUS_WORDS.get(_BY_WHOM.sub("", name))
-        if found:
-            return found
+        status = own.get(name) or STATUS_WORDS.get(name) or STATUS_WORDS.get(_BY_WHOM.sub("", name))
+        if status:
+            return status
     return None

@@ -1,7 +1,6 @@
-"""From the rows of somebody else's file to the executions that the import takes. Pure.
+"""Converts the rows of another system's history file to runs for import, without I/O.
 
-`columns.py` says which column is read for what, `spelled.py` reads times and numbers, `outcomes.py`
-the words for how a run ended.
+It combines the column mapping, the parsing of times and numbers, and the mapping of status words.
 """
 
 from __future__ import annotations
@@ -56,14 +55,14 @@ _TRIGGER_WORDS: Final = {
 }
 _TIMES: Final = ("scheduled_time", "started_at", "completed_at")
 _NOTHING: Final = frozenset({"", "null", "none", "nil", "nan", "nat", "n/a", "\\n", "-", "unknown"})
-"""What exports write where they have no time and no number."""
+"""Placeholders that exports use for a missing time or number."""
 
 _NULLS: Final = frozenset({"NULL", "null", "(null)", "\\N", "None", "NaN", "nan", "<NA>"})
-"""What databases and pandas write where a text is none."""
+"""Placeholders that databases and pandas use for missing text."""
 
 _ZERO_TIMES: Final = ("0001-01-01", "0000-00-00")
 _FORMULA: Final = re.compile(r'="(.*)"', re.DOTALL)
-_EXIT: Final = re.compile(r"([0-9]+):[0-9]+")  # as Slurm writes it, with the signal
+_EXIT: Final = re.compile(r"([0-9]+):[0-9]+")  # Slurm's format: the exit code and the signal
 _ROUNDED: Final = re.compile(r"\d(?:[.,]\d+)?E\+\d+")
 _WHOLE: Final = re.compile(r"\d+\.0")
 _FLAGS: Final = frozenset({"success", "succeeded", "successful", "is_success"})
@@ -72,17 +71,17 @@ _HTTP: Final = range(100, 600)
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """How values are read where the file leaves it open.
+    """Options for interpreting ambiguous values in a history file.
 
     Attributes:
-        zone: of times that are written without one.
-        job: the job of every row, where no column names it.
-        namespace: of jobs that are named without one.
-        dates: which comes first in 03/04/2026; "" if nobody knows.
-        decimal: the sign before a fraction; "" if nobody knows.
-        commas: a comma divides fractions elsewhere in the file.
-        words: a person's own words for how a run ended, and the status that each means.
-        seen: counts each word with the status that it was read as.
+        zone: the time zone of timestamps that do not include one.
+        job: the job name for every row, if no column contains it.
+        namespace: the namespace of jobs that are named without one.
+        dates: the order of day and month in dates such as 03/04/2026; "" if unknown.
+        decimal: the decimal separator; "" if unknown.
+        commas: whether other parts of the file suggest that the decimal separator is a comma.
+        words: the user's own status words, each with the status that it means.
+        seen: counts each pair of status word and the status that it was read as.
     """
 
     zone: ZoneInfo = field(default_factory=lambda: ZoneInfo("UTC"))
@@ -96,14 +95,15 @@ class Reading:
 
     @property
     def spelling(self) -> Spelling:
-        """How times and numbers are spelled."""
+        """The options for parsing times and numbers."""
         return Spelling(self.zone, self.dates, self.decimal, self.commas)
 
 
 def settled(rows: Iterable[Mapping[str, Any]], plan: Plan, reading: Reading) -> Reading:
-    """The reading with the order of dates that the file itself proves, such as by 13/04/2026.
+    """Return the options with the date order that the file proves, such as by 13/04/2026.
 
-    Only files that write such dates are looked through; one that proves both orders proves none.
+    Only files with dates in this format are scanned in full. If a file proves both orders, the
+    order stays unknown.
     """
     columns = [plan.columns[name] for name in _TIMES if name in plan.columns]
     if reading.dates or not columns:
@@ -112,29 +112,29 @@ def settled(rows: Iterable[Mapping[str, Any]], plan: Plan, reading: Reading) -> 
     for row in rows:
         orders = [order for name in columns if (order := order_of(row.get(name))) is not None]
         if not orders and not proven and any(row.get(name) for name in columns):
-            return reading  # other dates than these
+            return reading  # the file uses another date format
         proven.update(order for order in orders if order)
     return replace(reading, dates=proven.pop()) if len(proven) == 1 else reading
 
 
 def zone_note(rows: Iterable[Mapping[str, Any]], plan: Plan, reading: Reading) -> str:
-    """That times come without a zone, and how they are read; "" where they have one."""
+    """Return a note on the time zone assumed for timestamps without one, or "" if none."""
     elsewhere = replace(reading.spelling, zone=ZoneInfo("Pacific/Kiritimati"))
     for row in rows:
         for value in (row.get(plan.columns.get(name, "")) for name in _TIMES):
             try:
                 if value and moment(value, reading.spelling) != moment(value, elsewhere):
-                    return f"times without a zone are read as those of {reading.zone.key}"
+                    return f"times without a time zone are read as {reading.zone.key}"
             except Unreadable:
                 continue
     return ""
 
 
 def to_document(values: Mapping[str, Any], plan: Plan, reading: Reading) -> dict[str, Any]:
-    """The row as the import takes it.
+    """Convert a file row to the run document that the history import API accepts.
 
     Raises:
-        InvalidDocument: every value that cannot be read, by its column.
+        InvalidDocument: lists every value that cannot be read, by column.
     """
     row = _Row(values, plan, reading)
     scheduled, started, completed = map(row.time, _TIMES)
@@ -145,7 +145,11 @@ def to_document(values: Mapping[str, Any], plan: Plan, reading: Reading) -> dict
         started = completed - span
     status = row.status()
     if completed is None and not row.problems:
-        row.fault("completed_at", "says no time", "when it ended, or its start and duration")
+        row.fault(
+            "completed_at",
+            "contains no time",
+            "provide the run's end time, or its start time and duration",
+        )
     document = {
         "job_id": row.text("job_id"),
         "job_name": row.text("job_name") or reading.job,
@@ -166,41 +170,45 @@ def to_document(values: Mapping[str, Any], plan: Plan, reading: Reading) -> dict
 
 
 def own_words(given: Iterable[str]) -> dict[str, str]:
-    """Words for how a run ended, of `WORD=status`.
-
-    Raises:
-        InvalidDocument: one is not written so, or names no status.
+    """Parse the user's `WORD=status` options into a mapping from word to run status.
 
     >>> own_words(["Ended yellow=success"])
     {'ended_yellow': 'success'}
+
+    Raises:
+        InvalidDocument: an option is not in this format, or names an unknown status.
     """
     words = {}
     for text in given:
         word, _, status = text.rpartition("=")
         if not word.strip() or status.strip() not in STATUSES:
-            hint = f"WORD=status, with one of {', '.join(STATUSES)}"
-            raise InvalidDocument([Problem("status", f"{text[:60]!r} is not WORD=status", hint)])
+            hint = f"write WORD=status, where the status is one of {', '.join(STATUSES)}"
+            raise InvalidDocument(
+                [Problem("status", f"{text[:60]!r} is not in the format WORD=status", hint)]
+            )
         words[plain(word)] = status.strip()
     return words
 
 
 def zone_of(name: str) -> ZoneInfo:
-    """The zone of an IANA name.
+    """Return the time zone with the given IANA name.
 
     Raises:
-        InvalidDocument: there is none.
+        InvalidDocument: no time zone has this name.
     """
     try:
         return ZoneInfo(name)
     except (ZoneInfoNotFoundError, ValueError, OSError):
         problem = Problem(
-            "timezone", f"{name!r} is not a zone", "an IANA name, such as Europe/Paris"
+            "timezone",
+            f"{name!r} is not a known time zone",
+            "use an IANA name, such as Europe/Paris",
         )
         raise InvalidDocument([problem]) from None
 
 
 class _Row:
-    """One row's values by field, and what is wrong with them."""
+    """Reads one history row's values by field, and collects the problems with them."""
 
     def __init__(self, values: Mapping[str, Any], plan: Plan, reading: Reading):
         self._values = values
@@ -216,27 +224,30 @@ class _Row:
         column = self._plan.columns.get(target)
         value = self._values.get(column) if column is not None else None
         if isinstance(value, str):
-            found = _FORMULA.fullmatch(value.strip())
-            value = (found[1] if found else value).strip("\0 \t\r\n")
+            formula = _FORMULA.fullmatch(value.strip())
+            value = (formula[1] if formula else value).strip("\0 \t\r\n")
         if isinstance(value, float) and math.isnan(value):
             return None
         return None if value == "" or (isinstance(value, str) and value in _NULLS) else value
 
     def text(self, target: str) -> str:
-        """The text, spelled so that names are equal however they were typed."""
+        """Return a field's text, Unicode-normalized so that equivalent names compare equal."""
         value = self.value(target)
         return "" if value is None else normalize("NFC", str(value).replace("\xa0", " "))
 
     def run_id(self) -> str:
-        """The run's own name; "" where a spreadsheet has rounded it, and others with it."""
+        """Return the source system's run ID, or "" if a spreadsheet has rounded it.
+
+        Rounded IDs are no longer unique.
+        """
         text = self.text("run_id")
-        # Where some rows have none, pandas writes whole numbers as 8001.0.
+        # If a column has missing values, pandas writes its integers as 8001.0.
         if _ROUNDED.fullmatch(text):
             return ""
         return text.removesuffix(".0") if _WHOLE.fullmatch(text) else text
 
     def _quantity(self, target: str) -> Any:
-        """The value of a time or number; None for the words that stand for none."""
+        """Return a time or number field's raw value, or None for a missing-value placeholder."""
         value = self.value(target)
         if isinstance(value, str) and (value.lower() in _NOTHING or value.startswith(_ZERO_TIMES)):
             return None
@@ -252,15 +263,15 @@ class _Row:
             self.fault(target, str(error), error.hint)
             return None
         if number is None or number != int(number) or not 0 <= number < 10**6:
-            self.fault(target, f"{shown(value)} is not a count", "a whole number")
+            self.fault(target, f"{shown(value)} is not a valid count", "a whole number")
             return None
         return int(number)
 
     def http_status(self) -> int | None:
         code = self.count("status_code")
         if code and code not in _HTTP:
-            hint = "map the column to exit_code if it is what a program exited with"
-            self.fault("status_code", f"{code} is no answer of HTTP", hint)
+            hint = "if the column contains process exit codes, map it to exit_code"
+            self.fault("status_code", f"{code} is not an HTTP status code", hint)
         return code
 
     def time(self, target: str) -> datetime | None:
@@ -285,56 +296,66 @@ class _Row:
         return None
 
     def _is_in_ms(self) -> bool:
-        """Who writes times in milliseconds, as Jenkins does, writes durations so."""
+        """Return whether the row's timestamps are in milliseconds.
+
+        Systems that write such timestamps, such as Jenkins, also write durations in milliseconds.
+        """
         return any(epoch_unit(self._quantity(name)) == "ms" for name in _TIMES)
 
     def status(self) -> str:
-        """How it ended; of what says only that it did, another column may say more."""
+        """Return the run's status. If the word only means "finished", prefer the code columns."""
         given = self.text("status")
         if given in ("0", "1") and plain(self._plan.columns["status"]) in _FLAGS:
             given = "true" if given == "1" else "false"
-        found = status_of(given, self._reading.words) if given else None
-        if given and (found is None or (plain(given) not in OVER)):
-            return self._judged(given, found)
+        status = status_of(given, self._reading.words) if given else None
+        if given and (status is None or (plain(given) not in OVER)):
+            return self._judged(given, status)
         by_code = self._by_code()
         if by_code:
             return by_code
         if given:
-            return self._judged(given, found)
-        self.fault("status", "says nothing", "how it ended")
+            return self._judged(given, status)
+        self.fault("status", "says nothing", "provide the run's outcome")
         return ""
 
     def _judged(self, given: str, status: str | None) -> str:
         if status is None:
             reason, hint = (
-                f"{shown(given)} is not known",
-                f"name it: --status '{given[:40]}=success', or =failed",
+                f"{shown(given)} is not a known status",
+                f"map it with --status '{given[:40]}=success', or =failed",
             )
             if plain(given) in GOING_ON:
-                reason, hint = f"{shown(given)} is not over", "import it when it is"
+                reason, hint = (
+                    f"{shown(given)} means that the run has not finished",
+                    "import the run after it has finished",
+                )
             elif given.lstrip("-").isdigit():
-                reason = f"{given} is no word for how it ended"
-                hint = "map the column to exit_code or status_code if it is one"
+                reason = f"{given} is a number, not a status word"
+                hint = (
+                    "if the column contains exit codes or HTTP status codes, map it to "
+                    "exit_code or status_code"
+                )
             self.fault("status", reason, hint)
             return ""
         self._reading.seen[given, status] += 1
         return status
 
     def _by_code(self) -> str:
-        """What the exit code says, or the answer of HTTP; "" for nothing."""
-        given = self._quantity("exit_code")
-        if given is not None:
-            text = str(given)
-            word = status_of(text, self._reading.words)  # Spring Batch writes COMPLETED there
-            if word:
-                return self._judged(text, word)
+        """Derive the run's status from its exit code or HTTP status code; "" if it has none."""
+        exit_code = self._quantity("exit_code")
+        if exit_code is not None:
+            text = str(exit_code)
+            # Spring Batch writes COMPLETED in this column
+            status = status_of(text, self._reading.words)
+            if status:
+                return self._judged(text, status)
             slurm = _EXIT.fullmatch(text)
             try:
                 code = number_of(slurm[1] if slurm else _unhexed(text), self._spelling)
             except Unreadable:
                 code = None
             if code is None or code != int(code):
-                self.fault("exit_code", f"{shown(given)} is no exit code", "a whole number")
+                self.fault("exit_code", f"{shown(exit_code)} is not an exit code", "a whole number")
                 return ""
             return "success" if code == 0 and not (slurm and text != "0:0") else "failed"
         if self._quantity("status_code") is not None:
@@ -343,7 +364,7 @@ class _Row:
 
 
 def _unhexed(text: str) -> str:
-    """Windows writes results as 0x1."""
+    """Convert a hexadecimal exit code, such as the 0x1 that Windows writes, to decimal."""
     return str(int(text, 16)) if re.fullmatch(r"0[xX][0-9a-fA-F]+", text) else text
 
 

@@ -1,4 +1,4 @@
-"""Plugins."""
+"""Client methods for plugins."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ PACE_S: Final = 1.0
 
 
 class PluginCalls(Transport):
-    """Modules of plugins, and how plugins do."""
+    """API calls that upload plugin modules and report the status of plugins."""
 
     def plugin_states(self) -> Json:
-        """How each does, and what it costs: `{plugins, total, lacking, installed}`."""
+        """Return each plugin's status and overhead: `{plugins, total, lacking, installed}`."""
         return self._get("/api/v1/plugins/-/status")
 
     def send_plugin_module(self, data: bytes) -> Json:
-        """Keep a module on the nodes: `{module, size, hooks}`."""
+        """Upload a plugin module to the nodes, and return `{module, size, hooks}`."""
         headers = {"Content-Type": "application/octet-stream"}
         path, until = "/api/v1/plugins/-/modules", time.monotonic() + COMPILED_S
-        while True:  # a large one is compiled for longer than a call may take
+        while True:  # compiling a large module takes longer than one request may
             try:
                 return self._data(self._call("POST", path, content=data, headers=headers))
             except ApiError as error:

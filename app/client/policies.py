@@ -1,4 +1,4 @@
-"""What policies would do, those that come with the node, and exceptions that hold."""
+"""Client methods for policy previews, the built-in policies and policy exceptions."""
 
 from __future__ import annotations
 
@@ -6,17 +6,17 @@ from app.client.transport import Json, Transport
 
 
 class PolicyCalls(Transport):
-    """Policies beside their documents, which `resources("policies")` has."""
+    """Policy-specific API calls. Use `resources("policies")` for the policy documents."""
 
     def preview_policy(self, document: Json) -> Json:
-        """What a policy would do to what exists, and what is odd about it; saves nothing."""
+        """Preview a policy's effect on existing jobs and flag odd rules, without saving it."""
         return self._write("POST", "/api/v1/policies/-/preview", document)
 
     def policy_library(self) -> list[Json]:
-        """The policies that come with the node, as documents to save."""
-        found: list[Json] = self._get("/api/v1/policies/-/library")["policies"]
-        return found
+        """List the built-in policies, as documents that can be saved."""
+        policies: list[Json] = self._get("/api/v1/policies/-/library")["policies"]
+        return policies
 
     def approve_exception(self, ref: str, *, idempotency_key: str | None = None) -> Json:
-        """Have an exception hold until its end."""
+        """Approve a policy exception, so that it applies until it expires."""
         return self._write("POST", f"/api/v1/exceptions/{ref}/-/approve", key=idempotency_key)

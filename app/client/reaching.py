@@ -1,4 +1,4 @@
-"""How a client reaches a node: through a proxy or not, and by whose certificates."""
+"""Proxy and TLS certificate settings for a client's connection to a node."""
 
 from __future__ import annotations
 
@@ -10,9 +10,10 @@ from engine.core.hosts import is_this_machine
 
 
 def reaching(url: str) -> dict[str, Any]:
-    """What httpx is told besides the URL: this machine is asked directly, whatever proxy there is.
+    """Return the proxy and TLS arguments for an httpx client that connects to `url`.
 
-    Certificates are read only where they are needed: their list takes a tenth of a second.
+    Connections to this machine bypass any proxy. CA certificates are loaded only for HTTPS, because
+    loading them takes a tenth of a second.
     """
     is_secured = url.startswith("https:")
     return {

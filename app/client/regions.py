@@ -1,4 +1,4 @@
-"""Regions: clusters that run the same jobs."""
+"""Client methods for regions: clusters that share the same jobs."""
 
 from __future__ import annotations
 
@@ -6,10 +6,13 @@ from app.client.transport import Json, Transport
 
 
 class RegionCalls(Transport):
-    """How regions are, where jobs run, and what was edited in several at once."""
+    """API calls for region status, job placement and conflicting edits between regions."""
 
     def region_states(self) -> Json:
-        """All regions: `{region, runs_jobs, shared_jobs, unplaced_jobs, regions}`."""
+        """Return the status of all regions.
+
+        The result is `{region, runs_jobs, shared_jobs, unplaced_jobs, regions}`.
+        """
         return self._get("/api/v1/regions/-/status")
 
     def placed_jobs(
@@ -22,18 +25,18 @@ class RegionCalls(Transport):
         limit: int = 100,
         offset: int = 0,
     ) -> Json:
-        """In which regions jobs run, and why: `{jobs, total}`."""
-        which = {"job": job, "q": q, "region": region, "owner": owner}
-        return self._get("/api/v1/regions/-/jobs", which | {"limit": limit, "offset": offset})
+        """List the regions in which jobs run, with the reason, as `{jobs, total}`."""
+        filters = {"job": job, "q": q, "region": region, "owner": owner}
+        return self._get("/api/v1/regions/-/jobs", filters | {"limit": limit, "offset": offset})
 
     def region_conflicts(self, *, limit: int = 100, offset: int = 0) -> Json:
-        """Edits made at once in several regions: `{conflicts, total, open, faults}`."""
-        asked = {"limit": limit, "offset": offset}
-        return self._get("/api/v1/regions/-/conflicts", asked)
+        """List conflicting edits from different regions: `{conflicts, total, open, faults}`."""
+        params = {"limit": limit, "offset": offset}
+        return self._get("/api/v1/regions/-/conflicts", params)
 
     def decide_conflict(
         self, conflict: str, take: str, *, idempotency_key: str | None = None
     ) -> Json:
-        """Let the `present` document hold everywhere, or the `edit`."""
+        """Resolve a conflict by applying the `present` document or the `edit` in all regions."""
         body = {"conflict": conflict, "take": take}
         return self._write("POST", "/api/v1/regions/-/conflicts", body, key=idempotency_key)

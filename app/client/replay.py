@@ -1,4 +1,4 @@
-"""Walks over recorded steps."""
+"""Client methods for replay sessions, which step through a run's recorded steps."""
 
 from __future__ import annotations
 
@@ -8,23 +8,23 @@ from app.client.transport import Json, Transport
 
 
 class ReplayCalls(Transport):
-    """Walks over recorded steps."""
+    """API calls that step through, compare and export the recorded steps of runs."""
 
     def replay(self, execution_id: str, *, first: int = 1, limit: int | None = None) -> Json:
-        """An execution as one line of steps: `{execution, attempts, steps, total}`."""
+        """Return a run's recorded steps in order, as `{execution, attempts, steps, total}`."""
         params = {"first": first, "limit": limit}
         return self._get(f"/api/v1/executions/{execution_id}/replay", params)
 
     def evaluate_replay(self, **question: Any) -> Json:
-        """Where a walk stands after a move.
+        """Return the position of a replay session after a move.
 
-        It goes through an `execution_id`, a `session`, or the `recording` that the answer to a
-        session named: a long one is sent once only then.
+        The run is given as an `execution_id`, a `session`, or the `recording` ID from an earlier
+        response to a session. With `recording`, a long session has to be sent only once.
         """
         return self._write("POST", "/api/v1/replay/evaluate", question)
 
     def compare_executions(self, execution_id: str, other: str) -> Json:
-        """Two executions side by side: `{left, right, rows, first_difference, differing}`."""
+        """Compare two runs step by step: `{left, right, rows, first_difference, differing}`."""
         return self._get(f"/api/v1/executions/{execution_id}/compare/{other}")
 
     def export_replay(
@@ -36,7 +36,7 @@ class ReplayCalls(Transport):
         breakpoints: list[str] | None = None,
         watches: list[str] | None = None,
     ) -> bytes:
-        """A session of an execution as a json or html file."""
+        """Export a run's replay session as a JSON or HTML file."""
         path = f"/api/v1/executions/{execution_id}/replay.{form}"
         params = {"cursor": cursor, "breakpoint": breakpoints or [], "watch": watches or []}
         return self._call("GET", path, params=params).content

@@ -1,4 +1,4 @@
-"""What people define besides jobs: secrets, channels, rules and all other kinds, in one way."""
+"""Generic client methods for all resource kinds, such as secrets, channels and rules."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ from app.client.transport import Json, Transport
 
 
 def as_written(resource: Json) -> Json:
-    """Of a resource's document what people wrote: no defaults, and nothing that Chronos sets."""
-    own = {"kind", "id", "name", "namespace", *resource["set_by"]}
-    return {name: value for name, value in resource.items() if name in own}
+    """Return only the fields of a resource that users set, without defaults or metadata."""
+    fields = {"kind", "id", "name", "namespace", *resource["set_by"]}
+    return {name: value for name, value in resource.items() if name in fields}
 
 
 def describe_protection(hold: Json) -> str:
-    """What a legal hold protects, as the words that follow its name.
+    """Describe what a legal hold protects, as a phrase that follows the hold's name.
 
     >>> describe_protection({"protection": {"state": "active", "runs": 1200, "unmatched": []}})
     'protects 1,200 runs'
@@ -29,44 +29,47 @@ def describe_protection(hold: Json) -> str:
 
 
 def name_of(resource: Json) -> str:
-    """By what a resource is known: its `id`, where its name is a title."""
+    """Return a resource's identifier: its `id` if the name is a title, or else its name."""
     return str(resource.get("id") or resource["name"])
 
 
 class ResourceCalls(Transport):
-    """Resources of any kind, by its plural: `secrets`, `channels`."""
+    """API calls for resources of any kind, named by its plural: `secrets`, `channels`."""
 
     def resources(self, plural: str, namespace: str | None = None) -> list[Json]:
-        """Those of a kind by namespace and name, without their secrets."""
-        found: list[Json] = self._get(f"/api/v1/{plural}", {"namespace": namespace})[plural]
-        return found
+        """List the resources of a kind by namespace and name, without their secret values."""
+        resources: list[Json] = self._get(f"/api/v1/{plural}", {"namespace": namespace})[plural]
+        return resources
 
     def resource(self, plural: str, ref: str) -> Json:
-        """One by its name, or by namespace/name."""
+        """Return a resource by its name or namespace/name."""
         return self._get(f"/api/v1/{plural}/{ref}")
 
     def kinds(self) -> Json:
-        """What people can define: `{kinds, unknown}`, each kind with the schema of its fields."""
+        """List the resource kinds, each with the schema of its fields, as `{kinds, unknown}`."""
         return self._get("/api/v1/kinds")
 
     def protocols(self) -> Json:
-        """By which protocols jobs reach targets: `{protocols}`, each with its options' schema."""
+        """List the target protocols, each with the schema of its options, as `{protocols}`."""
         return self._get("/api/v1/protocols")
 
     def test_connection(self, ref: str) -> Json:
-        """Have the node connect to a server: `{connection, node, took_ms}`, or a conflict."""
+        """Test a connection from the node, and return `{connection, node, took_ms}`.
+
+        A failed test raises a conflict error.
+        """
         return self._write("POST", f"/api/v1/connections/{ref}/-/test")
 
     def vault_answers(self, name: str = "") -> list[Json]:
-        """Have the node ask its vaults, or one: `{vault, node, took_ms, fault}` of each."""
+        """Test one or all vaults from the node: `{vault, node, took_ms, fault}` for each."""
         params = {"name": name or None}
-        found: list[Json] = self._get("/api/v1/vaults/-/answers", params)["vaults"]
-        return found
+        results: list[Json] = self._get("/api/v1/vaults/-/answers", params)["vaults"]
+        return results
 
     def create_resource(
         self, plural: str, document: Json, *, idempotency_key: str | None = None
     ) -> Json:
-        """Create one; refused where there is one of that name."""
+        """Create a resource. Fails if one with the same name exists."""
         return self._write("POST", f"/api/v1/{plural}", document, key=idempotency_key)
 
     def replace_resource(
@@ -78,30 +81,36 @@ class ResourceCalls(Transport):
         version: int,
         idempotency_key: str | None = None,
     ) -> Json:
-        """Replace the version that was read; refused where there is a newer one."""
+        """Replace a resource at the given version. Fails if a newer version exists."""
         headers = {"If-Match": f'"{version}"'}
         path = f"/api/v1/{plural}/{ref}"
         return self._write("PUT", path, document, key=idempotency_key, headers=headers)
 
     def resource_versions(self, plural: str, ref: str) -> Json:
-        """What one was, newest first, also of one that is gone: `{versions, total, deleted}`."""
+        """List a resource's versions, newest first, as `{versions, total, deleted}`.
+
+        This also works for a deleted resource.
+        """
         return self._get(f"/api/v1/{plural}/{ref}/-/versions")
 
     def roll_back_resource(
         self, plural: str, ref: str, number: int, *, idempotency_key: str | None = None
     ) -> Json:
-        """Make an earlier version the newest: `{resource, rolled_back_from, new_version, kept}`."""
+        """Roll a resource back by making an earlier version the newest one.
+
+        The result is `{resource, rolled_back_from, new_version, kept}`.
+        """
         path = f"/api/v1/{plural}/{ref}/-/rollback/{number}"
         return self._write("POST", path, key=idempotency_key)
 
     def save_resource(
         self, plural: str, document: Json, *, idempotency_key: str | None = None
     ) -> Json:
-        """Create one, or replace it."""
+        """Create a resource, or replace it if it exists."""
         name = str(document.get("id") or document.get("name"))
-        place = "/".join(filter(None, (document.get("namespace"), name)))
+        ref = "/".join(filter(None, (document.get("namespace"), name)))
         try:
-            return self._write("PUT", f"/api/v1/{plural}/{place}", document, key=idempotency_key)
+            return self._write("PUT", f"/api/v1/{plural}/{ref}", document, key=idempotency_key)
         except ApiError as error:
             if error.code != "NOT_FOUND":
                 raise
@@ -110,19 +119,19 @@ class ResourceCalls(Transport):
     def patch_resource(
         self, plural: str, ref: str, patch: Json, *, idempotency_key: str | None = None
     ) -> Json:
-        """Change some fields of one and keep the rest; null resets one."""
+        """Change only the given fields of a resource. A null value resets a field."""
         return self._write("PATCH", f"/api/v1/{plural}/{ref}", patch, key=idempotency_key)
 
     def set_resource(self, plural: str, ref: str, said: Json) -> Json:
-        """Change what is said of one, or create it with that."""
+        """Set the given fields of a resource, creating the resource if it does not exist."""
         try:
             return self.patch_resource(plural, ref, said)
         except ApiError as error:
             if error.code != "NOT_FOUND":
                 raise
             namespace, _, name = ref.rpartition("/")
-            place = {"name": name, "namespace": namespace or "default"}
-            return self.save_resource(plural, place | said)
+            identity = {"name": name, "namespace": namespace or "default"}
+            return self.save_resource(plural, identity | said)
 
     def apply_documents(
         self,
@@ -132,20 +141,20 @@ class ResourceCalls(Transport):
         detail: bool = False,
         idempotency_key: str | None = None,
     ) -> list[Json]:
-        """Create or update jobs and things of other kinds: `{kind, name, result}` of each.
+        """Create or update jobs and other resources: `{kind, name, result}` for each.
 
-        A dry run with `detail` shows each that changes `before` and `after`.
+        A dry run with `detail` shows each changed document `before` and `after` the change.
         """
         params = {"dry_run": "true"} if dry_run else {}
         if detail:
             params["detail"] = "true"
         body = {"documents": documents}
         path = "/api/v1/apply"
-        found: list[Json] = self._write("POST", path, body, params=params, key=idempotency_key)[
+        results: list[Json] = self._write("POST", path, body, params=params, key=idempotency_key)[
             "documents"
         ]
-        return found
+        return results
 
     def delete_resource(self, plural: str, ref: str, *, idempotency_key: str | None = None) -> Json:
-        """Delete one that nothing names."""
+        """Delete a resource. Fails if a job or another resource refers to it."""
         return self._write("DELETE", f"/api/v1/{plural}/{ref}", key=idempotency_key)

@@ -1,4 +1,4 @@
-"""Search by words and meaning, and the pages of the manual."""
+"""Client methods for keyword and semantic search, and for the pages of the manual."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ from app.client.transport import Json, Transport
 
 
 class SearchCalls(Transport):
-    """Search by words and meaning, and the pages of the manual."""
+    """API calls for keyword and semantic search, and for the pages of the manual."""
 
     def search(self, question: str, limit: int = 20) -> Json:
-        """What answers, best first: `{results, total, filters, note}`."""
+        """Run a search, and return `{results, total, filters, note}` with the best match first."""
         return self._get("/api/v1/search", {"q": question, "limit": limit})
 
     def manual(self, name: str) -> Json:
-        """A page of the manual, such as how-to/install: `{name, title, text}`."""
+        """Return a page of the manual, such as how-to/install, as `{name, title, text}`."""
         return self._get(f"/api/v1/manual/{quote(name)}")

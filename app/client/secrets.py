@@ -1,4 +1,4 @@
-"""Secrets: values that jobs name, and that nobody is shown."""
+"""Client methods for secrets: values that jobs refer to by name and users cannot read."""
 
 from __future__ import annotations
 
@@ -6,12 +6,15 @@ from app.client.transport import Json, Transport
 
 
 class SecretCalls(Transport):
-    """What only secrets can do; all else is in `ResourceCalls`."""
+    """API calls that are specific to secrets. `ResourceCalls` has the generic ones."""
 
     def move_secrets(
         self, jobs: list[str], *, dry_run: bool = False, idempotency_key: str | None = None
     ) -> Json:
-        """Keep the secrets that stand in these jobs apart, or of all jobs; at most 1,000 a call."""
+        """Move inline secret values out of the given jobs, or all jobs, into secret resources.
+
+        One call handles at most 1,000 jobs.
+        """
         params = {"dry_run": "true"} if dry_run else {}
         path = "/api/v1/secrets/-/move"
         return self._write("POST", path, {"jobs": jobs}, params, key=idempotency_key)

@@ -1,4 +1,4 @@
-"""What namespaces and semaphores are used for."""
+"""Client methods for the usage of namespace quotas and semaphores."""
 
 from __future__ import annotations
 
@@ -6,14 +6,14 @@ from app.client.transport import Json, Transport
 
 
 class ShareCalls(Transport):
-    """Quotas and semaphores as they are used."""
+    """API calls that report the current usage of quotas and semaphores."""
 
     def use_of_namespaces(self) -> list[Json]:
-        """Each namespace with its quotas and what it uses of them, by name."""
-        found: list[Json] = self._get("/api/v1/namespaces/-/usage")["namespaces"]
-        return found
+        """List the namespaces by name, each with its quotas and their usage."""
+        namespaces: list[Json] = self._get("/api/v1/namespaces/-/usage")["namespaces"]
+        return namespaces
 
     def use_of_semaphores(self) -> list[Json]:
-        """Each semaphore with those that hold and await it, by namespace and name."""
-        found: list[Json] = self._get("/api/v1/semaphores/-/usage")["semaphores"]
-        return found
+        """List the semaphores by namespace and name, with the runs holding or awaiting them."""
+        semaphores: list[Json] = self._get("/api/v1/semaphores/-/usage")["semaphores"]
+        return semaphores

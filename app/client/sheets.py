@@ -1,6 +1,6 @@
-"""Files of rows: CSV, Parquet and JSON, read row by row, each with its number.
+"""Reads CSV, Parquet and JSON files as numbered rows.
 
-What a row says is not judged here; one that cannot be read is told and does not end the file.
+The content of rows is not validated here. An unreadable row is reported, and reading continues.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ __all__ = ["FORMS", "SAMPLE_LINES", "Line", "Sheet", "form_named", "form_of"]
 FORMS: Final = ("csv", "parquet", "jsonl", "json")
 SAMPLE_LINES: Final = 200
 JSON_BYTES_MAX: Final = 256 << 20
-"""Of a list or an answer, which is read whole; lines of JSON may be of any number."""
+"""Size limit for a single JSON value, which is read whole. JSON Lines has no limit."""
 
 _HEAD_BYTES: Final = 64
 _PAGE: Final = re.compile(rb"(?:\xef\xbb\xbf)?\s*<(?:!doctype|html|\?xml|table)", re.IGNORECASE)
@@ -49,16 +49,16 @@ _ENDINGS: Final = {
 
 
 class Sheet:
-    """An open file of rows; `lines` may be walked several times.
+    """An open CSV, Parquet or JSON file of rows. `lines` can be iterated repeatedly.
 
     Args:
-        file: seekable, open for reading bytes.
-        form: csv, parquet, jsonl or json.
-        encoding: of a text that is not Unicode.
-        names: see `CsvRows`.
+        file: a seekable file, opened for reading bytes.
+        form: the format: csv, parquet, jsonl or json.
+        encoding: the text encoding, if it is not Unicode.
+        names: the column names that identify a CSV header row; see `CsvRows`.
 
     Raises:
-        InvalidDocument: it is no such file, or has no columns.
+        InvalidDocument: the file is not in this format, or has no columns.
     """
 
     def __init__(
@@ -83,11 +83,11 @@ class Sheet:
 
     @property
     def has_commas(self) -> bool:
-        """Whether cells are divided by ";", as where a comma divides fractions."""
+        """Whether the CSV delimiter is ";", which suggests a comma as the decimal separator."""
         return isinstance(self._rows, CsvRows) and self._rows.delimiter == ";"
 
     def lines(self) -> Iterator[Line]:
-        """Every row, from the first."""
+        """Yield every row of the file, from the start."""
         if self._rows is not None:
             yield from self._rows
         elif self.form == "parquet":
@@ -96,7 +96,7 @@ class Sheet:
             yield from self._json_lines()
 
     def sample(self) -> list[dict[str, Any]]:
-        """The first rows that can be read."""
+        """Return the first readable rows of the file."""
         first = islice(self.lines(), SAMPLE_LINES)
         return [line.values for line in first if line.fault is None]
 
@@ -104,21 +104,21 @@ class Sheet:
         if isinstance(self._rows, CsvRows):
             return self._rows.columns
         names: dict[str, None] = {}
-        known = [line.values for line in self._rows] if self._rows is not None else self.sample()
-        for values in known:
+        rows = [line.values for line in self._rows] if self._rows is not None else self.sample()
+        for values in rows:
             names.update(dict.fromkeys(values))
         if not names and self.form == "parquet":
             return [str(name) for name in self._parquet().schema_arrow.names]
         return list(names)
 
     def _nothing(self, head: bytes) -> Problem:
-        """Why a file has no columns."""
+        """Return the problem that explains why the file has no columns."""
         if not head.strip():
             return Problem("file", "is empty", "export it again")
-        fault = next((line.fault for line in self.lines()), None)
-        if fault is None:
-            return Problem("file", "has no columns", "a heading and rows")
-        return Problem("file", fault.reason, fault.hint)
+        problem = next((line.fault for line in self.lines()), None)
+        if problem is None:
+            return Problem("file", "has no columns", "provide a header row and data rows")
+        return Problem("file", problem.reason, problem.hint)
 
     def _texts(self) -> Iterator[str]:
         return stream_lines(self._file, self._encoding, LINE_MAX)
@@ -126,7 +126,7 @@ class Sheet:
     # ---- JSON ------------------------------------------------------------------------------------
 
     def _whole_json(self) -> list[Line] | None:
-        """The rows of a list or an answer; None where each line is a row of its own."""
+        """Read the file as one JSON list or response. Return None if it is JSON Lines."""
         try:
             first = next((text for text in self._texts() if text.strip()), "")
             row_of(first)
@@ -137,21 +137,25 @@ class Sheet:
         self._file.seek(0)
         data = self._file.read(JSON_BYTES_MAX + 1)
         if len(data) > JSON_BYTES_MAX:
-            hint = "write one object a line, as jq -c '.[]' does"
-            raise InvalidDocument([Problem("file", "is one JSON value of over 256 MB", hint)])
+            hint = "write one JSON object per line, for example with jq -c '.[]'"
+            raise InvalidDocument(
+                [Problem("file", "is a single JSON value larger than 256 MB", hint)]
+            )
         try:
             values = parse(decode(data, "file", self._encoding), "file")
         except InvalidDocument:
             if self.form == "jsonl":
-                return None  # lines of their own, the first of which is at fault
+                return None  # JSON Lines with an invalid first line
             raise
         rows = [row for value in values for row in rows_in(value)]
         if self.form == "jsonl" and not any(isinstance(row, dict) for row in rows):
-            return None  # as above, but read as the text of one YAML value
+            return None  # as above, but the text was parsed as a single YAML value
         return [
             Line(number, row)
             if isinstance(row, dict)
-            else Line(number, {}, Problem("", "is not an object", "a list of objects"))
+            else Line(
+                number, {}, Problem("", "is not a JSON object", "provide a list of JSON objects")
+            )
             for number, row in enumerate(rows, 1)
         ]
 
@@ -173,12 +177,12 @@ class Sheet:
             except (ValueError, RecursionError) as error:
                 is_json = not isinstance(error, json.JSONDecodeError)
                 reason = str(error) if is_json else f"is not JSON: {error}"
-                yield Line(number, {}, Problem("", reason, "one object a line"))
+                yield Line(number, {}, Problem("", reason, "write one JSON object per line"))
 
     # ---- Parquet ---------------------------------------------------------------------------------
 
     def _parquet(self) -> Any:
-        import pyarrow as pa  # large, and not part of every installation
+        import pyarrow as pa  # imported late: it is large, and not always installed
         import pyarrow.parquet as pq
 
         self._file.seek(0)
@@ -186,29 +190,33 @@ class Sheet:
             return pq.ParquetFile(self._file)
         except (pa.ArrowException, OSError) as error:
             reason = f"is not Parquet: {str(error).splitlines()[0]}"
-            raise InvalidDocument([Problem("file", reason, "name its form by --format")]) from None
+            raise InvalidDocument(
+                [Problem("file", reason, "specify the file's format with --format")]
+            ) from None
 
     def _parquet_lines(self) -> Iterator[Line]:
         import pyarrow as pa
 
         number = 0
         file = self._parquet()
-        schema = [file.schema.column(place) for place in range(len(file.schema))]
-        # Spark's old times are instants, though they do not say so.
+        schema = [file.schema.column(index) for index in range(len(file.schema))]
+        # Spark's legacy INT96 timestamps are in UTC, although they have no time zone.
         instants = {column.path for column in schema if column.physical_type == "INT96"}
         try:
             for batch in file.iter_batches(batch_size=2_000):
                 for values in batch.to_pylist():
                     number += 1
                     row = flat(values).items()
-                    yield Line(number, {name: _plain(one, name in instants) for name, one in row})
+                    yield Line(
+                        number, {name: _plain(value, name in instants) for name, value in row}
+                    )
         except (pa.ArrowException, OSError) as error:
-            reason = f"the file is damaged from here on: {str(error).splitlines()[0]}"
-            yield Line(number + 1, {}, Problem("", reason, "write the file again"))
+            reason = f"the file is corrupt from this row on: {str(error).splitlines()[0]}"
+            yield Line(number + 1, {}, Problem("", reason, "export the file again"))
 
 
 def _plain(value: Any, is_instant: bool) -> Any:
-    if isinstance(value, bytes):  # text that does not say so, as Spark and Hive write it
+    if isinstance(value, bytes):  # Spark and Hive write text as untyped bytes
         return value.decode("utf-8", "replace")
     if is_instant and isinstance(value, datetime):
         return value.replace(tzinfo=UTC)
@@ -221,25 +229,27 @@ def _head(file: BinaryIO) -> bytes:
 
 
 def form_named(form: str) -> str:
-    """The form, if it is one.
+    """Validate the name of a file format, and return it.
 
     Raises:
-        InvalidDocument: it is none.
+        InvalidDocument: the format is not supported.
     """
     if form not in FORMS:
-        problem = Problem("format", f"{form!r} is no form", "one of " + ", ".join(FORMS))
+        problem = Problem(
+            "format", f"{form!r} is not a supported format", "one of " + ", ".join(FORMS)
+        )
         raise InvalidDocument([problem])
     return form
 
 
 def form_of(name: str, file: BinaryIO | None = None) -> str:
-    """The form that a file's first bytes or its name tell.
-
-    Raises:
-        InvalidDocument: they tell none, or that it has no rows.
+    """Detect a file's format from its first bytes or its name.
 
     >>> form_of("runs.ndjson")
     'jsonl'
+
+    Raises:
+        InvalidDocument: the format cannot be detected, or is not one that contains rows.
     """
     head = _head(file) if file is not None else b""
     if head.startswith(_PARQUET):
@@ -247,6 +257,8 @@ def form_of(name: str, file: BinaryIO | None = None) -> str:
     refuse_binary(head, "file")
     form = _ENDINGS.get(PurePath(name).suffix.lower())
     if form is None:
-        hint = "name it by --format csv, parquet, jsonl or json"
-        raise InvalidDocument([Problem("file", f"the name {name!r} does not tell its form", hint)])
+        hint = "specify it with --format csv, parquet, jsonl or json"
+        raise InvalidDocument(
+            [Problem("file", f"cannot detect the format from the file name {name!r}", hint)]
+        )
     return form

@@ -1,7 +1,8 @@
-"""Times, durations and numbers as files spell them. Pure.
+"""Parses times, durations and numbers in the formats that files use, without any I/O.
 
-What can be read in two ways is refused with both, unless a person or the rest of the file says
-which one it is: the order of 03/04/2026, the sign in 1,234. So is what a spreadsheet has rounded.
+An ambiguous value, such as 03/04/2026 or 1,234, is rejected with both readings, unless the user or
+the rest of the file settles which one applies. Values that a spreadsheet has rounded are rejected
+too.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ Sign = Literal["", ".", ","]
 
 
 class Unreadable(ValueError):
-    """A value that says nothing of the kind that is wanted; with the reason, and the remedy."""
+    """Raised when a value cannot be parsed as the expected type. Has a reason and a hint."""
 
     def __init__(self, reason: str, hint: str = ""):
         self.hint = hint
@@ -30,13 +31,13 @@ class Unreadable(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Spelling:
-    """How values are spelled where they leave it open.
+    """Options for parsing ambiguous times and numbers.
 
     Attributes:
-        zone: of times that are written without one.
-        dates: which comes first in 03/04/2026; "" if nobody knows.
-        decimal: the sign before a fraction; "" if nobody knows.
-        commas: a comma divides fractions elsewhere in the file, as its cells are divided by ";".
+        zone: the time zone of timestamps that do not include one.
+        dates: the order of day and month in dates such as 03/04/2026; "" if unknown.
+        decimal: the decimal separator; "" if unknown.
+        commas: whether the file probably uses decimal commas, because its delimiter is ";".
     """
 
     zone: ZoneInfo = field(default_factory=lambda: ZoneInfo("UTC"))
@@ -87,18 +88,18 @@ _COMPACT: Final = re.compile(
     r"(?P<year>(?:19|20)\d\d)(?P<month>0[1-9]|1[0-2])(?P<day>0[1-9]|[12]\d|3[01])"
     r"(?:(?P<hour>[01]\d|2[0-3])(?P<minute>[0-5]\d)(?P<second>[0-5]\d)?(?P<fraction>\d{3})?)?"
 )
-_EPOCH_FROM: Final = 10**8  # 1973: a smaller number is no time of a scheduler
+_EPOCH_FROM: Final = 10**8  # 1973: a smaller number is not a plausible timestamp
 _EPOCHS: Final = (
     (10**11, Decimal(1_000_000), "s"),
     (10**14, Decimal(1_000), "ms"),
     (10**17, Decimal(1), "us"),
     (10**20, Decimal("0.001"), "ns"),
 )
-_SHEET_DAYS: Final = (20_000, 80_000)  # 1954 to 2119, counted as spreadsheets do
+_SHEET_DAYS: Final = (20_000, 80_000)  # spreadsheet serial dates from 1954 to 2119
 _SECOND_DIGITS: Final = 10
-_TIME_HINT: Final = "such as 2026-11-03T02:00:00Z, or seconds or milliseconds since 1970"
-_DATES_HINT: Final = "say which comes first: --dates dmy or mdy"
-_DECIMAL_HINT: Final = "say what divides fractions: --decimal . or ,"
+_TIME_HINT: Final = "use a time such as 2026-11-03T02:00:00Z, or seconds or milliseconds since 1970"
+_DATES_HINT: Final = "specify the order of day and month with --dates dmy or mdy"
+_DECIMAL_HINT: Final = "specify the decimal separator with --decimal . or ,"
 
 _LENGTH: Final = re.compile(
     r"""[+]?(?:(?P<days>\d+)(?:\s*days?,?\s*|[-\s]))?
@@ -118,16 +119,16 @@ _LONG_UNITS: Final = re.compile(
 
 
 def moment(value: Any, how: Spelling) -> datetime:
-    """The time that a value is or spells, in UTC.
-
-    Raises:
-        Unreadable: it is none, or may be two.
+    """Parse a value as a timestamp, and return it in UTC.
 
     >>> at = moment("3 Nov 2026 2:00 PM", Spelling())
     >>> at == moment("20261103140000", Spelling()) == moment("03.11.2026 14:00", Spelling())
     True
+
+    Raises:
+        Unreadable: the value is not a time, or is ambiguous.
     """
-    if isinstance(value, datetime):  # a pandas one too, whose nanoseconds are let go
+    if isinstance(value, datetime):  # includes pandas timestamps; drops nanoseconds
         written = datetime.combine(value.date(), value.time(), value.tzinfo)
     elif isinstance(value, date):
         written = datetime.combine(value, time())
@@ -141,42 +142,46 @@ def moment(value: Any, how: Spelling) -> datetime:
 
 
 def _in_utc(written: datetime, zone: tzinfo) -> datetime:
-    """The instant; of a time without a zone, on the clock of the given one."""
+    """Convert a time to UTC, interpreting it in `zone` if it has no time zone."""
     try:
         if written.tzinfo is not None:
             return written.astimezone(UTC)
-        there = written.replace(tzinfo=zone).astimezone(UTC)
-        exists = there.astimezone(zone).replace(tzinfo=None) == written
+        instant = written.replace(tzinfo=zone).astimezone(UTC)
+        exists = instant.astimezone(zone).replace(tzinfo=None) == written
     except OverflowError:
         raise Unreadable(f"{shown(written)} is out of range") from None
-    if not exists:  # the hour that a zone leaves out in spring
+    if not exists:  # the hour that is skipped when daylight saving time starts
         raise Unreadable(f"{written.isoformat(' ')} did not exist in {zone}")
-    return there
+    return instant
 
 
 def _digits(value: Any) -> datetime | None:
-    """A date without separators, which no epoch can be: as one it would lie far from today."""
+    """Parse a date without separators, such as 20261103, or return None.
+
+    Such a value cannot be a Unix timestamp, because it would be far from the present.
+    """
     if isinstance(value, bool) or not isinstance(value, int | str):
         return None
-    found = _COMPACT.fullmatch(str(value))
-    if found is None or len(str(value)) == 10:
+    match = _COMPACT.fullmatch(str(value))
+    if match is None or len(str(value)) == 10:
         return None
     try:
-        return _made(found, int(found["month"]), int(found["year"]))
+        return _made(match, int(match["month"]), int(match["year"]))
     except ValueError:
         return None
 
 
 def _epoch_number(value: Any, how: Spelling) -> Decimal | None:
-    found = _NUMBER.fullmatch(value.strip()) if isinstance(value, str) else None
-    if found and found[3] and len(found[2].replace(".", "").strip("0")) < _SECOND_DIGITS:
-        hint = "show the column as whole numbers there, and save it again"
+    match = _NUMBER.fullmatch(value.strip()) if isinstance(value, str) else None
+    if match and match[3] and len(match[2].replace(".", "").strip("0")) < _SECOND_DIGITS:
+        hint = "format the column as whole numbers in the spreadsheet, and save it again"
         raise Unreadable(f"{shown(value)} was rounded by a spreadsheet", hint)
     number = number_of(value, how)
     if number is not None and _SHEET_DAYS[0] <= number < _SHEET_DAYS[1]:
-        day = datetime(1899, 12, 30) + timedelta(seconds=round(number * 86_400))  # noqa: DTZ001  # has no zone
-        reason = f"{shown(value)} may be a spreadsheet's number for {day:%Y-%m-%d %H:%M}"
-        raise Unreadable(reason, "show the column as dates there, and save it again")
+        # is naive
+        day = datetime(1899, 12, 30) + timedelta(seconds=round(number * 86_400))  # noqa: DTZ001
+        reason = f"{shown(value)} may be a spreadsheet's serial date for {day:%Y-%m-%d %H:%M}"
+        raise Unreadable(reason, "format the column as dates in the spreadsheet, and save it again")
     return number
 
 
@@ -184,11 +189,13 @@ def _since_epoch(number: Decimal, value: Any) -> datetime:
     for limit, unit_us, _ in _EPOCHS:
         if _EPOCH_FROM <= number < limit:
             return datetime(1970, 1, 1, tzinfo=UTC) + timedelta(microseconds=int(number * unit_us))
-    raise Unreadable(f"{shown(value)} is not a time since 1970", _TIME_HINT)
+    raise Unreadable(
+        f"{shown(value)} is not a plausible Unix timestamp (time since 1970)", _TIME_HINT
+    )
 
 
 def epoch_unit(value: Any) -> str:
-    """The unit of a number since 1970: s, ms, us or ns; "" where a value is no such number."""
+    """Return a Unix timestamp's unit (s, ms, us or ns), or "" for any other value."""
     number = number_of(value, Spelling()) if _digits(value) is None else None
     if number is None or number < _EPOCH_FROM:
         return ""
@@ -196,19 +203,24 @@ def epoch_unit(value: Any) -> str:
 
 
 def _written(text: str, how: Spelling) -> datetime:
-    """A day and perhaps a time and a zone, in one of the usual spellings."""
+    """Parse a date, with an optional time and time zone, in one of the common formats."""
     try:
         return datetime.fromisoformat(text)
     except ValueError:
         bare = _WEEKDAY.sub("", _SECOND_ZONE.sub("", text), count=1)
-    found = next((one for shape in _SHAPES if (one := shape.fullmatch(bare))), None)
-    found = found or _CTIME.fullmatch(bare)
-    if found is None:
+    match = next((candidate for shape in _SHAPES if (candidate := shape.fullmatch(bare))), None)
+    match = match or _CTIME.fullmatch(bare)
+    if match is None:
         if _CUT.fullmatch(text):
-            reason = f"{shown(text)} is what a spreadsheet leaves of a time with tenths of a second"
-            raise Unreadable(reason, "show the column as date and time there, and save it again")
+            reason = (
+                f"{shown(text)} looks like a time that a spreadsheet cut to minutes, seconds "
+                "and tenths"
+            )
+            raise Unreadable(
+                reason, "format the column as date and time in the spreadsheet, and save it again"
+            )
         raise Unreadable(f"{shown(text)} is not a time", _TIME_HINT)
-    parts = found.groupdict()
+    parts = match.groupdict()
     if parts.get("sign"):
         day, month = _ordered(int(parts["first"]), int(parts["second_"]), parts["sign"], text, how)
     else:
@@ -217,17 +229,17 @@ def _written(text: str, how: Spelling) -> datetime:
         month = _MONTHS.index(name[:3].lower()) + 1 if name else int(parts["number"])
     year = int(parts["year"]) + (2000 if len(parts["year"]) == 2 else 0)
     try:
-        written = _made(found, month, year, day)
+        written = _made(match, month, year, day)
     except ValueError as error:
         raise Unreadable(f"{shown(text)} is not a time: {error}", _TIME_HINT) from None
     return _zoned(written, parts["zone"], how.zone) if parts["zone"] else written
 
 
 def _made(found: re.Match[str], month: int, year: int, day: int | None = None) -> datetime:
-    """The date and time of named groups.
+    """Build a datetime from the named groups of a regular expression match.
 
     Raises:
-        ValueError: there is no such day or time.
+        ValueError: the date or time does not exist.
     """
     parts = found.groupdict()
     hour = int(parts["hour"] or 0)
@@ -242,7 +254,7 @@ def _made(found: re.Match[str], month: int, year: int, day: int | None = None) -
 
 
 def _ordered(first: int, second: int, sign: str, text: str, how: Spelling) -> tuple[int, int]:
-    """The day and the month of two numbers."""
+    """Decide which of a date's two numbers is the day, and return (day, month)."""
     if sign == "." or how.dates == "dmy" or (not how.dates and first > 12):
         return first, second
     if how.dates == "mdy" or second > 12 or first == second:
@@ -263,35 +275,35 @@ def _zoned(written: datetime, name: str, here: ZoneInfo) -> datetime:
         try:
             return written.replace(tzinfo=ZoneInfo(name))
         except (ZoneInfoNotFoundError, ValueError):
-            raise Unreadable(f"{name} is not a known zone", "such as Europe/Paris") from None
-    for fold in (0, 1):  # only its name tells the second hour of autumn from the first
+            raise Unreadable(f"{name} is not a known time zone", "such as Europe/Paris") from None
+    for fold in (0, 1):  # only the abbreviation identifies the repeated hour in autumn
         local = written.replace(tzinfo=here, fold=fold)
         if local.tzname() == name.upper():
             return local
-    reason = f"{name} is not what clocks say in {here.key}, and other zones may mean it"
-    raise Unreadable(reason, "name the zone: --timezone Europe/Paris")
+    reason = f"the time zone abbreviation {name} does not apply in {here.key}, and may be ambiguous"
+    raise Unreadable(reason, "specify the time zone, for example with --timezone Europe/Paris")
 
 
 def order_of(text: Any) -> Order | None:
-    """Which order a date proves: "" if it may be either; None where it is no such date.
+    """Return the day/month order that a date proves; "" if ambiguous, None if not a date.
 
     >>> order_of("13/04/2026 02:00"), order_of("04/13/26"), order_of("03/04/2026"), order_of("x")
     ('dmy', 'mdy', '', None)
     """
-    found = _TWO_WAYS.match(text.strip()) if isinstance(text, str) else None
-    if found is None:
+    match = _TWO_WAYS.match(text.strip()) if isinstance(text, str) else None
+    if match is None:
         return None
-    return "dmy" if int(found[1]) > 12 else "mdy" if int(found[3]) > 12 else ""
+    return "dmy" if int(match[1]) > 12 else "mdy" if int(match[3]) > 12 else ""
 
 
 # ---- durations and numbers ----------------------------------------------------------------------
 
 
 def length(value: Any, unit_us: int, how: Spelling) -> timedelta:
-    """How long a value says: a number in a unit, or text that carries its own.
+    """Parse a duration: a number in the given unit, or text that includes its own unit.
 
     Raises:
-        Unreadable: it is no duration, or may be two.
+        Unreadable: the value is not a duration, or is ambiguous.
     """
     if isinstance(value, timedelta):
         return _not_negative(value)
@@ -300,22 +312,22 @@ def length(value: Any, unit_us: int, how: Spelling) -> timedelta:
         if number is not None:
             return _not_negative(timedelta(microseconds=float(number * unit_us)))
         text = str(value).strip()
-        found = _LENGTH.fullmatch(text) or (_ISO_LENGTH.fullmatch(text) if text[1:] else None)
-        if found:
+        match = _LENGTH.fullmatch(text) or (_ISO_LENGTH.fullmatch(text) if text[1:] else None)
+        if match:
             parts = {
                 name: float(part or 0)
-                for name, part in found.groupdict().items()
+                for name, part in match.groupdict().items()
                 if name != "fraction"
             }
-            fraction = (found.groupdict().get("fraction") or "0").ljust(6, "0")[:6]
+            fraction = (match.groupdict().get("fraction") or "0").ljust(6, "0")[:6]
             return timedelta(microseconds=int(fraction), **parts)
         text = _LONG_UNITS.sub(lambda unit: _short(unit[0].lower()), text)
         return timedelta(microseconds=parse_duration(re.sub(r"[\s,]+|and", "", text)))
     except (InvalidDocument, OverflowError):
         if re.fullmatch(r"\s*\d+:[0-5]\d\s*", str(value)):
             reason = f"{shown(value)} may be hours and minutes, or minutes and seconds"
-            raise Unreadable(reason, "three parts, such as 00:05:30") from None
-        hint = "a number, or text such as 1m30s or 00:01:30"
+            raise Unreadable(reason, "write hours, minutes and seconds, such as 00:05:30") from None
+        hint = "use a number, or text such as 1m30s or 00:01:30"
         raise Unreadable(f"{shown(value)} is not a duration", hint) from None
 
 
@@ -330,13 +342,13 @@ def _not_negative(span: timedelta) -> timedelta:
 
 
 def number_of(value: Any, how: Spelling) -> Decimal | None:
-    """The number that a value is or spells, or None.
-
-    Raises:
-        Unreadable: it may be two.
+    """Parse a value as a number, or return None if it is not one.
 
     >>> [str(number_of(text, Spelling())) for text in ("1.234,5", "12,5", "1.234")]
     ['1234.5', '12.5', '1.234']
+
+    Raises:
+        Unreadable: the number's separator is ambiguous.
     """
     if isinstance(value, bool) or not isinstance(value, int | float | Decimal | str):
         return None
@@ -353,24 +365,24 @@ def number_of(value: Any, how: Spelling) -> Decimal | None:
 
 
 def _ungrouped(text: str, group: str, how: Spelling) -> str:
-    """A number with signs between thousands, or before three decimals, as Python writes it."""
+    """Normalize a number that has thousands separators or exactly three decimal places."""
     signs = re.sub(r"[\d+-]", "", text)
     if group not in ".,":
         return text.replace(group, "").replace(",", ".")
-    if len(set(signs)) == 2:  # thousands, then a fraction
+    if len(set(signs)) == 2:  # a thousands separator followed by a decimal separator
         return text.replace(group, "").replace(",", ".")
     if len(signs) > 1:
         return text.replace(group, "")
     if how.decimal:
         return text.replace(",", ".") if group == how.decimal else text.replace(group, "")
     if group == "." and not how.commas:
-        return text  # as all programs write
+        return text  # programs always write a decimal point
     raise Unreadable(
         f"{shown(text)} may be {text.replace(',', '.')} or {text.replace(group, '')}", _DECIMAL_HINT
     )
 
 
 def shown(value: object) -> str:
-    """A value as a message quotes it, cut to 60 characters."""
+    """Quote a value for an error message, truncated to 60 characters."""
     text = repr(value)
     return text if len(text) <= 60 else text[:57] + "..."

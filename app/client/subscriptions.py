@@ -1,4 +1,4 @@
-"""Subscriptions to events."""
+"""Client methods for event subscriptions."""
 
 from __future__ import annotations
 
@@ -6,21 +6,21 @@ from app.client.transport import Json, Transport
 
 
 class SubscriptionCalls(Transport):
-    """How subscriptions do."""
+    """API calls for the delivery status of event subscriptions."""
 
     def subscription_states(self) -> list[Json]:
-        """How far events were delivered to each."""
-        found: list[Json] = self._get("/api/v1/subscriptions/-/status")["subscriptions"]
-        return found
+        """Return the delivery progress of every event subscription."""
+        subscriptions: list[Json] = self._get("/api/v1/subscriptions/-/status")["subscriptions"]
+        return subscriptions
 
     def subscription(self, ref: str, limit: int = 20) -> Json:
-        """How far events were delivered, and which were given up."""
-        found: Json = self._get(f"/api/v1/subscriptions/{ref}/-/status", {"limit": limit})
-        return found
+        """Return a subscription's delivery progress, and the events it gave up delivering."""
+        status: Json = self._get(f"/api/v1/subscriptions/{ref}/-/status", {"limit": limit})
+        return status
 
     def resend_events(
         self, ref: str, since: str = "", *, idempotency_key: str | None = None
     ) -> Json:
-        """Have events delivered once more: all since a time, or those that were given up."""
+        """Redeliver a subscription's events: all since `since`, or else the undeliverable ones."""
         path = f"/api/v1/subscriptions/{ref}/-/resend"
         return self._write("POST", path, {"since": since}, key=idempotency_key)

@@ -1,7 +1,7 @@
-"""One node's REST API as calls: envelopes opened, refusals raised, broken reads tried again.
+"""HTTP transport for one node's REST API: unwraps responses, raises errors and retries.
 
-How a call is carried is the SDK's, which also knows clusters. Reads are tried again once when the
-connection breaks; writes are not, unless they carry an idempotency key.
+Requests are sent with the SDK's code, which also supports clusters. A read is retried once if the
+connection breaks. A write is retried only if it has an idempotency key.
 """
 
 from __future__ import annotations
@@ -21,15 +21,17 @@ TRIES: Final = 2
 
 
 class Transport:
-    """One node's REST API.
+    """HTTP connection to one node's REST API.
+
+    Every method raises `ApiError` if the node rejects the request, and `Unreachable` if it does not
+    respond.
 
     Args:
-        url: base URL, e.g. `http://127.0.0.1:8080`; of an address alone, `http://` is meant.
-        api_key: sent as a bearer token where the node asks for one.
-        timeout_s: seconds that one call may take.
-        confirmed: whether each call sees all that was acknowledged before it, on any node.
-
-    Every method raises `ApiError` when the node refuses and `Unreachable` when none answers.
+        url: the base URL, such as `http://127.0.0.1:8080`. The scheme defaults to `http://`.
+        api_key: sent as a bearer token, for nodes that require authentication.
+        timeout_s: the timeout for each call, in seconds.
+        confirmed: whether reads are linearizable, so that each call sees every write that any node
+            acknowledged before it.
     """
 
     def __init__(
@@ -52,12 +54,12 @@ class Transport:
         )
 
     def close(self) -> None:
-        """Close the connections."""
+        """Close the client's HTTP connections."""
         self._http.close()
 
     def _get(self, path: str, params: Json | None = None) -> Json:
-        given = {key: value for key, value in (params or {}).items() if value is not None}
-        return self._data(self._call("GET", path, params=given))
+        query = {key: value for key, value in (params or {}).items() if value is not None}
+        return self._data(self._call("GET", path, params=query))
 
     def _write(
         self,
@@ -69,19 +71,23 @@ class Transport:
         key: str | None = None,
         headers: dict[str, str] | None = None,
     ) -> Json:
-        own = dict(headers or {})
+        all_headers = dict(headers or {})
         if key:
-            own["Idempotency-Key"] = key
-        return self._data(self._call(method, path, json=body, params=params or {}, headers=own))
+            all_headers["Idempotency-Key"] = key
+        return self._data(
+            self._call(method, path, json=body, params=params or {}, headers=all_headers)
+        )
 
     def _call(self, method: str, path: str, **how: Any) -> httpx.Response:
-        patience = Patience(TRIES - 1, after_answers=False)
+        retry_policy = Patience(TRIES - 1, after_answers=False)
         safe = method == "GET" or "Idempotency-Key" in how.get("headers", {})
-        answer = send(self._http, self._nodes, patience, method, path, how, is_repeatable=safe)
-        if not answer.is_success:
-            raise refused(answer)
-        hear(answer.headers.get(HEADER))
-        return answer
+        response = send(
+            self._http, self._nodes, retry_policy, method, path, how, is_repeatable=safe
+        )
+        if not response.is_success:
+            raise refused(response)
+        hear(response.headers.get(HEADER))
+        return response
 
     def _data(self, answer: httpx.Response) -> Json:
         data: Json = data_of(answer)

@@ -1,4 +1,4 @@
-"""Machines that run commands for the cluster."""
+"""Client methods for workers: the machines that run commands for the cluster."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ from app.client.transport import Json, Transport
 
 
 class WorkerCalls(Transport):
-    """Workers, and what waits for them."""
+    """API calls for workers and the runs that wait for them."""
 
     def workers(self) -> Json:
-        """All `workers`, by name, and under `missing` the labels for which runs wait in vain."""
+        """List `workers` by name, and in `missing` the labels that runs need but no worker has."""
         return self._get("/api/v1/workers")

@@ -1,4 +1,4 @@
-"""Workflows: written as graphs, run, and their steps."""
+"""Client methods for workflows (graphs of steps), their runs and their steps."""
 
 from __future__ import annotations
 
@@ -8,20 +8,20 @@ from app.client.transport import Json, Transport
 
 
 class WorkflowCalls(Transport):
-    """Workflows: written as graphs, run, and their steps."""
+    """API calls that define and run workflows, and act on their steps."""
 
     def workflows(self, **filters: Any) -> Json:
-        """Workflows by namespace and name: `{workflows, total}`."""
+        """List workflows by namespace and name, as `{workflows, total}`."""
         return self._get("/api/v1/workflows", filters)
 
     def workflow(self, ref: str) -> Json:
-        """One workflow, by id or `namespace/name`."""
+        """Return a workflow by its ID or `namespace/name`."""
         return self._get(f"/api/v1/workflows/{ref}")
 
     def create_workflow(
         self, document: Json, *, dry_run: bool = False, idempotency_key: str | None = None
     ) -> Json:
-        """Create a workflow, or only check it."""
+        """Create a workflow, or with `dry_run` only validate it."""
         params = {"dry_run": "true"} if dry_run else {}
         return self._write("POST", "/api/v1/workflows", document, params, key=idempotency_key)
 
@@ -34,15 +34,15 @@ class WorkflowCalls(Transport):
         dry_run: bool = False,
         idempotency_key: str | None = None,
     ) -> Json:
-        """Replace a workflow; `if_match` is the ETag at which it must still be."""
+        """Replace a workflow. Fails if `if_match` is not its current ETag."""
         params = {"dry_run": "true"} if dry_run else {}
         headers = {"If-Match": if_match} if if_match else {}
         path = f"/api/v1/workflows/{ref}"
         return self._write("PUT", path, document, params, key=idempotency_key, headers=headers)
 
     def plan_workflow(self, document: Json, *, begins: str = "", by: str = "") -> Json:
-        """How a run of this document will go, and what it takes to be done by then."""
-        params = {name: one for name, one in (("begins", begins), ("by", by)) if one}
+        """Predict a workflow run's timing, and what it would take to finish by the time `by`."""
+        params = {name: value for name, value in (("begins", begins), ("by", by)) if value}
         return self._write("POST", "/api/v1/workflows/plan", document, params)
 
     def delete_workflow(self, ref: str, *, idempotency_key: str | None = None) -> Json:
@@ -52,22 +52,22 @@ class WorkflowCalls(Transport):
     def run_workflow(
         self, ref: str, inputs: Json | None = None, *, idempotency_key: str | None = None
     ) -> Json:
-        """Run a workflow now: the run and its steps."""
+        """Start a workflow now, and return the run with its steps."""
         body = {"inputs": inputs or {}}
         return self._write("POST", f"/api/v1/workflows/{ref}/trigger", body, key=idempotency_key)
 
     def workflow_runs(self, ref: str, **filters: Any) -> Json:
-        """The runs of a workflow, newest first: `{runs, total, next_cursor}`."""
+        """List a workflow's runs, newest first, as `{runs, total, next_cursor}`."""
         return self._get(f"/api/v1/workflows/{ref}/runs", filters)
 
     def workflow_run(self, ref: str, run: str) -> Json:
-        """A run and where each of its steps stands."""
+        """Return a workflow run with the status of each step."""
         return self._get(f"/api/v1/workflows/{ref}/runs/{run}")
 
     def cancel_workflow_run(
         self, ref: str, run: str, *, idempotency_key: str | None = None
     ) -> Json:
-        """End a run with all of its steps."""
+        """Cancel a workflow run and all of its steps."""
         path = f"/api/v1/workflows/{ref}/runs/{run}/cancel"
         return self._write("POST", path, key=idempotency_key)
 
@@ -81,7 +81,7 @@ class WorkflowCalls(Transport):
         force: bool = False,
         idempotency_key: str | None = None,
     ) -> Json:
-        """Resume a finished run as a new run. A second resume needs `force`."""
+        """Resume a finished workflow run as a new run. Resuming it again requires `force`."""
         body: Json = {"from": steps or [], "inputs": inputs or {}}
         if force:  # older nodes reject the field
             body["force"] = True
@@ -98,7 +98,7 @@ class WorkflowCalls(Transport):
         note: str = "",
         idempotency_key: str | None = None,
     ) -> Json:
-        """Approve a step that waits for somebody, or do not."""
+        """Approve or reject a workflow step that is waiting for approval."""
         verb = "approve" if is_approved else "reject"
         path = f"/api/v1/workflows/{ref}/runs/{run}/nodes/{step}/{verb}"
         return self._write("POST", path, {"note": note}, key=idempotency_key)
