@@ -1,4 +1,4 @@
-"""The console's script: theme, navigation, and the page that the URL names."""
+"""The console's Streamlit script: sets the theme and navigation, and shows the URL's page."""
 
 from __future__ import annotations
 
@@ -23,25 +23,25 @@ STYLE = Path(__file__).parent / "console" / "style.css"
 
 
 def main() -> None:
-    """Draw one page."""
+    """Render the console page that the URL names."""
     st.set_page_config(page_title="Chronos", page_icon="⏱️", layout="wide")
     st.logo(LOGO, size="large")
-    found = find_pages()
+    discovered = find_pages()
     targets: dict[str, Any] = {}
     console = Console(connect(), targets)
     knows = is_known(console)
     menu: dict[str, list[Any]] = {section: [] for section in SECTIONS}
-    for one in found:
+    for entry in discovered:
         page = st.Page(
-            functools.partial(draw, one, console),
-            title=one.page.title,
-            icon=one.page.icon,
-            url_path=one.path,
-            default=one.path == "overview",
-            visibility="visible" if is_offered(one.page, console) else "hidden",
+            functools.partial(draw, entry, console),
+            title=entry.page.title,
+            icon=entry.page.icon,
+            url_path=entry.path,
+            default=entry.path == "overview",
+            visibility="visible" if is_offered(entry.page, console) else "hidden",
         )
-        targets[one.path] = page
-        menu[one.page.section].append(page)
+        targets[entry.path] = page
+        menu[entry.page.section].append(page)
     sections: dict[str, Any] = {section: pages for section, pages in menu.items() if pages}
     chosen = st.navigation(sections, expanded=True, position="sidebar" if knows else "hidden")
     keep_session()
@@ -63,7 +63,7 @@ def main() -> None:
 
 
 def draw(one: Found, console: Console) -> None:
-    """A page, or why it cannot be shown."""
+    """Render a console page, or the reason why it cannot be shown."""
     try:
         if console.may(one.page.needs):
             one.render(console)
@@ -84,9 +84,10 @@ def draw(one: Found, console: Console) -> None:
 
 @st.fragment(run_every="15s", key="foot")
 def foot(console: Console) -> None:
-    """Which node this is, and who leads; a heartbeat that every page has.
+    """Show the node and the cluster's leader in the sidebar, refreshing every 15 seconds.
 
-    A browser that lost the console's server and found it again draws nothing by itself; this does.
+    The refresh also redraws a page after the browser has reconnected to the console's server, which
+    would not happen otherwise.
     """
     try:
         status = console.client.cluster_status()
@@ -104,7 +105,7 @@ def foot(console: Console) -> None:
     leader = status["leader"] or "no leader"
     st.markdown(f":green-badge[:material/bolt: {kind}] :gray-badge[leader {leader}]")
     if status.get("held"):
-        st.markdown(":orange-badge[:material/back_hand: held: runs no job]")
+        st.markdown(":orange-badge[:material/back_hand: standby: runs no jobs]")
     st.caption(f"term {status['term']} · {status['node_id']} · v{status['version']}")
 
 

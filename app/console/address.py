@@ -1,4 +1,4 @@
-"""The console's own URL, according to Streamlit's settings."""
+"""Derives the console's own URL from Streamlit's settings."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from streamlit import config
 
 
 def console_url() -> str:
-    """The URL at which browsers reach this console."""
+    """Return the URL at which browsers reach this console."""
     host, bound = st.get_option("browser.serverAddress"), st.get_option("server.address")
     is_wildcard = bound in (None, "", "0.0.0.0", "::")  # noqa: S104  # compared, not bound
     if not is_wildcard and not config.is_manually_set("browser.serverAddress"):

@@ -1,7 +1,7 @@
-"""The console's own stream of changes: that something happened, and no more.
+"""Event stream that notifies the browser that something changed, without any details.
 
-A browser may not reach the node, and a page that is drawn anew needs to know only that it should
-be. However many events come, a browser hears of them twice a second at most.
+The browser may be unable to reach the node, and a page only needs to know that it should refresh.
+However many events occur, the browser is notified at most twice a second.
 """
 
 from __future__ import annotations
@@ -20,16 +20,19 @@ from app.environment import client_environment
 
 PATH: Final = "/live/changes"
 PACE_S: Final = 0.4
-"""By then the history has what happened, too: it writes up to three times a second."""
+"""Delay before notifying the browser, so that the history includes the change.
+
+The history is written up to three times a second.
+"""
 HEARTBEAT_S: Final = 10.0
 RETRY_MS: Final = 2_000
-_TIMEOUT: Final = httpx.Timeout(10.0, read=3 * HEARTBEAT_S)  # the node says something every 10 s
+_TIMEOUT: Final = httpx.Timeout(10.0, read=3 * HEARTBEAT_S)  # the node sends data every 10 s
 
 
 async def changes(request: Request) -> StreamingResponse:
-    """Relay the node's events, filtered as the query says, as server-sent events without content.
+    """Relay the node's events that match the query as server-sent events without content.
 
-    The stream ends when the node's does; the browser opens another after two seconds.
+    The stream ends when the node's stream does. The browser reconnects after two seconds.
     """
     headers = {"Cache-Control": "no-store", "X-Accel-Buffering": "no"}
     return StreamingResponse(
@@ -40,9 +43,9 @@ async def changes(request: Request) -> StreamingResponse:
 
 
 async def relayed(query: str, token: str = "") -> AsyncIterator[bytes]:
-    """The frames of the stream; `query` is that of the node's `GET /api/v1/events`.
+    """Yield the change stream's frames. `query` goes to the node's `GET /api/v1/events`.
 
-    They are of what whoever looks may see: `token` is their session.
+    `token` is the user's session, so only events that the user may see cause a frame.
     """
     yield b"retry: %d\n\n" % RETRY_MS
     news = asyncio.Event()
@@ -60,24 +63,24 @@ async def relayed(query: str, token: str = "") -> AsyncIterator[bytes]:
             yield b"data: changed\n\n"
     finally:
         listening.cancel()
-        await asyncio.wait([listening])  # until its connection is closed
+        await asyncio.wait([listening])  # wait until its connection is closed
 
 
 async def _listen(query: str, token: str, news: asyncio.Event) -> None:
     url, api_key = client_environment()
-    shown = api_key or token
-    headers = {"Authorization": f"Bearer {shown}"} if shown else {}
+    credential = api_key or token
+    headers = {"Authorization": f"Bearer {credential}"} if credential else {}
     address = f"{url.rstrip('/')}/api/v1/events?{query}"
     try:
         async with (
             httpx.AsyncClient(timeout=_TIMEOUT, **reaching(address)) as client,
-            client.stream("GET", address, headers=headers) as answer,
+            client.stream("GET", address, headers=headers) as response,
         ):
-            if answer.is_success:
-                async for line in answer.aiter_lines():
+            if response.is_success:
+                async for line in response.aiter_lines():
                     if line.startswith("data:"):
                         news.set()
     except httpx.HTTPError:
-        pass  # the page finds out by itself, when it asks the node
+        pass  # the page detects the outage on its next request to the node
     finally:
         news.set()

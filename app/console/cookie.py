@@ -1,7 +1,7 @@
-"""Where a browser keeps who is logged in: a cookie that no script of a page can read.
+"""Stores the user's login session in an HttpOnly cookie, which scripts cannot read.
 
-Pages are drawn over a WebSocket, which can set none; so the browser asks this route of the
-console's own for it.
+Pages are rendered over a WebSocket, which cannot set cookies. The browser therefore requests the
+cookie from this console route.
 """
 
 from __future__ import annotations
@@ -17,18 +17,21 @@ from app.environment import client_environment
 
 PATH: Final = "/session"
 HEADER: Final = "X-Chronos-Console"
-"""Other sites' pages cannot send it unless they are allowed to, and nobody is."""
+"""Header that protects against CSRF: other sites cannot send it without CORS approval."""
 LASTS_S: Final = 12 * 3600
 _TOKEN: Final = re.compile(r"chs_[A-Za-z0-9_.=-]{1,4000}")
 
 
 def name_of(url: str) -> str:
-    """The cookie of a node: browsers tell hosts apart, and not the ports of several consoles."""
+    """Return the session cookie's name for a node URL.
+
+    The name is specific to the node because consoles on different ports of one host share cookies.
+    """
     return f"chronos_{hashlib.sha256(url.encode()).hexdigest()[:12]}"
 
 
 def keep(request: Request, response: Response, token: str) -> None:
-    """Have the browser show this session from now on."""
+    """Set the session cookie on a response."""
     response.set_cookie(
         name_of(client_environment()[0]),
         token,
@@ -40,12 +43,12 @@ def keep(request: Request, response: Response, token: str) -> None:
 
 
 def is_secured(request: Request) -> bool:
-    """Whether the browser came by https, to a proxy at least."""
+    """Return whether the browser connected over HTTPS, directly or to a proxy."""
     return "https" in (request.url.scheme, request.headers.get("x-forwarded-proto"))
 
 
 async def session(request: Request) -> Response:
-    """Keep the session in the body, or forget the one that is kept."""
+    """Store the session token from the request body in a cookie, or on DELETE clear it."""
     if HEADER not in request.headers:
         return Response(status_code=403)
     response = Response(status_code=204)

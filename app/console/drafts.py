@@ -1,8 +1,9 @@
-"""What a person typed into a form and did not save: kept until the tab is closed or reloaded.
+"""Unsaved form input, which is retained until the browser tab is closed or reloaded.
 
-Streamlit itself keeps the fields while other pages are shown (`persist_state`); a draft says which
-they are, what they showed at first, and from which document they began. Of a stored secret it knows
-the `***` that the node tells; in clear it has only what was typed.
+Streamlit itself retains field values while other pages are shown (`persist_state`). A draft records
+which fields belong to a form, their initial values and the document that the form started from. For
+a stored secret it has only the `***` that the node returns. Only text that the user typed is held
+in clear.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ Document = Mapping[str, Any]
 
 
 class Kept(TypedDict):
-    """How a field is named and kept."""
+    """Widget arguments that identify a form field and make its value persist."""
 
     key: str
     persist_state: Literal["session"]
@@ -28,13 +29,14 @@ class Kept(TypedDict):
 
 @dataclass(slots=True)
 class Draft:
-    """What one form holds.
+    """The unsaved input of one form.
 
     Attributes:
-        name: what is edited.
-        base: the document that the form began from; a `version` in it tells it from later ones.
-        faults: what the server said of it: field and reason.
-        returned: whether its page was left and is shown again.
+        name: the name of what is being edited.
+        base: the document that the form started from. Its `version` distinguishes it from later
+            ones.
+        faults: the server's validation errors, as (field, reason).
+        returned: whether the user left the form's page and came back.
     """
 
     name: str
@@ -46,30 +48,30 @@ class Draft:
 
     @property
     def version(self) -> int | None:
-        """The version that the form began from; None of what was never stored."""
+        """The version that the form started from, or None if the document was never saved."""
         return self.base.get("version")
 
     @property
     def here(self) -> str:
-        """The key of the form's button; Streamlit forgets it as soon as the page is left."""
+        """The key of the form's button, which Streamlit drops when the user leaves the page."""
         return f"here_{self._form}"
 
     def field(self, name: str) -> Kept:
-        """Arguments of a field: `st.text_input("Name", **draft.field("name"))`."""
+        """Return a field's widget arguments: `st.text_input("Name", **draft.field("name"))`."""
         return {"key": f"{self._form}_{name}", "persist_state": "session"}
 
     @property
     def changed(self) -> bool:
-        """Whether a field differs from what it showed at first."""
+        """Whether any form field differs from its initial value."""
         return any(st.session_state.get(key, first) != first for key, first in self._first.items())
 
     def drawn(self) -> None:
-        """Note what the fields show that were not on the page before."""
+        """Record the initial values of the form fields that have just appeared on the page."""
         for key in self._keys():
             self._first.setdefault(key, st.session_state[key])
 
     def discard(self) -> None:
-        """Forget all that was typed."""
+        """Discard all unsaved input in the form."""
         for key in self._keys():
             del st.session_state[key]
         st.session_state.pop(_DRAFT + self.name, None)
@@ -79,22 +81,24 @@ class Draft:
 
 
 def with_news(base: Document, written: Document, newest: Document) -> dict[str, Any] | None:
-    """What somebody wrote, with the fields that others saved since; None where both changed one.
+    """Merge the user's edits with changes that others saved; None if a field conflicts.
 
     >>> with_news({"a": 1, "b": 1}, {"a": 2, "b": 1}, {"a": 1, "b": 3})
     {'a': 2, 'b': 3}
     >>> with_news({"a": 1}, {"a": 2}, {"a": 3}) is None
     True
     """
-    news = {name: newest.get(name) for name in written if newest.get(name) != base.get(name)}
-    own = {name for name in written if written[name] != base.get(name)}
-    if any(written[name] != news[name] for name in own & news.keys()):
+    saved_changes = {
+        name: newest.get(name) for name in written if newest.get(name) != base.get(name)
+    }
+    edited_fields = {name for name in written if written[name] != base.get(name)}
+    if any(written[name] != saved_changes[name] for name in edited_fields & saved_changes.keys()):
         return None
-    return {**written, **news}
+    return {**written, **saved_changes}
 
 
 def draft_of(name: str, stored: Mapping[str, Any]) -> Draft:
-    """The draft of what is edited; without changes it begins anew from what is stored now."""
+    """Return a form's draft. A draft without changes restarts from the stored document."""
     draft: Draft | None = st.session_state.get(_DRAFT + name)
     arrived = draft is None or draft.here not in st.session_state
     if draft and not draft.changed and (arrived or draft.version != stored.get("version")):

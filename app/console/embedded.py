@@ -1,8 +1,8 @@
-"""The embedded node: a child process that lives as long as the console.
+"""The embedded node: a child process that runs for as long as the console does.
 
-A process and not a thread, so that page reruns never cost a fire its punctuality. A first start
-must not fail for a port: where the usual ones are taken, the node gets the next that are free, and
-the console is its client there.
+It is a process rather than a thread, so that page reruns never delay a job. If the default ports
+are in use, the node takes the next free ones and the console connects to it there, so that a first
+start does not fail.
 """
 
 from __future__ import annotations
@@ -30,21 +30,21 @@ from engine.core.program import program
 HEALTHY_S: Final = 30.0
 STOP_S: Final = 20.0
 PAUSE_S: Final = 1.0
-"""Between two looks at the node, and before one that ended is started again."""
+"""Interval between checks of the node, and delay before restarting it after it exits."""
 PAUSE_S_MAX: Final = 60.0
-"""Before one is started again that never answered."""
+"""Longest delay before restarting a node that never became healthy."""
 _PR_SET_PDEATHSIG: Final = 1
 
 
 class EmbeddedNode:
-    """The node of a data directory: started by this console, or by another that runs beside it.
+    """Starts and supervises the node for a data directory, or uses one already running.
 
-    When the other console ends, and its node with it, this one starts it again. A node that
-    answers at the usual address is used as it is while there is no data directory here.
+    If another console started the node and then exits, this console restarts the node. While there
+    is no local data directory, a node that responds at the default address is used as it is.
 
     Args:
-        root: where a relative `cluster.data_dir` begins.
-        console_url: where notifications link to, unless `notifications.console_url` is set.
+        root: the base directory for a relative `cluster.data_dir`.
+        console_url: the URL that notifications link to, unless `notifications.console_url` is set.
     """
 
     def __init__(self, root: Path, console_url: str = ""):
@@ -57,52 +57,54 @@ class EmbeddedNode:
         self._thread = threading.Thread(target=self._keep, name="embedded-node", daemon=True)
 
     def start(self) -> None:
-        """Start or find the node, and wait until it is healthy or cannot be."""
+        """Start or find the node, and wait until it is healthy or has failed to start."""
         self._thread.start()
         self._settled.wait(HEALTHY_S)
 
     def stop(self) -> None:
-        """End the node if this console started it."""
+        """Stop the node if this console started it."""
         self._stopping.set()
         self._thread.join(STOP_S + PAUSE_S)
 
     def _keep(self) -> None:
-        """Have a node until the console ends. The child lives no longer than this thread."""
+        """Keep a node running until the console exits. The child process ends with this thread."""
         try:
             config = load_config()
         except InvalidDocument as error:
             self._give_up(f"no node: {error}")
             return
-        if (lacking := lacks("node")) is not None:
-            self._give_up(f"no node: {lacking}; to use one that runs elsewhere, set CHRONOS_URL")
+        if (missing_reason := lacks("node")) is not None:
+            self._give_up(
+                f"no node: {missing_reason}; to use one that runs elsewhere, set CHRONOS_URL"
+            )
             return
         self._http = config.server.http
         self._console_url = config.notifications.console_url or self._console_url
         http, raft = self._http.address, config.cluster.raft.address
         data_dir = self._root / config.cluster.data_dir
         if not data_dir.exists() and answers(self._http.url()):
-            self._use(self._http.url(), "which answers there")
+            self._use(self._http.url(), "where it was already running")
             return
         try:
             data_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
         except OSError as error:
-            refused = f"no node: {data_dir} cannot be made: {(error.strerror or '').lower()}"
-            self._give_up(f"{refused}; name another folder with --data-dir")
+            refused = f"no node: {data_dir} cannot be created: {(error.strerror or '').lower()}"
+            self._give_up(f"{refused}; choose another directory with --data-dir")
             return
         pause_s = PAUSE_S
         while not self._stopping.is_set():
-            other = holder(data_dir)
-            if other is None:
+            running_address = holder(data_dir)
+            if running_address is None:
                 worked = self._run(data_dir, *free_ports(http), *free_ports(raft))
                 pause_s = PAUSE_S if worked else min(2 * pause_s, PAUSE_S_MAX)
-            elif other != self._address and answers(other):
-                self._use(other, f"which runs already on {data_dir}")
+            elif running_address != self._address and answers(running_address):
+                self._use(running_address, f"which is already running on {data_dir}")
             self._stopping.wait(pause_s)
 
     def _run(self, data_dir: Path, http: str, raft: str) -> bool:
-        """Run the node until it or the console ends; whether it ever answered."""
+        """Run the node until it or the console exits, and return whether it was ever healthy."""
         url = self._http.url(http)
-        use_node(url)  # before it answers: another program may at the usual address
+        use_node(url)  # set early, because another program may be at the default address
         data_dir.mkdir(parents=True, exist_ok=True)
         log_file = data_dir / "node.log"
         parent = os.getpid()
@@ -113,7 +115,7 @@ class EmbeddedNode:
                 env=node_environment(self._console_url),
                 stdout=log,
                 stderr=log,
-                preexec_fn=lambda: _die_with(parent),  # noqa: PLW1509  # one prctl call, no lock taken
+                preexec_fn=lambda: _die_with(parent),  # noqa: PLW1509  # one prctl call, no locks
             )
         self._address = ""
         while process.poll() is None and not self._stopping.wait(PAUSE_S if self._address else 0.1):
@@ -127,48 +129,48 @@ class EmbeddedNode:
             process.kill()
             process.wait()
         if not self._stopping.is_set():
-            self._give_up(f"the node ended with exit code {process.returncode}: see {log_file}")
+            self._give_up(f"the node exited with code {process.returncode}: see {log_file}")
         return worked
 
-    def _give_up(self, why: str) -> None:
-        """Let the console start without a node, and say why."""
+    def _give_up(self, reason: str) -> None:
+        """Let the console start without a node, and print the reason."""
         self._settled.set()
-        say(why)
+        say(reason)
 
-    def _use(self, address: str, which: str) -> None:
-        """Have the pages ask there, and say so where the console was started."""
+    def _use(self, address: str, detail: str) -> None:
+        """Point the pages at the node's address, and print it in the console's terminal."""
         self._address, url = address, url_of(address)
         use_node(url)
         self._settled.set()
-        say(f"the node is at {url}, {which}")
+        say(f"the node is at {url}, {detail}")
         if url != USUAL_URL:
-            say(f"chronosctl finds it by CHRONOS_URL={url}")
+            say(f"to use chronosctl with this node, set CHRONOS_URL={url}")
 
 
 def say(text: str) -> None:
-    """One line in the terminal of the console."""
+    """Print a one-line notice in the console's terminal."""
     sys.stderr.write(f"  Chronos: {text}\n")
 
 
 def url_of(address: str) -> str:
-    """The URL of a node that says `host:port` where it speaks plain HTTP, and else its URL."""
+    """Convert a node address (`host:port` for plain HTTP, or else a URL) to a URL."""
     return address if "://" in address else f"http://{address}"
 
 
 def answers(address: str) -> bool:
-    """Whether a healthy Chronos node, not just any server, is there."""
+    """Return whether a healthy Chronos node, not just any server, responds at an address."""
     url = url_of(address)
     try:
-        answer = httpx.get(f"{url}/health", timeout=2, **reaching(url)).json()
+        body = httpx.get(f"{url}/health", timeout=2, **reaching(url)).json()
     except (httpx.HTTPError, ValueError):
         return False
-    data = answer.get("data") if isinstance(answer, dict) else None
+    data = body.get("data") if isinstance(body, dict) else None
     return isinstance(data, dict) and data.get("status") == "healthy" and "node_id" in data
 
 
 def _die_with(parent: int) -> None:
-    """Have the kernel end this process when its parent's thread of start ends (Linux)."""
+    """Make Linux terminate this process when the parent thread that started it exits."""
     if sys.platform == "linux":
         ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGTERM)
-    if os.getppid() != parent:  # it died before we asked
+    if os.getppid() != parent:  # the parent exited before the prctl call
         os.kill(os.getpid(), signal.SIGTERM)

@@ -22,7 +22,10 @@ _SETTING: Final = "the console's STREAMLIT_SERVER_CORS_ALLOWED_ORIGINS"
 
 
 class ConsolePolicy(FrontendPolicy):
-    """Takes its allowed origins from Streamlit's settings, where proxy setups already have them."""
+    """The console's request guard policy.
+
+    It reads the allowed origins from Streamlit's settings, where proxy setups already define them.
+    """
 
     origin_hint = f"add the origin to {_SETTING}"
     host_hint = f"use localhost, or add the URL's origin to {_SETTING}"
@@ -34,11 +37,11 @@ class ConsolePolicy(FrontendPolicy):
         self._hosts = {split_host(origin.partition("://")[2])[0] for origin in self.allowed_origins}
 
     def accepts_cross_site(self, request: Request) -> bool:
-        """Accept links, such as those in notifications and the return from single sign-on."""
+        """Accept cross-site links, such as in notifications or on return from single sign-on."""
         return request.method == "GET" and is_link(request.headers)
 
     async def accepts_host(self, request: Request) -> bool:
-        """Accept configured names, proxies, and any name if visitors have to log in."""
+        """Accept configured host names, proxied requests, and any host if login is required."""
         name, port = split_host(request.headers["host"])
         # After DNS rebinding, the browser connects directly to the console's port, and a page
         # cannot add headers to the WebSocket that carries all of the console's data.
@@ -53,7 +56,7 @@ class ConsolePolicy(FrontendPolicy):
         return (await self.exposure()).authenticates
 
     def is_open_to_any_user(self, request: Request) -> bool:
-        """Whether the request is a health probe."""
+        """Return whether the request is a health probe, which any local user may send."""
         return request.path == HEALTH_PATH
 
 
@@ -71,7 +74,10 @@ def _listens_on_loopback() -> bool:
 
 
 def logged_response(rejection: Rejection) -> Response:
-    """Log a rejection as well, because a browser does not show why a WebSocket was refused."""
+    """Log a rejected request and return its error response.
+
+    The log entry is needed because a browser does not show why a WebSocket was refused.
+    """
     _log_once(rejection.message)
     return plain_response(rejection)
 

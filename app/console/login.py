@@ -1,4 +1,4 @@
-"""Who looks at the console: the page to log in, and who that is in the sidebar."""
+"""The console's login page, and the account menu in the sidebar."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from app.environment import client_environment
 
 WIDTH_PX: Final = 380
 FIRST: Final = (
-    "The first time, as `admin`: the password is in the file `admin-password` in the node's data "
-    "directory."
+    "For the first login, use `admin`. The password is in the file `admin-password` in "
+    "the node's data directory."
 )
 _TO_KEEP: Final = "_session_to_keep"
 _VIEW: Final = Path(__file__).parent / "login_view"
@@ -31,21 +31,21 @@ _browser = st.components.v2.component(
 
 
 def is_known(console: Console) -> bool:
-    """Whether the node knows who looks, or cannot say; else a login is needed."""
+    """Return False if the user must log in, and True if authenticated or the node is down."""
     if WHO in st.session_state:
         return True
     try:
         st.session_state[WHO] = console.client.whoami()
     except Unreachable:
-        pass  # the page says so
+        pass  # the page reports the outage
     except ApiError as error:
-        # A console with a key of its own has no use for a login: the page says what is wrong.
+        # A console with its own API key has no login, so the page shows the error instead.
         return not error.is_of_stranger or client_environment()[1] is not None
     return True
 
 
 def is_over(error: ApiError) -> bool:
-    """Whether a session that worked until now has ended; then the page to log in comes next."""
+    """Return whether an error means that the session has ended and a new login is needed."""
     is_over = error.is_of_stranger and client_environment()[1] is None
     if is_over:
         st.session_state.pop(WHO, None)
@@ -53,7 +53,7 @@ def is_over(error: ApiError) -> bool:
 
 
 def login_page(console: Console) -> None:
-    """Ask for a name and a password."""
+    """Show the login form, which asks for a user name and a password."""
     with (
         st.container(horizontal_alignment="center"),
         st.container(border=True, width=WIDTH_PX, key="login"),
@@ -62,8 +62,8 @@ def login_page(console: Console) -> None:
         with st.form("login_form", border=False):
             name = st.text_input("Name", autocomplete="username")
             password = st.text_input("Password", type="password", autocomplete="current-password")
-            asked = st.form_submit_button("Log in", type="primary", width="stretch")
-        if asked:
+            submitted = st.form_submit_button("Log in", type="primary", width="stretch")
+        if submitted:
             try:
                 session = console.client.log_in(name.strip(), password)
             except (ApiError, Unreachable) as error:
@@ -75,7 +75,7 @@ def login_page(console: Console) -> None:
 
 
 def person(console: Console) -> None:
-    """Who is logged in, and how to end that."""
+    """Show the logged-in user's name, with controls to log out or change the password."""
     name = console.person
     if not name:
         return
@@ -85,42 +85,42 @@ def person(console: Console) -> None:
     with st.popover(plain(name), icon=":material/person:", width="stretch", key="person"):
         if st.button("Log out", icon=":material/logout:", width="stretch"):
             _leave(console, everywhere=False)
-        about = "Ends your sessions in other browsers and in chronosctl, too"
+        about = "Also ends your sessions in other browsers and in chronosctl"
         if st.button("Log out everywhere", width="stretch", help=about):
             _leave(console, everywhere=True)
         with st.form("own_password", border=False, clear_on_submit=True):
             old = st.text_input("Password", type="password", autocomplete="current-password")
             new = st.text_input("New password", type="password", autocomplete="new-password")
-            asked = st.form_submit_button("Change it", width="stretch")
-        if asked:
+            submitted = st.form_submit_button("Change it", width="stretch")
+        if submitted:
             changed = console.attempt(lambda: console.client.set_password(name, new, old))
             if changed is not None:
                 _use(changed["token"])
-                console.flash("Your password is changed")
+                console.flash("Your password has been changed")
                 st.rerun()
 
 
 def refuse(page: Page, console: Console) -> None:
-    """Say what is missing before half a page is drawn, unless it was granted meanwhile."""
-    found = console.client.can_i(page.needs)
-    if found["allowed"]:
+    """Show which permission a page needs, or rerun if it has been granted in the meantime."""
+    check = console.client.can_i(page.needs)
+    if check["allowed"]:
         st.session_state.pop(WHO, None)
         st.rerun()
-    who = ", ".join(found["ask"]) or "whoever has admin:users"
+    granters = ", ".join(check["ask"]) or "anyone with admin:users"
     not_permitted(
-        f"{page.title} needs {page.needs}, which {console.person} lacks", f"{who} can grant it"
+        f"{page.title} needs {page.needs}, which {console.person} lacks", f"{granters} can grant it"
     )
 
 
 def keep_session() -> None:
-    """Tell the browser once what began or ended."""
+    """Tell the browser, once, to store or clear the session cookie."""
     data = st.session_state.pop(_TO_KEEP, None)
     if data is not None:
         _browser(data=data, key="kept_session")
 
 
 def _use(token: str) -> None:
-    """Show the node this session from now on; none where it is empty."""
+    """Use this session token for requests to the node. An empty token means logged out."""
     st.session_state[TOKEN] = token
     st.session_state[_TO_KEEP] = {"token": token}
     st.session_state.pop(WHO, None)
@@ -130,7 +130,7 @@ def _leave(console: Console, *, everywhere: bool) -> None:
     try:
         console.client.log_out(everywhere=everywhere)
     except ApiError as error:
-        if not error.is_of_stranger:  # it is over already
+        if not error.is_of_stranger:  # otherwise the session has already ended
             show_failure(error)
             return
     except Unreachable as error:

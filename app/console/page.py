@@ -1,4 +1,4 @@
-"""What a page says of itself; `navigation` finds pages by it."""
+"""Metadata that each console page declares, so that the navigation can find it."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Page:
-    """A page of the console; its URL path is the name of its module.
+    """Metadata of a console page. The page's URL path is the name of its module.
 
-    `hidden` pages have no menu entry: they are reached by a link with parameters.
-    `keywords` are other words by which the palette finds it, and `kinds` the
-    resources that it is about. Who lacks the permission `needs` everywhere gets no menu entry,
-    nor does anybody for a page `with_logins` while nobody has to log in.
+    A `hidden` page has no menu entry, and is reached by a link with parameters. `keywords` are
+    extra search terms for the command palette, and `kinds` are the resource kinds that the page
+    covers. The menu entry is also left out for users who do not have the permission `needs` in any
+    namespace and, for a page marked `with_logins`, while authentication is off.
     """
 
     title: str

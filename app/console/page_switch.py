@@ -22,7 +22,7 @@ class CurrentPageRequests(ScriptRequests):
         if not new_data.fragment_id:
             self._current_page = new_data.page_script_hash
         elif self._current_page not in ("", new_data.page_script_hash):
-            return True  # "accepted", or the session would start another runner for it
+            return True  # report it as accepted, or the session would start another runner
         return super()._request_rerun_locked(new_data)
 
 

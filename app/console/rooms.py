@@ -1,6 +1,6 @@
-"""The console's way into the rooms of the node, which a browser may not reach itself.
+"""WebSocket proxy to the node's collaboration rooms, for browsers that cannot reach it.
 
-What comes from either side goes to the other as it is; the node decides who may come in.
+Frames are forwarded unchanged in both directions. The node decides who may join a room.
 """
 
 from __future__ import annotations
@@ -22,29 +22,29 @@ PATH: Final = "/live/rooms"
 FRAME_MAX: Final = 4 * 1024 * 1024
 SERVER_FAULT: Final = 500
 REFUSED: Final = 4000
-"""Begins the codes by which a browser hears of the node's refusal: 4403 of its 403."""
+"""Base of the close codes that report the node's HTTP errors: 403 becomes 4403."""
 TRY_AGAIN: Final = 1013
 
 
 async def enter(socket: WebSocket) -> None:
-    """Carry frames between a browser and a room until one side goes."""
+    """Forward frames between a browser and a collaboration room until one disconnects."""
     url, api_key = client_environment()
-    shown = api_key or socket.cookies.get(name_of(url), "")
-    how = reaching(url)
+    credential = api_key or socket.cookies.get(name_of(url), "")
+    options = reaching(url)
     room = quote(socket.path_params["room"])
     try:
         async with connect(
             f"{url.rstrip('/').replace('http', 'ws', 1)}/api/v1/rooms/{room}",
-            additional_headers={"Authorization": f"Bearer {shown}"} if shown else {},
-            ssl=how["verify"] if url.startswith("https") else None,
-            proxy=True if how["trust_env"] else None,
+            additional_headers={"Authorization": f"Bearer {credential}"} if credential else {},
+            ssl=options["verify"] if url.startswith("https") else None,
+            proxy=True if options["trust_env"] else None,
             max_size=FRAME_MAX,
         ) as node:
             await socket.accept()
             await _carry(socket, node)
     except InvalidStatus as error:
         status = error.response.status_code
-        if status < SERVER_FAULT:  # a browser tells its page nothing of a refused handshake
+        if status < SERVER_FAULT:  # browsers hide the status of a rejected handshake from the page
             await socket.accept()
             await socket.close(REFUSED + status)
         else:
@@ -54,16 +54,16 @@ async def enter(socket: WebSocket) -> None:
 
 
 async def _carry(socket: WebSocket, node: ClientConnection) -> None:
-    """Both ways; the end of one is that of the other."""
-    telling = asyncio.create_task(_tell(socket, node))
+    """Forward frames in both directions. When one direction ends, so does the other."""
+    forwarder = asyncio.create_task(_tell(socket, node))
     try:
         while data := (await socket.receive()).get("bytes"):
             await node.send(data)
     except ConnectionClosed:
         pass
     finally:
-        telling.cancel()
-        await asyncio.wait([telling])
+        forwarder.cancel()
+        await asyncio.wait([forwarder])
 
 
 async def _tell(socket: WebSocket, node: ClientConnection) -> None:
@@ -72,6 +72,6 @@ async def _tell(socket: WebSocket, node: ClientConnection) -> None:
             async for message in node:
                 if isinstance(message, bytes):
                     await socket.send_bytes(message)
-        # Of a connection that broke nobody gave a code, and none of those may be sent.
+        # A broken connection has no close code, or a reserved one that must not be sent.
         code = node.close_code or TRY_AGAIN
         await socket.close(TRY_AGAIN if code in range(1004, 1007) else code)

@@ -1,4 +1,4 @@
-"""Saving what was written on a page: a refusal leaves it there, an answer leads on."""
+"""Saves console forms. If the node rejects one, its input stays on the page."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ Json = dict[str, Any]
 
 
 class Form(Protocol):
-    """What shows faults beside its fields."""
+    """A form that shows validation errors beside its fields."""
 
     faults: list[tuple[str, str]]
 
@@ -23,32 +23,34 @@ class Form(Protocol):
 def save_form(
     console: Console, form: Form, name: str, write: Callable[[str], Json]
 ) -> tuple[Json, list[Json]]:
-    """What was saved, and what policies warn of; a refusal is drawn beside the fields instead.
+    """Save a form, and return the saved document and any policy warnings.
+
+    If saving fails, the page is rerun with the errors beside the fields.
 
     Args:
-        console: of this run.
-        form: gets the faults.
-        name: of the intention, which has an idempotency key while its outcome is unknown.
-        write: saves it, given that key.
+        console: the context of the current page run.
+        form: receives the errors.
+        name: identifies the action, which keeps its idempotency key while its outcome is unknown.
+        write: saves the form, given that idempotency key.
     """
     try:
-        with hearing() as heard:
+        with hearing() as warnings:
             saved = write(console.intent(name))
     except ApiError as error:
         if error.status < SERVER_FAULT:
             console.done(name)
-        form.faults = [(one["field"], _reason(one)) for one in error.details]
+        form.faults = [(detail["field"], _reason(detail)) for detail in error.details]
         form.faults = form.faults or [("", error.message)]
         st.rerun()
     except Unreachable as error:
-        form.faults = [("", f"Not saved: {error.reason}. Save again when it answers.")]
+        form.faults = [("", f"Not saved: {error.reason}. Save again when the node responds.")]
         st.rerun()
     console.done(name)
-    return saved, heard
+    return saved, warnings
 
 
 def save_resource(console: Console, plural: str, document: Json, success: str = "Saved") -> None:
-    """Create or replace a resource and draw the page with it; a refusal is shown above it."""
+    """Create or replace a resource and rerun the page, or show the error if that fails."""
     saved = console.carry_out(
         f"{plural}_{sorted(document.items())}",
         lambda key: console.client.save_resource(plural, document, idempotency_key=key),

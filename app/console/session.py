@@ -1,4 +1,4 @@
-"""What a page needs: the client, the viewer's zone, where to go, and writes that tell."""
+"""Context for console pages: API client, time zone, navigation and write feedback."""
 
 from __future__ import annotations
 
@@ -20,27 +20,27 @@ from engine.guard.caller import ANONYMOUS
 T = TypeVar("T")
 
 CLOCKS = ("mine", "job", "UTC")
-"""On whose clock times are shown."""
+"""The choices of time zone for displayed times: the user's, the job's or UTC."""
 DEFAULT = "default"
-"""The namespace of what names none."""
+"""The namespace that is used when none is specified."""
 CLIENTS_MAX = 500
-TOKEN = "_token"  # noqa: S105  # a name
+TOKEN = "_token"  # noqa: S105  # a session state key
 WHO = "_who"
-"""What the node said of who looks: the name, and where each permission holds."""
+"""Session state key for the current user's name and the scope of each permission."""
 _FLASH = "_flash"
 _INTENT = "_intent_"
 _SHOWN = "_shown"
 _NAMING = ("id", "run")
-"""What of an address says which thing of a page is shown."""
+"""URL parameters that identify which resource or run a page shows."""
 SERVER_FAULT = 500
-"""From this HTTP status on, a write may or may not have happened."""
+"""Lowest HTTP status at which a write may or may not have been applied."""
 
 
 class Console:
-    """One run of one page.
+    """The context of one run of a console page.
 
     Args:
-        client: the REST API that everything comes from.
+        client: the REST API client that supplies all data.
         pages: the st.Page of every page, by URL path.
     """
 
@@ -52,33 +52,33 @@ class Console:
 
     @property
     def person(self) -> str:
-        """Who looks; empty where the node asks nobody who they are."""
+        """The current user's name, or "" if the node does not require authentication."""
         name = str(st.session_state.get(WHO, {}).get("name", ANONYMOUS))
         return "" if name == ANONYMOUS else name
 
     def may(self, permission: str, namespace: str = "") -> bool:
-        """Whether it is worth offering something: in a namespace, or anywhere if none is named.
+        """Return whether the user has a permission in a namespace, or in any if none is given.
 
-        The node decides; this only keeps away what it would refuse.
+        The node makes the real decision. This only hides controls that the node would reject.
         """
         if not permission or WHO not in st.session_state:
             return True
-        places = st.session_state[WHO]["permissions"].get(permission)
-        if places is None or not namespace:
-            return places is not None
-        if places.get("everywhere"):
-            return namespace not in (places.get("except") or ())
-        return namespace in places["namespaces"]
+        scope = st.session_state[WHO]["permissions"].get(permission)
+        if scope is None or not namespace:
+            return scope is not None
+        if scope.get("everywhere"):
+            return namespace not in (scope.get("except") or ())
+        return namespace in scope["namespaces"]
 
     def place_for(self, permission: str) -> str:
-        """The namespace that is proposed for something new: one where whoever looks may make it."""
+        """Suggest a namespace for a new resource: one in which the user has the permission."""
         if self.may(permission, DEFAULT):
             return DEFAULT
-        places = st.session_state[WHO]["permissions"].get(permission) or {}
-        return next(iter(places.get("namespaces") or ()), DEFAULT)
+        scope = st.session_state[WHO]["permissions"].get(permission) or {}
+        return next(iter(scope.get("namespaces") or ()), DEFAULT)
 
     def choose_zone(self) -> None:
-        """Let the viewer say on whose clock times are shown; the URL and the session keep it."""
+        """Show the time zone selector. The choice is stored in the URL and the session."""
         choice = st.segmented_control(
             "Times",
             CLOCKS,
@@ -86,44 +86,44 @@ class Console:
             key="zone",
             bind="query-params",
             required=True,
-            help="Your clock, that of each job where one is shown, or UTC",
+            help="Show times in your time zone, in each job's own time zone, or in UTC",
         )
         self.by_job = choice == "job"
         if choice == "UTC":
             self.zone = "UTC"
 
     def zone_of(self, job: Mapping[str, Any]) -> str:
-        """The zone for the times of one job, or of what belongs to one: a run, a finding.
+        """Return the time zone in which to show the times of a job, or of its run or anomaly.
 
-        Its own, where the viewer wants that; the viewer's where its zone is not known, such as
-        that of an imported run's job.
+        This is the job's own zone if the user chose that. Otherwise, or if the job's zone is
+        unknown (as for an imported run), it is the user's zone.
         """
         return str(job.get("timezone") or self.zone) if self.by_job else self.zone
 
     def time_of(self, job: Mapping[str, Any], text: str | None) -> str:
-        """A moment of one of several jobs; each in its own job's zone then names it."""
-        shown = clock(text, self.zone_of(job))
-        return f"{shown} {self.zone_of(job)}" if self.by_job and text else shown
+        """Format a time in a list of several jobs, naming the zone if each job uses its own."""
+        formatted = clock(text, self.zone_of(job))
+        return f"{formatted} {self.zone_of(job)}" if self.by_job and text else formatted
 
     def times_of(self, job: Mapping[str, Any]) -> str:
-        """On whose clock one job, or what belongs to one, stands, in words."""
+        """Return a caption that names the time zone used for one job's times."""
         return f"times in {self.zone_of(job)}"
 
     @property
     def times(self) -> str:
-        """On whose clock the rows of several jobs stand, in words."""
+        """A caption that names the time zone used in a table of several jobs."""
         return "times in each job's zone" if self.by_job else f"times in {self.zone}"
 
     def times_on_one_line(self) -> str:
-        """On whose clock an axis that several jobs share stands, in words."""
+        """Return a caption that names the time zone of an axis that several jobs share."""
         return f"one axis, in {self.zone}" if self.by_job else f"times in {self.zone}"
 
     def go(self, page: str, **params: str) -> None:
-        """Leave for another page, with its parameters in the URL."""
+        """Switch to another page, with its parameters in the URL."""
         st.switch_page(self._pages[page], query_params=params)
 
     def link(self, label: str, page: str, **params: str) -> None:
-        """A link to another page, with its parameters in the URL."""
+        """Show a link to another page, with its parameters in the URL."""
         st.page_link(
             self._pages[page],
             label=label,
@@ -133,30 +133,30 @@ class Console:
         )
 
     def flash(self, text: str, icon: str = ":material/check:") -> None:
-        """Say it after the rerun that follows."""
+        """Queue a toast message, to be shown after the next rerun."""
         st.session_state[_FLASH] = (text, icon)
 
     def show_flash(self) -> None:
-        """Show what was flashed before this run."""
+        """Show the toast message that was queued before this page run, if any."""
         if flash := st.session_state.pop(_FLASH, None):
             st.toast(flash[0], icon=flash[1])
 
     def intent(self, key: str) -> str:
-        """The idempotency key of an intention: a second click is the same request."""
+        """Return an action's idempotency key, so that a second click repeats the same request."""
         name = _INTENT + key
         if name not in st.session_state:
             st.session_state[name] = new_request_id()
         return str(st.session_state[name])
 
     def done(self, key: str) -> None:
-        """The intention was carried out; the next one is another."""
+        """Discard an action's idempotency key, so that the next click is a new request."""
         st.session_state.pop(_INTENT + key, None)
 
     def carry_out(self, name: str, action: Callable[[str], T], success: str = "") -> T | None:
-        """Attempt a write with the idempotency key of the intention `name`.
+        """Perform a write with the idempotency key of the action `name`.
 
-        The key is kept only while the outcome is unknown, so that a repeated click is the same
-        request then, and a new one once the node has accepted or refused.
+        The key is retained only while the outcome is unknown. Until then a repeated click is the
+        same request. Once the node has accepted or rejected the write, it is a new request.
         """
         key = self.intent(name)
 
@@ -174,28 +174,28 @@ class Console:
         return result
 
     def attempt(self, action: Callable[[], T], success: str = "") -> T | None:
-        """Carry out a write; a refusal is shown with its fields and hints and returns None."""
-        with hearing() as heard:
+        """Perform a write. If it fails, show the error with fields and hints, and return None."""
+        with hearing() as warnings:
             try:
                 result = action()
             except (ApiError, Unreachable) as error:
                 show_failure(error)
                 return None
-        if success or heard:
-            self.flash_with(success, heard)
+        if success or warnings:
+            self.flash_with(success, warnings)
         return result
 
     def flash_with(self, text: str, warnings: Sequence[Mapping[str, Any]]) -> None:
-        """The same as `flash`, with what policies warn of."""
-        said = [plain(warning_words(one)) for one in warnings]
-        icon = ":material/warning:" if said else ":material/check:"
-        self.flash("\n\n".join(filter(None, [text, *said])), icon)
+        """Queue a toast message for after the next rerun, together with any policy warnings."""
+        messages = [plain(warning_words(warning)) for warning in warnings]
+        icon = ":material/warning:" if messages else ":material/check:"
+        self.flash("\n\n".join(filter(None, [text, *messages])), icon)
 
 
 def keep_address(page: str) -> None:
-    """Have the browser's address name what is shown, after a link to another thing of its page.
+    """Update the browser's URL after a link to another item on the same page.
 
-    Streamlit changes it only where the page is another one.
+    Streamlit updates the URL only when the page itself changes.
     """
     named = {name: st.query_params[name] for name in _NAMING if name in st.query_params}
     before = st.session_state.get(_SHOWN, (page, named))
@@ -205,24 +205,24 @@ def keep_address(page: str) -> None:
 
 
 def show_failure(error: ApiError | Unreachable) -> None:
-    """Why something did not happen: it was refused, or nobody answered."""
+    """Show why a request failed: the node rejected it or did not respond."""
     if isinstance(error, ApiError):
         show_error(error)
     else:
-        st.error(f"**No answer from the node.** {error.reason}", icon=":material/cloud_off:")
+        st.error(f"**No response from the node.** {error.reason}", icon=":material/cloud_off:")
 
 
 def show_error(error: ApiError) -> None:
-    """A refusal, with every field at fault and what would be right."""
+    """Show an API error, with each invalid field and a hint on how to fix it."""
     lines = [f"**{plain(error.message)}**", ""]
     if error.is_forbidden:
         lines.append(f"{plain(error.remedy)}.")
     for detail in [] if error.is_forbidden else error.details:
         field, reason = detail.get("field", ""), detail.get("reason", "")
         if len(error.details) == 1 and f"{field}: {reason}" in error.message:
-            break  # the message is this fault, in words
-        said = [f"`{field}`" if field else "", plain(reason), plain(_bracketed(detail))]
-        lines.append(f"- {' '.join(filter(None, said))}")
+            break  # the message already describes this problem
+        parts = [f"`{field}`" if field else "", plain(reason), plain(_bracketed(detail))]
+        lines.append(f"- {' '.join(filter(None, parts))}")
     st.error("\n".join(lines), icon=":material/error:")
 
 
@@ -231,7 +231,7 @@ def _bracketed(detail: Mapping[str, Any]) -> str:
 
 
 def viewer_zone() -> str:
-    """The browser's IANA zone; UTC where it does not tell a known one."""
+    """Return the browser's IANA time zone, or UTC if it does not report a known one."""
     name = getattr(st.context, "timezone", None) or "UTC"
     try:
         ZoneInfo(name)
@@ -242,21 +242,24 @@ def viewer_zone() -> str:
 
 @st.cache_resource(max_entries=CLIENTS_MAX, show_spinner=False, on_release=Client.close)
 def shared_client(url: str, api_key: str | None) -> Client:
-    """One client for all who show the same; httpx's is safe to share between threads."""
+    """Return the API client shared by all sessions that use the same credential.
+
+    An httpx client is safe to share between threads.
+    """
     return Client(url, api_key)
 
 
 def connect() -> Client:
-    """The client of the node that the environment names, or of the embedded one.
+    """Return a client for the node that the environment names, or for the embedded node.
 
-    It shows the key of the environment, or else the session of whoever looks.
+    It authenticates with the API key from the environment, or else with the user's session.
     """
     url, api_key = client_environment()
     return shared_client(url, api_key or _token(url))
 
 
 def _token(url: str) -> str | None:
-    """The session that began on this page, or that the browser kept; none after a logout."""
+    """Return the session token from this tab's login or the cookie; None after a logout."""
     token = st.session_state.get(TOKEN)
     if token is None:
         token = st.context.cookies.get(name_of(url))

@@ -1,7 +1,7 @@
-"""From the console to the identity provider and back, in one tab of the browser.
+"""The console's single sign-on flow: to the identity provider and back, in one tab.
 
-The browser keeps a verifier in a cookie of the console, so that nobody else can use the code with
-which it comes back.
+The browser stores a verifier in a console cookie, so that no one else can use the code that it
+returns with.
 """
 
 from __future__ import annotations
@@ -26,42 +26,42 @@ from app.environment import client_environment
 BEGIN: Final = "/sso/begin"
 END: Final = "/sso/end"
 FAILURE: Final = "sso"
-"""Says in the address of the console why a login failed, as a code of `WHY`."""
+"""URL parameter that reports why a login failed, as one of the codes in `WHY`."""
 _KEPT: Final = "chronos_login"
-"""The cookie: the verifier, and the page from which the browser came."""
+"""Name of the cookie that holds the verifier and the page where the login started."""
 _PATIENCE_S: Final = 600
 _HEADERS: Final = {"Cache-Control": "no-store", "Referrer-Policy": "no-referrer"}
 
 
 async def begin(request: Request) -> Response:
-    """Send the browser to the node, which sends it to the provider."""
+    """Redirect the browser to the node, which redirects it to the identity provider."""
     try:
         provider = await anyio.to_thread.run_sync(_provider)
     except (ApiError, Unreachable):
         provider = None
     if provider is None:
         return _home("away")
-    asked = question(provider["login_url"], _own_address(request, provider["console_url"]) + END)
-    response = RedirectResponse(asked.url, 303, _HEADERS)
-    _remember(request, response, f"{asked.verifier}.{quote(_page(request), safe='')}")
+    login = question(provider["login_url"], _own_address(request, provider["console_url"]) + END)
+    response = RedirectResponse(login.url, 303, _HEADERS)
+    _remember(request, response, f"{login.verifier}.{quote(_page(request), safe='')}")
     return response
 
 
 async def end(request: Request) -> Response:
-    """Take the browser back, logged in."""
+    """Complete a single sign-on login, and redirect the browser back to the console."""
     code = request.query_params.get("code")
     verifier, _, page = request.cookies.get(_KEPT, "").partition(".")
     if not code or not verifier:
         error = request.query_params.get("error", "")
         return _home(error if error in WHY else "stale")
     try:
-        found = await anyio.to_thread.run_sync(_session, code, verifier)
+        session = await anyio.to_thread.run_sync(_session, code, verifier)
     except ApiError:
         return _home("stale")
     except Unreachable:
         return _home("away")
     response = RedirectResponse(unquote(page), 303, _HEADERS) if page else _home()
-    keep(request, response, found["token"])
+    keep(request, response, session["token"])
     _remember(request, response, "")
     return response
 
@@ -79,24 +79,34 @@ def _session(code: str, verifier: str) -> Json:
         return client.exchange_code(code, verifier)
 
 
-def _own_address(request: Request, known: str) -> str:
-    """Where the browser reaches the console; `known` says it better where a proxy stands before."""
+def _own_address(request: Request, configured_url: str) -> str:
+    """Return the console's URL as the browser sees it, preferring the configured URL.
+
+    The configured URL is more accurate behind a proxy.
+    """
     host = request.headers.get("host", "")
-    if known and urlsplit(known).netloc == host:
-        return known.rstrip("/")
+    if configured_url and urlsplit(configured_url).netloc == host:
+        return configured_url.rstrip("/")
     return f"{'https' if is_secured(request) else 'http'}://{host}"
 
 
 def _page(request: Request) -> str:
-    """The page of this console on which somebody asked to log in; empty where it is not known."""
-    came = urlsplit(request.headers.get("referer", ""))
-    if came.netloc != request.headers.get("host") or came.path.startswith("//"):
+    """Return the console page on which the user started the login, or "" if unknown."""
+    referer = urlsplit(request.headers.get("referer", ""))
+    if referer.netloc != request.headers.get("host") or referer.path.startswith("//"):
         return ""
-    return came.path if not came.query or FAILURE in came.query else f"{came.path}?{came.query}"
+    return (
+        referer.path
+        if not referer.query or FAILURE in referer.query
+        else f"{referer.path}?{referer.query}"
+    )
 
 
 def _remember(request: Request, response: Response, text: str) -> None:
-    """Keep it for these two routes until the browser is back; forget it if it is empty."""
+    """Set the cookie that lasts until the browser returns, or clear it if `text` is empty.
+
+    The cookie is sent only to the two single sign-on routes.
+    """
     response.set_cookie(
         _KEPT,
         text,
@@ -109,6 +119,6 @@ def _remember(request: Request, response: Response, text: str) -> None:
 
 
 def _home(failure: str = "") -> Response:
-    """To the console, of which the address begins one folder up, whatever proxy stands before."""
+    """Redirect to the console's home page by a relative URL, which works behind any proxy."""
     query = f"?{urlencode({FAILURE: failure})}" if failure else ""
     return RedirectResponse(f"../{query}", 303, _HEADERS)

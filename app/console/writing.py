@@ -1,8 +1,8 @@
-"""What somebody writes of one thing and did not save: a text in YAML, which a form shows as fields.
+"""Unsaved edits to a resource, held as YAML text that a form also shows as fields.
 
-The text is what counts, and is kept as it was typed until the tab is closed. Secrets that were
-typed into the form stand apart from it, so that no screen shows them. Where others write the same,
-the text is a copy of theirs: see `app/console/together`.
+The text is the source of truth, and is retained as typed until the tab is closed. Secrets typed
+into the form are stored separately, so that they never appear on screen. When several users edit
+together, the text is a copy of the shared one.
 """
 
 from __future__ import annotations
@@ -22,25 +22,25 @@ _WRITING: Final = "_writing_"
 _ANEW: Final = "_writing_anew_"
 _IDENTITY: Final = re.compile(r"[A-Za-z0-9_-]{16,64}")
 DRAFT: Final = "draft"
-"""Names what is new in the address of its page, where others find it, and so does a reload."""
+"""URL parameter that identifies a new, unsaved resource, for other users and reloads."""
 
 
 @dataclass(slots=True)
 class Writing:
-    """See the module.
+    """The unsaved YAML of one resource that is being edited.
 
     Attributes:
-        name: what is written.
-        begun: the text at first.
-        version: of the thing, when it was read; 0 of what is new.
-        text: what is written now.
-        secrets: what was typed into fields that show nothing.
-        faults: what the node said of it: field and reason.
-        identity: part of the keys of its fields.
-        stored: the version and the text of what is saved now.
-        heard: the text as the browser last said it; None before.
-        saved: the version and the text that were saved here last.
-        anew: names the wish that all forget what was typed; empty where nobody has it.
+        name: identifies what is being edited.
+        begun: the initial text.
+        version: the resource's version when it was read, or 0 for a new resource.
+        text: the current text.
+        secrets: the values typed into password fields.
+        faults: the node's validation errors, as (field, reason).
+        identity: the prefix of the Streamlit keys of the form's fields.
+        stored: the version and text that are currently saved.
+        heard: the text that the browser last reported, or None if it has not yet.
+        saved: the version and text that were last saved from this tab.
+        anew: identifies a request that all editors discard their changes; "" if there is none.
     """
 
     name: str
@@ -57,22 +57,22 @@ class Writing:
 
     @property
     def is_changed(self) -> bool:
-        """Whether anything was typed."""
+        """Whether the draft has unsaved changes."""
         return self.text != self.begun or bool(self.secrets)
 
     def read(self) -> tuple[dict[str, Any], str]:
-        """The document, and why the text is none."""
+        """Return the parsed document and an error message, which is "" if parsing succeeded."""
         try:
             return read_object(self.text), ""
         except InvalidDocument as error:
             return {}, str(error.problems[0])
 
     def put(self, name: str, value: Any) -> None:
-        """Have the text say something else of a field; None takes it out."""
+        """Set a field in the YAML text, or remove it if `value` is None."""
         self.text = with_field(self.text, name, value)
 
     def put_secret(self, name: str, value: str, *, is_stored: bool) -> None:
-        """Keep what was typed as a secret; nothing typed leaves the stored one."""
+        """Store a value typed into a password field. An empty value keeps the stored secret."""
         if value:
             self.secrets[name] = value
         else:
@@ -80,63 +80,65 @@ class Writing:
         self.put(name, HIDDEN if value or is_stored else "")
 
     def document(self) -> dict[str, Any]:
-        """What is to be saved, secrets in their places.
+        """Return the document to save, with the typed secrets filled in.
 
         Raises:
-            InvalidDocument: the text is no document.
+            InvalidDocument: the text is not a valid document.
         """
         document = read_object(self.text)
-        typed = {name: one for name, one in self.secrets.items() if document.get(name) == HIDDEN}
+        typed = {
+            name: secret for name, secret in self.secrets.items() if document.get(name) == HIDDEN
+        }
         return document | typed
 
     def hear(self, text: str, version: int, begun: str) -> None:
-        """Take over what was typed, by anybody, and from what they all began."""
+        """Adopt the shared text, and the version and initial text that all editors started from."""
         if text != self.text:
             self.faults = []
         self.text = self.heard = text
         self.version, self.begun = version, begun
 
     def told(self) -> dict[str, Any]:
-        """What the browser has to know of it."""
-        one, other = self.stored, self.saved
+        """Return the draft state that the browser's collaborative editor needs."""
+        stored, saved = self.stored, self.saved
         return {
-            "stored": {"version": one[0], "text": one[1]},
-            "saved": {"version": other[0], "text": other[1]} if other else None,
+            "stored": {"version": stored[0], "text": stored[1]},
+            "saved": {"version": saved[0], "text": saved[1]} if saved else None,
             "anew": self.anew,
             "heard": self.heard,
             "text": self.text,
         }
 
     def is_saved(self, version: int) -> None:
-        """Go on from what was saved, which has that version."""
+        """Record that the text was saved as the given version, and continue editing from it."""
         self.saved = version, self.text
         self.version, self.begun = self.saved
         self.secrets.clear()
 
     def discard(self) -> None:
-        """Forget all that was typed."""
+        """Discard all unsaved changes."""
         st.session_state.pop(_WRITING + self.name, None)
         st.session_state[_ANEW + self.name] = self.identity
 
 
 def writing_of(name: str, begun: str, version: int = 0) -> Writing:
-    """What is written of a thing; it begins anew from what is stored while nothing was typed."""
-    found: Writing | None = st.session_state.get(_WRITING + name)
-    is_old = found is not None and found.heard is None and not found.is_changed
-    if found is None or (is_old and (found.begun, found.version) != (begun, version)):
-        found = Writing(name, begun, version, begun)
-        found.anew = st.session_state.pop(_ANEW + name, "")
-        st.session_state[_WRITING + name] = found
-    found.stored = version, begun
-    return found
+    """Return a resource's draft. A draft without changes restarts from the stored text."""
+    draft: Writing | None = st.session_state.get(_WRITING + name)
+    is_old = draft is not None and draft.heard is None and not draft.is_changed
+    if draft is None or (is_old and (draft.begun, draft.version) != (begun, version)):
+        draft = Writing(name, begun, version, begun)
+        draft.anew = st.session_state.pop(_ANEW + name, "")
+        st.session_state[_WRITING + name] = draft
+    draft.stored = version, begun
+    return draft
 
 
 def new_writing(name: str, begun: str) -> Writing:
-    """What is written of a thing that is not there yet, under the name that the address has."""
-    asked = st.query_params.get(DRAFT, "")
-    found: Writing | None = st.session_state.get(_WRITING + name)
-    if _IDENTITY.fullmatch(asked) and (found is None or found.identity != asked):
-        st.session_state[_WRITING + name] = Writing(name, begun, 0, begun, identity=asked)
-    found = writing_of(name, begun)
-    st.query_params[DRAFT] = found.identity
-    return found
+    """Return the draft of a resource that does not exist yet, using the draft ID in the URL."""
+    draft_id = st.query_params.get(DRAFT, "")
+    draft: Writing | None = st.session_state.get(_WRITING + name)
+    if _IDENTITY.fullmatch(draft_id) and (draft is None or draft.identity != draft_id):
+        st.session_state[_WRITING + name] = Writing(name, begun, 0, begun, identity=draft_id)
+    draft = writing_of(name, begun)
+    st.query_params[DRAFT] = draft.identity
+    return draft

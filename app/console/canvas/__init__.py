@@ -1,1 +1,1 @@
-"""The canvas: a graph of steps that people look at and edit, and the YAML that it stands for."""
+"""The workflow canvas: a visual editor for a graph of steps and the YAML behind it."""

@@ -1,6 +1,7 @@
-"""The component that draws a graph: React Flow, from a script that the console serves itself.
+"""Streamlit component that draws a workflow graph with React Flow.
 
-Its source is beside this file, in `source`; `npm run build` there makes the script.
+The console serves the script itself. To build it, run `npm run build` in the `source` directory
+next to this file.
 """
 
 from __future__ import annotations
@@ -30,15 +31,16 @@ def canvas(
     types: Sequence[str] = (),
     take: Callable[[dict[str, Any]], None] | None = None,
 ) -> str:
-    """Draw a graph, and return the step that is chosen; empty where none or several are.
+    """Draw a workflow graph, and return the selected step, or "" unless exactly one is.
 
     Args:
-        graph: as `Drawing.data` or `graph_of` gives it. Its steps may have a `state` with a
-            `color`, a `note`, and be `critical`; so may lines.
-        key: of the element.
-        label: what the graph is of, for who does not see it.
-        types: of the steps that can be added.
-        take: gets what was edited, before anything is drawn anew; without it nothing can be.
+        graph: the result of `Drawing.data` or `graph_of`. Steps and edges can have a `state` with a
+            `color`, a `note` and a `critical` flag.
+        key: the Streamlit key of the element.
+        label: a description of the graph for screen readers.
+        types: the step types that the user can add.
+        take: called with the user's edits before the page reruns. Without it, the graph is
+            read-only.
     """
     chosen = f"{key}_chosen"
 
@@ -47,7 +49,7 @@ def canvas(
             st.session_state[chosen] = edits.get("chosen", "")
             take(edits)
 
-    made = _canvas(
+    result = _canvas(
         data={
             **graph,
             "script": f"/app/static/{SCRIPT.name}?{_VERSION}",
@@ -59,4 +61,4 @@ def canvas(
         on_edits_change=taken,
         on_chosen_change=lambda: None,
     )
-    return str((st.session_state.get(chosen) if take else made.chosen) or "")
+    return str((st.session_state.get(chosen) if take else result.chosen) or "")

@@ -1,4 +1,4 @@
-"""A text that is edited as a graph and as text, and can go back."""
+"""State of a workflow that is edited both as a graph and as YAML, with undo and redo."""
 
 from __future__ import annotations
 
@@ -20,15 +20,15 @@ _DRAWING: Final = "_drawing_"
 
 @dataclass(slots=True)
 class Drawing:
-    """See the module.
+    """The canvas editor's state for one workflow text, including its undo history.
 
     Attributes:
-        writing: the text, which is what counts.
-        shown: the text as it was drawn last.
-        past, future: steps to take back, and to take again: a text, and the one that it becomes.
-        taken: how many edits of the canvas were carried out, or refused.
-        graph: of the last text that could be read.
-        fault: why the last edit was refused.
+        writing: the YAML text, which is the source of truth.
+        shown: the text as it was last drawn.
+        past, future: the undo and redo stacks. Each entry is a text and the text to restore.
+        taken: the number of canvas edits that have been applied or rejected.
+        graph: the graph of the last text that could be parsed.
+        fault: the reason why the last edit was rejected.
     """
 
     writing: Writing
@@ -40,7 +40,10 @@ class Drawing:
     fault: str = ""
 
     def take(self, sent: Mapping[str, Any]) -> None:
-        """Carry out what the canvas sent: all that Python may not have seen, some perhaps twice."""
+        """Apply the edits that the canvas sent, skipping any that were already applied.
+
+        The canvas sends every edit that Python may not have seen yet, so some arrive twice.
+        """
         fresh = [edit for edit in sent["edits"] if edit["number"] >= self.taken]
         if sent["of"] != self.writing.identity or not fresh:
             return
@@ -58,7 +61,7 @@ class Drawing:
                 self.fault = str(error.problems[0])
 
     def put(self, place: Place, value: Any) -> None:
-        """Have the text say something else at a place; None takes out what stands there."""
+        """Set the value at a path in the YAML text, or remove it if `value` is None."""
         self.fault, self.writing.faults, text = "", [], self.writing.text
         try:
             text = without(text, [place]) if value is None else with_values(text, {place: value})
@@ -66,16 +69,21 @@ class Drawing:
         except InvalidDocument as error:
             self.fault = str(error.problems[0])
 
-    def _go(self, there: list[tuple[str, str]], back: list[tuple[str, str]]) -> None:
-        if there:
-            now, then = there.pop()
+    def _go(self, stack: list[tuple[str, str]], back: list[tuple[str, str]]) -> None:
+        if stack:
+            now, then = stack.pop()
             back.append((then, now))
-            if self.writing.text != now:  # others wrote since: the browser changes this step alone
+            # others have edited since: the browser reverts only this step
+            if self.writing.text != now:
                 self.writing.heard = now
             self.shown = self.writing.text = then
 
     def _follow(self) -> None:
-        """Note the step, where the text was edited since; what is typed together has its own."""
+        """Record an undo step if the text has changed.
+
+        Text typed in the collaborative editor is skipped, because that editor has its own undo
+        history.
+        """
         text = self.writing.text
         if text != self.shown and text != self.writing.heard:
             self.past = [*self.past[1 - BACK_MAX :], (text, self.shown)]
@@ -83,10 +91,10 @@ class Drawing:
         self.shown = text
 
     def data(self) -> dict[str, Any]:
-        """What the canvas needs to draw it; read-only while the text cannot be read."""
+        """Return the data for the canvas, which is read-only while the text cannot be parsed."""
         self._follow()
-        document, fault = self.writing.read()
-        if not fault:
+        document, error = self.writing.read()
+        if not error:
             self.graph = graph_of(document)
         return {
             **self.graph,
@@ -94,13 +102,13 @@ class Drawing:
             "taken": self.taken,
             "can_undo": bool(self.past),
             "can_redo": bool(self.future),
-            "read_only": bool(fault),
+            "read_only": bool(error),
         }
 
 
 def drawing_of(writing: Writing) -> Drawing:
-    """What was drawn of a text until now in this tab; it begins anew with the writing."""
-    found: Drawing | None = st.session_state.get(_DRAWING + writing.name)
-    if found is None or found.writing is not writing:
-        found = st.session_state[_DRAWING + writing.name] = Drawing(writing, writing.text)
-    return found
+    """Return this tab's canvas state for a text, creating a new one if the text is new."""
+    state: Drawing | None = st.session_state.get(_DRAWING + writing.name)
+    if state is None or state.writing is not writing:
+        state = st.session_state[_DRAWING + writing.name] = Drawing(writing, writing.text)
+    return state

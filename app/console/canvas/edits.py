@@ -1,4 +1,4 @@
-"""What somebody did on the canvas, carried out on the text that the graph is written in."""
+"""Applies edits made on the workflow canvas to the workflow's YAML text."""
 
 from __future__ import annotations
 
@@ -13,21 +13,21 @@ Document = Mapping[str, Any]
 
 
 def with_edit(text: str, edit: Edit) -> str:
-    r"""The text after an edit; what the edit does not name stays to the letter.
-
-    Raises:
-        InvalidDocument: the text cannot be read, or be edited there.
+    r"""Apply a canvas edit to a workflow's YAML, leaving all other text exactly as it is.
 
     >>> with_edit("nodes:\n  a: {type: job}  # mine\n", {"do": "move", "to": {"a": [1, 2]}})
     'nodes:\n  a: {type: job, position: {x: 1, y: 2}}  # mine\n'
+
+    Raises:
+        InvalidDocument: the text cannot be parsed, or cannot be edited at that location.
     """
     return _EDITS[edit["do"]](text, read_once(text), edit)
 
 
 def _add(text: str, document: Document, edit: Edit) -> str:
     step: dict[str, Any] = {"type": edit["type"]}
-    if at := edit.get("at"):
-        step["position"] = {"x": at[0], "y": at[1]}
+    if position := edit.get("at"):
+        step["position"] = {"x": position[0], "y": position[1]}
     values: dict[Place, Any] = {(NODES, edit["id"]): step}
     if after := edit.get("after"):
         values |= _line(document, after, edit["id"], edit["when"])
@@ -38,44 +38,44 @@ def _connect(text: str, document: Document, edit: Edit) -> str:
     return with_values(text, _line(document, edit["source"], edit["target"], edit["when"]))
 
 
-def _line(document: Document, source: str, target: str, when: str) -> dict[Place, Any]:
-    """A line more, written as the last one is."""
+def _line(document: Document, source: str, target: str, condition: str) -> dict[Place, Any]:
+    """Return the path and value of a new edge, written in the style of the last edge."""
     last = next(reversed(list(edges_of(document))), None)
-    written = _written(source, target, when, is_text=last is not None and last.is_text)
+    written = _written(source, target, condition, is_text=last is not None and last.is_text)
     return {(EDGES, len(document.get(EDGES) or ())): written}
 
 
-def _written(source: str, target: str, when: str, *, is_text: bool) -> Any:
+def _written(source: str, target: str, condition: str, *, is_text: bool) -> Any:
     if is_text:
-        return f"{source} -> {target}" + (f": {when}" if when != SUCCESS else "")
+        return f"{source} -> {target}" + (f": {condition}" if condition != SUCCESS else "")
     ends = {"source_node": source, "target_node": target}
-    return ends if when == SUCCESS else {**ends, "condition": when}
+    return ends if condition == SUCCESS else {**ends, "condition": condition}
 
 
 def _when(text: str, document: Document, edit: Edit) -> str:
-    ends, when = (edit["source"], edit["target"]), edit["when"]
+    ends, condition = (edit["source"], edit["target"]), edit["when"]
     for edge in edges_of(document):
-        if (edge.source, edge.target) != ends or edge.when == when:
+        if (edge.source, edge.target) != ends or edge.when == condition:
             continue
-        place: Place = (EDGES, edge.at)
+        path: Place = (EDGES, edge.at)
         if edge.is_text:
-            return with_values(text, {place: _written(*ends, when, is_text=True)})
-        if when == SUCCESS:
-            return without(text, [(*place, "condition")])
-        return with_values(text, {(*place, "condition"): when})
+            return with_values(text, {path: _written(*ends, condition, is_text=True)})
+        if condition == SUCCESS:
+            return without(text, [(*path, "condition")])
+        return with_values(text, {(*path, "condition"): condition})
     return text
 
 
 def _remove(text: str, document: Document, edit: Edit) -> str:
-    gone = set(edit["nodes"]) & steps_of(document).keys()
-    lines = {(one["source"], one["target"]) for one in edit["edges"]}
-    places: list[Place] = [(NODES, name) for name in gone]
-    places += [
-        (EDGES, one.at)
-        for one in edges_of(document)
-        if gone & {one.source, one.target} or (one.source, one.target) in lines
+    removed_steps = set(edit["nodes"]) & steps_of(document).keys()
+    removed_edges = {(edge["source"], edge["target"]) for edge in edit["edges"]}
+    paths: list[Place] = [(NODES, name) for name in removed_steps]
+    paths += [
+        (EDGES, edge.at)
+        for edge in edges_of(document)
+        if removed_steps & {edge.source, edge.target} or (edge.source, edge.target) in removed_edges
     ]
-    return without(text, places)
+    return without(text, paths)
 
 
 def _move(text: str, document: Document, edit: Edit) -> str:
@@ -84,12 +84,16 @@ def _move(text: str, document: Document, edit: Edit) -> str:
         if name not in edit["to"]:
             continue
         to = dict(zip("xy", edit["to"][name], strict=True))
-        place: Place = (NODES, name, "position")
+        path: Place = (NODES, name, "position")
         if position_of(step) is None:
-            values[place] = to
+            values[path] = to
         else:
-            was = step["position"]
-            values |= {(*place, key): one for key, one in to.items() if one != was[key]}
+            previous = step["position"]
+            values |= {
+                (*path, key): coordinate
+                for key, coordinate in to.items()
+                if coordinate != previous[key]
+            }
     return with_values(text, values)
 
 

@@ -1,6 +1,6 @@
-"""The graph that a workflow's document tells, as the canvas draws it.
+"""Converts a workflow document to the graph that the canvas draws.
 
-A document is drawn while it is written: what is no step or line of it yet is left out.
+The document is drawn while it is being typed, so incomplete steps and edges are left out.
 """
 
 from __future__ import annotations
@@ -19,12 +19,12 @@ SUCCESS: Final = "success"
 
 @dataclass(frozen=True, slots=True)
 class Edge:
-    """A line of the graph.
+    """An edge between two steps in a workflow graph.
 
     Attributes:
-        at: its place in the document's list.
-        when: after which outcome of its source the target begins.
-        is_text: whether it is written as `a -> b`.
+        at: the edge's index in the document's list of edges.
+        when: the outcome of the source step that starts the target step.
+        is_text: whether the edge is written in the short form `a -> b`.
     """
 
     at: int
@@ -35,28 +35,28 @@ class Edge:
 
 
 def steps_of(document: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
-    """The steps by their ids."""
+    """Return a workflow document's steps, keyed by ID."""
     nodes = document.get(NODES)
     if not isinstance(nodes, dict):
         return {}
-    return {name: one if isinstance(one, dict) else {} for name, one in nodes.items()}
+    return {name: step if isinstance(step, dict) else {} for name, step in nodes.items()}
 
 
 def edges_of(document: Mapping[str, Any]) -> Iterator[Edge]:
-    """The lines in their order."""
+    """Yield a workflow document's valid edges, in order."""
     edges = document.get(EDGES)
-    for at, one in enumerate(edges if isinstance(edges, list) else ()):
+    for index, entry in enumerate(edges if isinstance(edges, list) else ()):
         try:
-            read = read_edge(one)
+            read = read_edge(entry)
             ends = str(read["source_node"]), str(read["target_node"])
         except (KeyError, TypeError, ValueError):
             continue
-        is_text = not isinstance(one, dict) or "source_node" not in one
-        yield Edge(at, *ends, str(read.get("condition", SUCCESS)), is_text)
+        is_text = not isinstance(entry, dict) or "source_node" not in entry
+        yield Edge(index, *ends, str(read.get("condition", SUCCESS)), is_text)
 
 
 def position_of(step: Mapping[str, Any]) -> tuple[float, float] | None:
-    """Where somebody has placed a step."""
+    """Return a step's manually set canvas position, or None if it has none."""
     position = step.get("position")
     if not isinstance(position, dict):
         return None
@@ -67,22 +67,27 @@ def position_of(step: Mapping[str, Any]) -> tuple[float, float] | None:
 
 
 def graph_of(document: Mapping[str, Any]) -> dict[str, Any]:
-    """Steps, lines, and whether anybody has placed a step; steps without a place get one."""
+    """Return a workflow's steps and edges, and whether any step was positioned by hand.
+
+    Steps without a position are laid out automatically.
+    """
     steps = steps_of(document)
-    edges = [one for one in edges_of(document) if one.source in steps and one.target in steps]
-    placed = {name: place for name, one in steps.items() if (place := position_of(one))}
-    places = laid_out(list(steps), [(one.source, one.target) for one in edges]) | placed
+    edges = [edge for edge in edges_of(document) if edge.source in steps and edge.target in steps]
+    placed = {name: position for name, step in steps.items() if (position := position_of(step))}
+    positions = laid_out(list(steps), [(edge.source, edge.target) for edge in edges]) | placed
     return {
         "nodes": [
             {
                 "id": name,
-                "type": str(one.get("type") or ""),
-                "title": str(one.get("name") or name),
-                "x": places[name][0],
-                "y": places[name][1],
+                "type": str(step.get("type") or ""),
+                "title": str(step.get("name") or name),
+                "x": positions[name][0],
+                "y": positions[name][1],
             }
-            for name, one in steps.items()
+            for name, step in steps.items()
         ],
-        "edges": [{"source": one.source, "target": one.target, "when": one.when} for one in edges],
+        "edges": [
+            {"source": edge.source, "target": edge.target, "when": edge.when} for edge in edges
+        ],
         "by_hand": bool(placed),
     }

@@ -1,7 +1,7 @@
-"""Where steps stand that nobody has placed: in rows from top to bottom, few lines crossing.
+"""Automatic layout of workflow steps in rows, top to bottom, with few crossing edges.
 
-Each stands below all that come before it, and near the middle of its neighbours: so a chain of
-five fits a canvas at full size.
+Each step is below all of its predecessors and near the middle of its neighbours. A chain of five
+steps fits on the canvas at full size.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ _SWEEPS: Final = 4
 
 
 def laid_out(nodes: Sequence[str], edges: Iterable[tuple[str, str]]) -> dict[str, tuple[int, int]]:
-    """The place of each node, by its name; what goes in circles stands at the top.
+    """Return each node's (x, y) position by name. Nodes in a cycle are put at the top.
 
     >>> laid_out("abcd", [("a", "b"), ("a", "c"), ("b", "d"), ("c", "d")])
     {'a': (115, 0), 'b': (0, 110), 'c': (230, 110), 'd': (115, 220)}
@@ -26,18 +26,21 @@ def laid_out(nodes: Sequence[str], edges: Iterable[tuple[str, str]]) -> dict[str
         after[source].append(target)
         before[target].append(source)
     rows = _rows(nodes, after, before)
-    order = {name: float(at) for row in rows for at, name in enumerate(row)}
+    order = {name: float(index) for row in rows for index, name in enumerate(row)}
     for sweep in range(_SWEEPS):
         near = after if sweep % 2 else before
         for row in reversed(rows) if sweep % 2 else rows:
-            middle = {name: _mean([order[one] for one in near[name]], order[name]) for name in row}
-            row.sort(key=middle.__getitem__)  # keeps the order of equals
-            order.update((name, float(at)) for at, name in enumerate(row))
+            middle = {
+                name: _mean([order[neighbour] for neighbour in near[name]], order[name])
+                for name in row
+            }
+            row.sort(key=middle.__getitem__)  # a stable sort keeps the order of ties
+            order.update((name, float(index)) for index, name in enumerate(row))
     widest = max(map(len, rows), default=0)
     return {
-        name: (COLUMN * at + COLUMN * (widest - len(row)) // 2, ROW * depth)
+        name: (COLUMN * index + COLUMN * (widest - len(row)) // 2, ROW * depth)
         for depth, row in enumerate(rows)
-        for at, name in enumerate(row)
+        for index, name in enumerate(row)
     }
 
 
@@ -48,15 +51,15 @@ def _rows(
     waits = {name: len(before[name]) for name in nodes}
     ready = [name for name in nodes if not waits[name]]
     for name in ready:
-        for one in after[name]:
-            depth[one] = max(depth[one], depth[name] + 1)
-            waits[one] -= 1
-            if not waits[one]:
-                ready.append(one)
-    found: list[list[str]] = [[] for _ in range(max(depth.values(), default=-1) + 1)]
+        for successor in after[name]:
+            depth[successor] = max(depth[successor], depth[name] + 1)
+            waits[successor] -= 1
+            if not waits[successor]:
+                ready.append(successor)
+    rows: list[list[str]] = [[] for _ in range(max(depth.values(), default=-1) + 1)]
     for name in nodes:
-        found[depth[name]].append(name)
-    return found
+        rows[depth[name]].append(name)
+    return rows
 
 
 def _mean(values: Sequence[float], otherwise: float) -> float:

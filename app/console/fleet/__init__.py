@@ -1,1 +1,1 @@
-"""What the page of the fleet shows."""
+"""Sections of the console's Fleet page."""

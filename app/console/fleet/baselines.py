@@ -1,4 +1,4 @@
-"""Baselines: what clusters have in common, what pushing one would change, and who keeps to it."""
+"""Fleet page section for baselines: their push plan and each cluster's sync status."""
 
 from __future__ import annotations
 
@@ -23,12 +23,13 @@ COLORS: Final = {
 
 
 def baselines(console: Console) -> None:
-    """One of them, with its clusters; and its plan, once somebody asks for it."""
-    names = [one["name"] for one in console.client.resources("baselines")]
+    """Show the selected baseline with its clusters and, on request, its push plan."""
+    names = [baseline["name"] for baseline in console.client.resources("baselines")]
     if not names:
         empty_state(
-            "Clusters have nothing in common yet",
-            "A baseline has documents, such as policies and jobs, that all of them keep to.",
+            "No baselines yet",
+            "A baseline is a set of documents, such as policies and jobs, that is "
+            "enforced on several clusters.",
             key="baselines",
         )
         return
@@ -38,7 +39,7 @@ def baselines(console: Console) -> None:
     _clusters(console, status)
     with st.container(horizontal=True):
         if st.button("Plan", icon=":material/difference:"):
-            with st.spinner("Asking each cluster"):
+            with st.spinner("Querying each cluster"):
                 st.session_state[PLAN] = console.client.baseline_plan(name)
         console.link("Edit it", "resources", id=f"baseline/{name}")
     if st.session_state.get(PLAN, {}).get("baseline") == name:
@@ -48,22 +49,26 @@ def baselines(console: Console) -> None:
 def _summary(status: dict[str, Any]) -> str:
     version = status.get("pushed_version")  # an older node does not report it
     if version is None:
-        return "Pushed." if status["is_pushed"] else "Nothing is enforced until it is pushed."
+        return (
+            "Pushed."
+            if status["is_pushed"]
+            else ("This baseline is not enforced until you push it.")
+        )
     pending = "" if status["is_pushed"] else " The baseline or its clusters have changed since."
-    return f"Version {version} was pushed last.{pending}"
+    return f"The last pushed version is {version}.{pending}"
 
 
 def _clusters(console: Console, status: dict[str, Any]) -> None:
-    found = status["clusters"]
-    if not found:
-        st.caption("No cluster has the labels that it wants.")
+    clusters = status["clusters"]
+    if not clusters:
+        st.caption("No cluster has the labels that this baseline selects.")
         return
     table = pd.DataFrame(
         {
-            "state": [[one["state"]] for one in found],
-            "cluster": [one["cluster"] for one in found],
-            "checked": [clock(one.get("checked_at"), console.zone) for one in found],
-            "changed there": [one["drifted"] for one in found],
+            "state": [[cluster["state"]] for cluster in clusters],
+            "cluster": [cluster["cluster"] for cluster in clusters],
+            "checked": [clock(cluster.get("checked_at"), console.zone) for cluster in clusters],
+            "changed there": [cluster["drifted"] for cluster in clusters],
         }
     )
     st.dataframe(
@@ -71,7 +76,7 @@ def _clusters(console: Console, status: dict[str, Any]) -> None:
         key="fleet_baseline",
         hide_index=True,
         row_height=36,
-        alt=f"{counted(len(found), 'cluster')}, and how each keeps to the baseline",
+        alt=f"{counted(len(clusters), 'cluster')} and whether each matches the baseline",
         column_config={
             "state": st.column_config.MultiselectColumn(
                 options=list(COLORS), color=list(COLORS.values())
@@ -79,13 +84,13 @@ def _clusters(console: Console, status: dict[str, Any]) -> None:
             "changed there": st.column_config.ListColumn(),
         },
     )
-    for one in found:
-        if one["why"]:  # a cell would cut it off
-            st.markdown(f"**{plain(one['cluster'])}**: {plain(one['why'])}")
+    for cluster in clusters:
+        if cluster["why"]:  # shown below the table, because a cell would truncate it
+            st.markdown(f"**{plain(cluster['cluster'])}**: {plain(cluster['why'])}")
 
 
 def _plan(console: Console, name: str) -> None:
-    """What a push would change on each cluster, and the button that pushes."""
+    """Show what pushing a baseline would change on each cluster, and the Push button."""
     # A click reruns the page. It must push the plan that was shown, not a newer one.
     plan = st.session_state[PLAN]
 
@@ -102,13 +107,19 @@ def _plan(console: Console, name: str) -> None:
             del st.session_state[PLAN]
             st.rerun()
 
-    with card("Plan", f"what pushing {plain(name)} changes", key="baseline_plan"):
-        for one in plan["clusters"]:
-            changes = [f"{change['result']} {change['thing']}" for change in one["changes"]]
-            said = one["fault"] or ", ".join(changes) or "nothing"
-            badge = ":red-badge[refused] " if one.get("refused") else ":gray-badge[unknown] "
-            cluster = plain(one["cluster"])
-            st.markdown(f"- **{cluster}**: {badge if one['fault'] else ''}{plain(said)}")
+    with card("Plan", f"what pushing {plain(name)} would change", key="baseline_plan"):
+        for cluster_plan in plan["clusters"]:
+            changes = [
+                f"{change['result']} {change['thing']}" for change in cluster_plan["changes"]
+            ]
+            summary = cluster_plan["fault"] or ", ".join(changes) or "nothing"
+            badge = (
+                ":red-badge[refused] " if cluster_plan.get("refused") else ":gray-badge[unknown] "
+            )
+            cluster = plain(cluster_plan["cluster"])
+            st.markdown(
+                f"- **{cluster}**: {badge if cluster_plan['fault'] else ''}{plain(summary)}"
+            )
         if console.may("baseline:update"):
             effect = "This version will be enforced on these clusters until the next push."
             confirmed("Push", "push", effect, push, ":material/publish:")

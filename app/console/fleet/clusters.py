@@ -1,4 +1,4 @@
-"""The clusters of the fleet: what is wrong with them, and the way there."""
+"""Fleet page section that shows each cluster's health and links to its console."""
 
 from __future__ import annotations
 
@@ -23,56 +23,58 @@ NOTICES_MAX: Final = 10
 
 @st.fragment(run_every=PACE, key="fleet_live")
 def clusters(console: Console) -> None:
-    """All of them as they are, first what is wrong; and the one that was chosen."""
+    """Show all clusters, unhealthy ones first, and the details of the selected cluster."""
     try:
-        found = console.client.fleet()
+        fleet = console.client.fleet()
     except Unreachable as error:
         unreachable(error)
         return
-    except ApiError as error:  # no leader, and so nobody who looks at them
+    except ApiError as error:  # only the leader monitors the clusters, and there may be none
         show_error(error)
         return
-    if not found:
+    if not fleet:
         empty_state(
-            "This cluster looks after no other",
-            "Add one by a connection to it, and its health, jobs and failures stand here.",
+            "This cluster manages no other clusters",
+            "Add a cluster through a connection to it to see its health, jobs and failures here.",
             key="fleet",
         )
         return
-    wrong = [one for one in found if one["why"]]
-    for one in wrong[:NOTICES_MAX]:
-        _notice(console, one)
-    if len(wrong) > NOTICES_MAX:
-        st.caption(f"And {counted(len(wrong) - NOTICES_MAX, 'other')}, in the table.")
-    names = _table(console, found)
+    unhealthy = [cluster for cluster in fleet if cluster["why"]]
+    for cluster in unhealthy[:NOTICES_MAX]:
+        _notice(console, cluster)
+    if len(unhealthy) > NOTICES_MAX:
+        st.caption(f"See the table for {counted(len(unhealthy) - NOTICES_MAX, 'other')}.")
+    names = _table(console, fleet)
     chosen = st.query_params.get(CHOSEN)
     if chosen in names:
-        _one(console, found[names.index(chosen)])
+        _one(console, fleet[names.index(chosen)])
 
 
-def _notice(console: Console, one: Mapping[str, Any]) -> None:
-    """What is wrong with a cluster, and since when."""
-    badge = f":{COLORS[one['state']]}-badge[{one['state']}]"
-    since = f"since {clock(one['since'], console.zone)}"
-    st.markdown(f"{badge} **{plain(one['cluster'])}** {since}: {plain('; '.join(one['why']))}")
+def _notice(console: Console, cluster: Mapping[str, Any]) -> None:
+    """Show what is wrong with a cluster, and since when."""
+    badge = f":{COLORS[cluster['state']]}-badge[{cluster['state']}]"
+    since = f"since {clock(cluster['since'], console.zone)}"
+    st.markdown(
+        f"{badge} **{plain(cluster['cluster'])}** {since}: {plain('; '.join(cluster['why']))}"
+    )
 
 
-def _table(console: Console, found: Sequence[Mapping[str, Any]]) -> list[str]:
-    """A row for each; their names."""
-    names = [one["cluster"] for one in found]
+def _table(console: Console, fleet: Sequence[Mapping[str, Any]]) -> list[str]:
+    """Show a table with one row per cluster, and return the cluster names."""
+    names = [cluster["cluster"] for cluster in fleet]
     table = pd.DataFrame(
         {
-            "state": [[one["state"]] for one in found],
+            "state": [[cluster["state"]] for cluster in fleet],
             "cluster": names,
-            "labels": [[f"{k}={v}" for k, v in one["labels"].items()] for one in found],
-            "version": [one["version"] for one in found],
-            "nodes": [_nodes(one) for one in found],
-            "jobs": [one["jobs"] for one in found],
-            "running": [one["running"] for one in found],
-            "failed, 24 h": [one["failed"] for one in found],
-            "succeeded": [one["success_rate"] for one in found],
-            "last answer": [clock(one["seen_at"], console.zone) for one in found],
-            "console": [one["console"] or None for one in found],
+            "labels": [[f"{k}={v}" for k, v in cluster["labels"].items()] for cluster in fleet],
+            "version": [cluster["version"] for cluster in fleet],
+            "nodes": [_nodes(cluster) for cluster in fleet],
+            "jobs": [cluster["jobs"] for cluster in fleet],
+            "running": [cluster["running"] for cluster in fleet],
+            "failed, 24 h": [cluster["failed"] for cluster in fleet],
+            "succeeded": [cluster["success_rate"] for cluster in fleet],
+            "last answer": [clock(cluster["seen_at"], console.zone) for cluster in fleet],
+            "console": [cluster["console"] or None for cluster in fleet],
         }
     )
     st.dataframe(
@@ -81,7 +83,7 @@ def _table(console: Console, found: Sequence[Mapping[str, Any]]) -> list[str]:
         hide_index=True,
         row_height=36,
         placeholder="–",
-        alt=f"{counted(len(found), 'cluster')} with their state, version, jobs and failures",
+        alt=f"{counted(len(fleet), 'cluster')} with their state, version, jobs and failures",
         column_config={
             "state": st.column_config.MultiselectColumn(
                 options=list(COLORS), color=list(COLORS.values())
@@ -94,26 +96,26 @@ def _table(console: Console, found: Sequence[Mapping[str, Any]]) -> list[str]:
     return names
 
 
-def _nodes(one: Mapping[str, Any]) -> str | None:
-    return f"{one['nodes_up']} of {one['nodes']}" if one["nodes"] else None
+def _nodes(cluster: Mapping[str, Any]) -> str | None:
+    return f"{cluster['nodes_up']} of {cluster['nodes']}" if cluster["nodes"] else None
 
 
-def _one(console: Console, one: Mapping[str, Any]) -> None:
-    """A cluster, and the ways into its own console."""
-    url, name = one["console"].rstrip("/"), one["cluster"]
-    with card(plain(name), one["version"] or "", key="fleet_cluster"):
-        for text in one["why"]:
+def _one(console: Console, cluster: Mapping[str, Any]) -> None:
+    """Show a cluster's details, with links to its own console."""
+    url, name = cluster["console"].rstrip("/"), cluster["cluster"]
+    with card(plain(name), cluster["version"] or "", key="fleet_cluster"):
+        for text in cluster["why"]:
             st.markdown(f":red[{plain(text)}]")
-        if one["failing"]:
-            st.markdown("Jobs that fail there:")
-        for job in one["failing"]:
-            shown = plain(job)
-            st.markdown(f"- [{shown}]({url}/job?id={quote(job, safe='')})" if url else f"- {shown}")
+        if cluster["failing"]:
+            st.markdown("Failing jobs on this cluster:")
+        for job in cluster["failing"]:
+            label = plain(job)
+            st.markdown(f"- [{label}]({url}/job?id={quote(job, safe='')})" if url else f"- {label}")
         row = st.container(horizontal=True)
         if url:
             row.link_button("Its jobs", f"{url}/jobs", icon=":material/list_alt:")
             row.link_button("Its console", url, icon=":material/open_in_new:")
         else:
-            row.caption("Write the URL of its console, and links lead there.")
+            row.caption("Set this cluster's console URL to get links to it.")
         with row:
             console.link("Settings", "resources", id=f"cluster/{name}")

@@ -1,4 +1,4 @@
-"""In which order clusters are upgraded: who may be now, and what the others wait for."""
+"""Fleet page section that shows which clusters can be upgraded now, and which must wait."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ COLORS: Final = {"next": "blue", "proving": "yellow", "waits": "gray", "done": "
 
 
 def upgrades(console: Console) -> None:
-    """The order, for a version that somebody names."""
-    wanted = st.text_input(
-        "Version", key="version", bind="query-params", placeholder="that of this cluster"
+    """Show the order in which to upgrade the clusters to the version that the user enters."""
+    target_version = st.text_input(
+        "Version", key="version", bind="query-params", placeholder="this cluster's version"
     )
     try:
-        order = console.client.upgrade_order(wanted.strip() or None)
+        order = console.client.upgrade_order(target_version.strip() or None)
     except ApiError as error:
         show_error(error)
         return
@@ -32,17 +32,17 @@ def upgrades(console: Console) -> None:
         st.markdown(f"All clusters are healthy on **{version}** or later.")
     elif order["next"]:
         names = ", ".join(map(plain, order["next"]))
-        st.markdown(f"To be upgraded to **{version}** next: **{names}**")
+        st.markdown(f"Upgrade these clusters to **{version}** next: **{names}**")
     else:
-        st.markdown(f"On the way to **{version}**, no cluster may be upgraded now.")
-    found = order["clusters"]
+        st.markdown(f"No cluster can be upgraded to **{version}** right now.")
+    clusters = order["clusters"]
     table = pd.DataFrame(
         {
-            "wave": [one["wave"] for one in found],
-            "cluster": [one["cluster"] for one in found],
-            "version": [one["version"] for one in found],
-            "state": [[one["state"]] for one in found],
-            "why": [one["why"] for one in found],
+            "wave": [cluster["wave"] for cluster in clusters],
+            "cluster": [cluster["cluster"] for cluster in clusters],
+            "version": [cluster["version"] for cluster in clusters],
+            "state": [[cluster["state"]] for cluster in clusters],
+            "why": [cluster["why"] for cluster in clusters],
         }
     )
     st.dataframe(
@@ -51,7 +51,7 @@ def upgrades(console: Console) -> None:
         hide_index=True,
         row_height=36,
         placeholder="–",
-        alt=f"{counted(len(found), 'cluster')} in the order of their upgrade",
+        alt=f"{counted(len(clusters), 'cluster')} in upgrade order",
         column_config={
             "state": st.column_config.MultiselectColumn(
                 options=list(COLORS), color=list(COLORS.values())

@@ -1,1 +1,1 @@
-"""Parts of the page of people: who is there, what roles permit, and keys of programs."""
+"""Sections of the console's People page: users, roles and API keys."""

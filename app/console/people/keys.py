@@ -1,4 +1,4 @@
-"""Keys of programs: made, shown once, rotated, and deleted when nobody uses them."""
+"""People page section for creating, rotating and deleting API keys."""
 
 from __future__ import annotations
 
@@ -20,69 +20,77 @@ from engine.core.durations import parse_duration
 CHOSEN: Final = "key"
 LASTS: Final = ("90d", "30d", "365d", "for ever")
 OVERLAPS: Final = ("24h", "7d", "0s")
-_SECRET: Final = "_key_secret"  # noqa: S105  # a name
+_SECRET: Final = "_key_secret"  # noqa: S105  # a session state key
 
 
 def keys(console: Console, *, is_admin: bool) -> None:
-    """The keys that somebody may see, and the form for another."""
-    found = {one["name"]: one for one in console.client.resources("keys")}
+    """Show the API keys that the user may see, and the form that creates a new one."""
+    keys_by_name = {key["name"]: key for key in console.client.resources("keys")}
     left, right = st.columns([3, 2])
     with right:
         _form(console, is_admin=is_admin)
     with left:
-        if not found:
-            text = "A key lets a program in. It can do what its roles permit, and it can end."
-            empty_state("No key yet", text, key="keys")
+        if not keys_by_name:
+            text = (
+                "An API key gives a program the permissions of the key's roles. It can be "
+                "set to expire."
+            )
+            empty_state("No API keys yet", text, key="keys")
             return
-        _table(console, found)
-        chosen = found.get(st.query_params.get(CHOSEN, ""))
+        _table(console, keys_by_name)
+        chosen = keys_by_name.get(st.query_params.get(CHOSEN, ""))
         if chosen:
             _key(console, chosen)
 
 
-def _table(console: Console, found: dict[str, dict[str, Any]]) -> None:
-    with card("Keys", counted(len(found), "key"), key="keys_kept"):
-        rows = found.values()
+def _table(console: Console, keys_by_name: dict[str, dict[str, Any]]) -> None:
+    with card("Keys", counted(len(keys_by_name), "key"), key="keys_kept"):
+        rows = keys_by_name.values()
         table = pd.DataFrame(
             {
-                "name": list(found),
-                "may": [_may(one) for one in rows],
-                "last used": [clock(one["last_used_at"], console.zone) for one in rows],
-                "ends": [clock(one["expires_at"], console.zone) for one in rows],
+                "name": list(keys_by_name),
+                "may": [_may(key) for key in rows],
+                "last used": [clock(key["last_used_at"], console.zone) for key in rows],
+                "ends": [clock(key["expires_at"], console.zone) for key in rows],
             }
         )
-        told = f"{counted(len(found), 'key')} and when each was used last"
-        picks = choosing(CHOSEN, list(found), "keys_table")
-        st.dataframe(table, hide_index=True, alt=told, **picks)
+        alt_text = f"{counted(len(keys_by_name), 'key')} and when each was last used"
+        picks = choosing(CHOSEN, list(keys_by_name), "keys_table")
+        st.dataframe(table, hide_index=True, alt=alt_text, **picks)
 
 
 def _may(key: dict[str, Any]) -> str:
     if not key["enabled"]:
-        return "nothing: it is locked"
+        return "nothing: the key is locked"
     roles = ", ".join(key["roles"]) or ("all" if key["owner"] else "nothing")
-    where = f" in {', '.join(key['namespaces'])}" if key["namespaces"] else ""
-    return f"{roles}{where}" + (f", as far as {key['owner']} may" if key["owner"] else "")
+    scope = f" in {', '.join(key['namespaces'])}" if key["namespaces"] else ""
+    return f"{roles}{scope}" + (
+        f", limited to the permissions of {key['owner']}" if key["owner"] else ""
+    )
 
 
 def _form(console: Console, *, is_admin: bool) -> None:
     with card("Make a key", key="key_form"):
         name = st.text_input("Name", key="key_name", placeholder="ci").strip()
-        place = group_choice(console, "Namespace", key="key_place")
+        namespace = group_choice(console, "Namespace", key="key_place")
         role = role_choice(console, "Role", "viewer", key="key_role") if is_admin else ""
         lasts = st.selectbox("Lasts", LASTS, key="key_lasts")
         if not is_admin:
-            st.caption("It is yours, and may never do more than you.")
+            st.caption("This key belongs to you, and never has more permissions than you do.")
         if st.button("Make it", type="primary", icon=":material/key:"):
             document: dict[str, Any] = {"name": name}
-            document |= {"namespaces": [place]} if place else {}
+            document |= {"namespaces": [namespace]} if namespace else {}
             document |= {"roles": [role]} if role else {}
             if lasts != LASTS[-1]:
                 ends = SystemClock().now_us() + parse_duration(lasts)
                 document["expires_at"] = rfc3339(ends // 1_000_000 * 1_000_000)
             _show_once(console, f"key_{name}", partial(console.client.create_key, document))
-        if shown := st.session_state.get(_SECRET):
-            st.markdown(f"The secret of **{plain(shown[0])}**, shown once:")
-            st.code(shown[1], language=None)
+        if new_secret := st.session_state.get(_SECRET):
+            st.markdown(
+                f"The secret of **{plain(new_secret[0])}**. Copy it now, because it is shown only "
+                "once:"
+            )
+            st.code(new_secret[1], language=None)
             if st.button("I have kept it"):
                 del st.session_state[_SECRET]
                 st.rerun()
@@ -99,7 +107,7 @@ def _key(console: Console, key: dict[str, Any]) -> None:
             if st.button("Rotate", icon=":material/sync:"):
                 rotate = partial(console.client.rotate_key, name, overlap)
                 _show_once(console, f"rotate_{name}_{key['version']}", rotate)
-            effect = f"**{plain(name)}** lets nobody in any more, at once."
+            effect = f"The key **{plain(name)}** stops working immediately."
             delete = partial(_delete, console, name)
             confirmed("Delete", f"key_{name}", effect, delete, ":material/delete:")
 
@@ -111,7 +119,7 @@ def _delete(console: Console, name: str) -> None:
 
 
 def _show_once(console: Console, intent: str, make: Any) -> None:
-    made = console.carry_out(intent, lambda key: make(idempotency_key=key))
-    if made is not None:
-        st.session_state[_SECRET] = made["name"], made["secret"]
+    created = console.carry_out(intent, lambda key: make(idempotency_key=key))
+    if created is not None:
+        st.session_state[_SECRET] = created["name"], created["secret"]
         st.rerun()

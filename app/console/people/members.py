@@ -1,4 +1,4 @@
-"""People with all that gives them access; and a colleague who gets it in one step."""
+"""People page section that lists users with their roles, and grants access in one step."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ from app.console.widgets.layout import card, confirmed
 
 CHOSEN: Final = "person"
 BYTES: Final = 12
-_PASSWORD: Final = "_first_password"  # noqa: S105  # a name
+_PASSWORD: Final = "_first_password"  # noqa: S105  # a session state key
 
 Json = dict[str, Any]
 
 
 def members(console: Console) -> None:
-    """The form for a colleague, everybody, and whoever is chosen."""
-    users = {one["name"]: one for one in console.client.resources("users")}
+    """Show the form that grants access, the list of users and the selected user's details."""
+    users = {user["name"]: user for user in console.client.resources("users")}
     teams = console.client.resources("teams")
     access = _access(users, teams)
     left, right = st.columns([3, 2])
@@ -43,16 +43,16 @@ def members(console: Console) -> None:
 
 
 def _access(users: dict[str, Json], teams: list[Json]) -> dict[str, list[str]]:
-    """By person: each role, and where it holds."""
-    found: dict[str, list[str]] = defaultdict(list)
+    """Return each user's roles, with the namespaces in which they apply."""
+    roles: dict[str, list[str]] = defaultdict(list)
     for name, user in users.items():
-        where = f"in {', '.join(user['namespaces'])}" if user["namespaces"] else "everywhere"
-        found[name] += [f"{role} {where}" for role in user["roles"]]
+        scope = f"in {', '.join(user['namespaces'])}" if user["namespaces"] else "everywhere"
+        roles[name] += [f"{role} {scope}" for role in user["roles"]]
     for team in teams:
         if team["namespaces"]:
             for name, role in team["members"].items():
-                found[name].append(f"{role} in {', '.join(team['namespaces'])}")
-    return dict(sorted(found.items()))
+                roles[name].append(f"{role} in {', '.join(team['namespaces'])}")
+    return dict(sorted(roles.items()))
 
 
 def _form(console: Console, users: dict[str, Json], teams: list[Json]) -> None:
@@ -64,17 +64,19 @@ def _form(console: Console, users: dict[str, Json], teams: list[Json]) -> None:
             "With a password",
             value=True,
             key="new_local",
-            help="Off for those who log in by an identity provider",
+            help="Turn this off for users who log in through an identity provider",
         )
         if st.button("Give access", type="primary", icon=":material/person_add:"):
             if not name or not namespace:
-                st.error("A name and a namespace are needed.")
+                st.error("Enter a name and a namespace.")
             else:
                 _give(console, name, role, namespace, users, teams, is_local=is_local)
-        shown = st.session_state.get(_PASSWORD)
-        if shown:
-            st.markdown(f"**{plain(shown[0])}** logs in with this password, shown once:")
-            st.code(shown[1], language=None)
+        new_password = st.session_state.get(_PASSWORD)
+        if new_password:
+            st.markdown(
+                f"**{plain(new_password[0])}** logs in with this password, shown only once:"
+            )
+            st.code(new_password[1], language=None)
             if st.button("I have passed it on"):
                 del st.session_state[_PASSWORD]
                 st.rerun()
@@ -90,9 +92,12 @@ def _give(
     *,
     is_local: bool,
 ) -> None:
-    """Each step can be repeated: the person, a password, and the team of the namespace."""
+    """Create the user, add them to the namespace's team and set a password.
+
+    Each step is safe to repeat.
+    """
     password = secrets.token_urlsafe(BYTES) if is_local else ""
-    team = next((one for one in teams if one["namespaces"] == [namespace]), None)
+    team = next((candidate for candidate in teams if candidate["namespaces"] == [namespace]), None)
 
     def give(key: str) -> bool:
         client = console.client
@@ -107,8 +112,8 @@ def _give(
             client.set_password(name, password)
         return True
 
-    words = f"{name} is {role} in {namespace}"
-    if console.carry_out(f"access_{name}_{namespace}_{role}", give, words):
+    message = f"{name} now has the role {role} in {namespace}"
+    if console.carry_out(f"access_{name}_{namespace}_{role}", give, message):
         if password:
             st.session_state[_PASSWORD] = name, password
         st.rerun()
@@ -119,24 +124,24 @@ def _table(users: dict[str, Json], access: dict[str, list[str]]) -> None:
         rows = pd.DataFrame(
             {
                 "name": list(access),
-                "may": [" · ".join(one) or "–" for one in access.values()],
+                "may": [" · ".join(roles) or "–" for roles in access.values()],
                 "logs in": [_way(users.get(name)) for name in access],
             }
         )
-        told = f"{_counted(access)} with their roles"
+        alt_text = f"{_counted(access)} with their roles"
         st.dataframe(
-            rows, hide_index=True, alt=told, **choosing(CHOSEN, list(access), "people_table")
+            rows, hide_index=True, alt=alt_text, **choosing(CHOSEN, list(access), "people_table")
         )
 
 
 def _teams(teams: list[Json]) -> None:
-    with card("Teams", "who shares namespaces", key="teams"):
+    with card("Teams", "users who share namespaces", key="teams"):
         rows = pd.DataFrame(
             {
-                "name": [one["name"] for one in teams],
-                "namespaces": [", ".join(one["namespaces"]) for one in teams],
-                "people": [", ".join(sorted(one["members"])) for one in teams],
-                "groups": [", ".join(sorted(one["groups"])) for one in teams],
+                "name": [team["name"] for team in teams],
+                "namespaces": [", ".join(team["namespaces"]) for team in teams],
+                "people": [", ".join(sorted(team["members"])) for team in teams],
+                "groups": [", ".join(sorted(team["groups"])) for team in teams],
             }
         )
         st.dataframe(rows, hide_index=True, alt="Teams with their namespaces and people")
@@ -149,20 +154,20 @@ def _counted(people: Collection[str]) -> str:
 def _way(user: Json | None) -> str:
     if user is not None and not user["enabled"]:
         return "locked"
-    return "with a password" if user and user["has_password"] else "without a password here"
+    return "with a password" if user and user["has_password"] else "without a local password"
 
 
 def _person(console: Console, name: str, user: Json | None, teams: list[Json]) -> None:
     with card(plain(name), plain(user["title"]) if user else "", key="person_chosen"):
         if owned := console.client.owned_resources(owner=name)["total"]:
             st.info(
-                f"{plain(name)} owns {counted(owned, 'resource')}. To keep them running, transfer "
-                "them under Owners before you take access away."
+                f"{plain(name)} owns {counted(owned, 'resource')}. To keep them running, "
+                "transfer them under Owners before you revoke access."
             )
-        for team in (one for one in teams if name in one["members"]):
+        for team in (candidate for candidate in teams if name in candidate["members"]):
             row = st.container(horizontal=True, vertical_alignment="center")
-            where = ", ".join(team["namespaces"])
-            row.markdown(f"{plain(team['members'][name])} in {plain(where)}", width="stretch")
+            namespaces = ", ".join(team["namespaces"])
+            row.markdown(f"{plain(team['members'][name])} in {plain(namespaces)}", width="stretch")
             if row.button("Take away", key=f"leave_{team['name']}"):
                 leave = partial(console.client.join_team, team["name"], name, None)
                 _do(console, f"leave_{name}_{team['name']}", leave, "Taken away")
@@ -170,13 +175,17 @@ def _person(console: Console, name: str, user: Json | None, teams: list[Json]) -
             return
         change = partial(console.client.change_resource, "users", name)
         with st.container(horizontal=True):
-            word = "Lock" if user["enabled"] else "Unlock"
-            if st.button(word, icon=":material/lock:", help="Ends sessions and keys at once"):
+            label = "Lock" if user["enabled"] else "Unlock"
+            if st.button(
+                label,
+                icon=":material/lock:",
+                help=("Locking a user immediately ends their sessions and disables their API keys"),
+            ):
                 switch = partial(change, {"enabled": not user["enabled"]})
-                _do(console, f"lock_{name}_{user['version']}", switch, f"{word}ed")
+                _do(console, f"lock_{name}_{user['version']}", switch, f"{label}ed")
             if st.button("New password", icon=":material/password:"):
                 _new_password(console, name)
-            effect = f"**{plain(name)}** and their keys are deleted."
+            effect = f"The user **{plain(name)}** and their API keys will be deleted."
             delete = partial(console.client.delete_resource, "users", name)
             remove = partial(_remove, console, name, teams, delete)
             confirmed("Delete", f"person_{name}", effect, remove, ":material/delete:")
@@ -190,7 +199,10 @@ def _new_password(console: Console, name: str) -> None:
 
 
 def _remove(console: Console, name: str, teams: list[Json], delete: Any) -> None:
-    """Out of the teams first: who comes later under the same name must not inherit them."""
+    """Remove a user from their teams, and then delete the user.
+
+    Otherwise a later user with the same name would inherit the memberships.
+    """
 
     def remove(key: str) -> bool:
         for team in teams:
@@ -203,6 +215,6 @@ def _remove(console: Console, name: str, teams: list[Json], delete: Any) -> None
         st.rerun()
 
 
-def _do(console: Console, intent: str, change: Any, words: str) -> None:
-    if console.carry_out(intent, lambda key: change(idempotency_key=key), words) is not None:
+def _do(console: Console, intent: str, change: Any, message: str) -> None:
+    if console.carry_out(intent, lambda key: change(idempotency_key=key), message) is not None:
         st.rerun()

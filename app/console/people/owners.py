@@ -1,4 +1,4 @@
-"""The jobs and resources that act with their owner's permissions, and their transfer."""
+"""People page section for jobs and resources that act with their owner's permissions."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from app.console.widgets.layout import card, empty_state
 
 
 def owners(console: Console) -> None:
-    """The list, with suspended resources first, and the form that transfers them."""
+    """Show the owned resources, suspended ones first, and the form that transfers them."""
     entries = console.client.owned_resources()["resources"]
     if not entries:
         text = "Workflows, triggers and subscriptions that cross namespaces are listed here."

@@ -1,4 +1,4 @@
-"""The steps of a walk on an axis of time. Pure: a place in, a Vega-Lite spec and words out."""
+"""Builds the Vega-Lite spec and alt text for the timeline of a replay session's steps."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from app.console.widgets.format import counted
 LINE_PX: Final = 46
 AROUND_PX: Final = 64
 ABOVE_PX: Final = 18
-"""Room for the name of a step of the first line."""
+"""Space above the first row for a step's label."""
 _GREY: Final = "#7C8794"
 _HERE: Final = "#6366F1"
 
@@ -19,9 +19,10 @@ Json = Mapping[str, Any]
 
 
 def axis(steps: Sequence[Json], cursor: int) -> dict[str, Any]:
-    """A line for each attempt, a point for each step; a click selects `number` in `chosen`.
+    """Return a Vega-Lite chart with a row for each attempt and a point for each step.
 
-    Steps are fractions of a millisecond apart, answers seconds: the axis is logarithmic, from zero.
+    A click sets `number` in the selection `chosen`. The time axis is logarithmic and starts at
+    zero, because steps are fractions of a millisecond apart while responses take seconds.
     """
     values = [
         {
@@ -35,11 +36,11 @@ def axis(steps: Sequence[Json], cursor: int) -> dict[str, Any]:
         }
         for step in steps
     ]
-    lines = len({one["attempt"] for one in values})
+    lines = len({point["attempt"] for point in values})
     x = {
         "field": "ms",
         "type": "quantitative",
-        "title": "ms since the attempt's start",
+        "title": "ms since the attempt started",
         "scale": {"type": "symlog", "constant": 1, "domainMin": 0},
         "axis": {
             "labelColor": _GREY,
@@ -115,9 +116,12 @@ def _state(step: Json, cursor: int) -> str:
 
 
 def in_words(steps: Sequence[Json], cursor: int) -> str:
-    """The same for whoever cannot see it."""
+    """Describe the replay timeline in words, for screen readers."""
     failed = [str(step["number"]) for step in steps if step["failed"]]
     first, last = steps[0]["attempt"], steps[-1]["attempt"]
-    of = f"attempt {first}" if first == last else f"attempts {first} to {last}"
-    said = f"{counted(len(steps), 'step')} of {of} in time, the walk stands after step {cursor}"
-    return said + (f"; failed: step {', '.join(failed)}" if failed else "")
+    attempts = f"attempt {first}" if first == last else f"attempts {first} to {last}"
+    text = (
+        f"Timeline of {counted(len(steps), 'step')} of {attempts}; the replay is positioned after "
+        f"step {cursor}"
+    )
+    return text + (f"; failed: step {', '.join(failed)}" if failed else "")

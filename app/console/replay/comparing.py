@@ -1,4 +1,4 @@
-"""Two executions side by side."""
+"""Replay page section that compares two runs side by side."""
 
 from __future__ import annotations
 
@@ -23,27 +23,27 @@ TABLE_PX: Final = 430
 MARKED: Final = "background-color: rgba(199, 126, 5, 0.18)"
 SIDES: Final = ("left", "right")
 SAME: Final = "\N{NO-BREAK SPACE}"
-"""Before a line that both have: after a plain space it would be paler than can be read well."""
+"""Prefix of an unchanged diff line. After a plain space, the line is too pale to read."""
 
 
 @st.fragment(key="replay_compare")
 def compare(console: Console, identity: str, facts: Mapping[str, Any]) -> None:
-    """Another execution of the job beside this one."""
-    others = _others(console, identity, facts)
-    with card("Compare", "this execution on the left, another on the right", key="replay_compare"):
-        wanted = st.query_params.get("other", "")
-        if wanted and wanted not in others:
-            others = {wanted: wanted, **others}
-        if not others:
-            st.caption("This job has no other execution yet.")
+    """Let the user select another run of the job, and compare it with this run."""
+    other_runs = _others(console, identity, facts)
+    with card("Compare", "this run on the left, another on the right", key="replay_compare"):
+        requested_id = st.query_params.get("other", "")
+        if requested_id and requested_id not in other_runs:
+            other_runs = {requested_id: requested_id, **other_runs}
+        if not other_runs:
+            st.caption("This job has no other runs yet.")
             return
-        names = list(others)
+        names = list(other_runs)
         chosen = st.selectbox(
             "Other execution",
             names,
-            index=names.index(wanted) if wanted else None,
-            format_func=lambda one: others[one],
-            placeholder="Choose an execution of this job",
+            index=names.index(requested_id) if requested_id else None,
+            format_func=lambda run_id: other_runs[run_id],
+            placeholder="Choose a run of this job",
             label_visibility="collapsed",
         )
         if not chosen:
@@ -58,7 +58,7 @@ def compare(console: Console, identity: str, facts: Mapping[str, Any]) -> None:
 
 
 def _others(console: Console, identity: str, facts: Mapping[str, Any]) -> dict[str, str]:
-    """Other executions of the job, newest first, in words."""
+    """Return labels for the job's other runs, keyed by run ID, newest first."""
     page = console.client.executions(job_id=facts["job_id"], limit=OTHERS_MAX)
     return {
         row["id"]: " · ".join(
@@ -72,7 +72,7 @@ def _others(console: Console, identity: str, facts: Mapping[str, Any]) -> dict[s
 def _comparison(console: Console, compared: Mapping[str, Any]) -> None:
     first = compared["first_difference"]
     if first is None:
-        st.markdown(":green[Both did the same], apart from how long it took.")
+        st.markdown(":green[Both did the same] at every step. The runs differ only in timing.")
     else:
         st.markdown(f"**First difference** &nbsp; :orange[{plain(first['words'])}]")
     row = _chosen_row(compared)
@@ -84,7 +84,7 @@ def _comparison(console: Console, compared: Mapping[str, Any]) -> None:
 
 
 def _chosen_row(compared: Mapping[str, Any]) -> Mapping[str, Any] | None:
-    """The row that was chosen in the table of all; by itself the first that differs."""
+    """Show the comparison table, and return the selected row or else the first difference."""
     rows, first = compared["rows"], compared["first_difference"]
     marked = first["row"] if first else None
     start = max(0, min((marked or 0) - ROWS_MAX // 2, len(rows) - ROWS_MAX))
@@ -94,11 +94,11 @@ def _chosen_row(compared: Mapping[str, Any]) -> Mapping[str, Any] | None:
         hide_index=True,
         on_select="rerun",
         selection_mode="single-row",
-        # Choices are kept by place: of another pair they would mean other rows.
+        # Selections are stored by row index, so each pair of runs needs its own key.
         key=f"replay_compared_{compared['left']['id']}_{compared['right']['id']}",
         height=min(TABLE_PX, 36 * (len(near) + 1)),
         placeholder="",
-        alt=f"{counted(len(rows), 'step')} of both executions, side by side",
+        alt=f"{counted(len(rows), 'step')} of both runs, side by side",
         column_config=_COLUMNS,
     )
     if len(near) < len(rows):
@@ -113,7 +113,7 @@ def _chosen_row(compared: Mapping[str, Any]) -> Mapping[str, Any] | None:
 def _table(rows: Sequence[Mapping[str, Any]], marked: int | None) -> Any:
     table = pd.DataFrame(
         {
-            "first": ["▶" if place == marked else "" for place in range(len(rows))],
+            "first": ["▶" if index == marked else "" for index in range(len(rows))],
             "attempt": [row["attempt"] for row in rows],
             "left": [_side(row, "left") for row in rows],
             "left_ms": [row["left_offset_ms"] for row in rows],
@@ -147,7 +147,7 @@ def _side(row: Mapping[str, Any], side: str) -> str:
 
 
 def _both_sides(console: Console, compared: Mapping[str, Any], row: Mapping[str, Any]) -> None:
-    """What each execution recorded there, line beside line, what differs marked."""
+    """Show what each run recorded at a step, side by side, with the differences marked."""
     try:
         sides = {side: _recorded(console, compared[side]["id"], row, side) for side in SIDES}
     except ApiError as error:
@@ -166,23 +166,29 @@ def _both_sides(console: Console, compared: Mapping[str, Any], row: Mapping[str,
 
 
 def _recorded(console: Console, identity: str, row: Mapping[str, Any], side: str) -> Any:
-    """The step of a side; of the end of an attempt, what is said of it."""
+    """Return one run's recorded step or, for the end of an attempt, its outcome fields."""
     if row[side] is None:
-        told = {one["field"]: one[side] for one in row["differences"] if one[side] is not None}
-        return told if row["kind"] in ("outcome", "attempt") else None
-    place = console.client.evaluate_replay(execution_id=identity, cursor=row[side])
-    return place["state"]["response"] if row["kind"] == "response" else place["step"]["detail"]
+        fields = {
+            difference["field"]: difference[side]
+            for difference in row["differences"]
+            if difference[side] is not None
+        }
+        return fields if row["kind"] in ("outcome", "attempt") else None
+    position = console.client.evaluate_replay(execution_id=identity, cursor=row[side])
+    return (
+        position["state"]["response"] if row["kind"] == "response" else position["step"]["detail"]
+    )
 
 
 def side_by_side(left: Any, right: Any) -> tuple[list[str], list[str]]:
-    """The lines of two values, each with "-" or "+" before it where the other has none like it."""
-    ours, theirs = (_lines(value) for value in (left, right))
-    same = SequenceMatcher(None, ours, theirs, autojunk=False).get_matching_blocks()
-    kept = [{block.a + k for block in same for k in range(block.size)}]
-    kept.append({block.b + k for block in same for k in range(block.size)})
+    """Return the lines of two values, marking with "-" or "+" those that the other lacks."""
+    left_lines, right_lines = (_lines(value) for value in (left, right))
+    same = SequenceMatcher(None, left_lines, right_lines, autojunk=False).get_matching_blocks()
+    common = [{block.a + k for block in same for k in range(block.size)}]
+    common.append({block.b + k for block in same for k in range(block.size)})
     return (
-        [f"{SAME if place in kept[0] else '-'} {line}" for place, line in enumerate(ours)],
-        [f"{SAME if place in kept[1] else '+'} {line}" for place, line in enumerate(theirs)],
+        [f"{SAME if index in common[0] else '-'} {line}" for index, line in enumerate(left_lines)],
+        [f"{SAME if index in common[1] else '+'} {line}" for index, line in enumerate(right_lines)],
     )
 
 
@@ -197,8 +203,9 @@ def _told(row: Mapping[str, Any]) -> str:
     if row["kind"] == "attempt" or (row["left"] is None) != (row["right"] is None):
         side = row["differences"][0]
         return "left only" if side["right"] is None else "right only"
-    told = [
-        f"{one['field']}: {word(one['left'])} → {word(one['right'])}" for one in row["differences"]
+    changes = [
+        f"{difference['field']}: {word(difference['left'])} → {word(difference['right'])}"
+        for difference in row["differences"]
     ]
-    around = [f"({one['field']})" for one in row["circumstances"]]
-    return "; ".join(told + around)
+    around = [f"({circumstance['field']})" for circumstance in row["circumstances"]]
+    return "; ".join(changes + around)

@@ -1,4 +1,4 @@
-"""What is to be seen where a walk stands."""
+"""Replay page panes that show the details of the current step."""
 
 from __future__ import annotations
 
@@ -19,15 +19,15 @@ STATE_SHOWN: Final = (
 )
 
 
-def panes(walk: Walk, place: Mapping[str, Any]) -> None:
-    """Step, request and response; state, watches and breakpoints."""
+def panes(walk: Walk, position: Mapping[str, Any]) -> None:
+    """Show the step, request and response, and the state, watches and breakpoints."""
     left, right = st.columns([3, 2])
     with left:
-        _step(walk, place)
+        _step(walk, position)
     with right:
-        _changes(place)
-        _state(place)
-        _watches(walk, place)
+        _changes(position)
+        _state(position)
+        _watches(walk, position)
         _breakpoints(walk)
 
 
@@ -35,36 +35,38 @@ def _step(walk: Walk, place: Mapping[str, Any]) -> None:
     step, state = place["step"], place["state"]
     if step is None:
         with card("Before the first step", key="replay_step"):
-            st.caption("Forward takes the first step, Continue goes on to a breakpoint or the end.")
+            st.caption("Forward takes the first step. Continue runs to a breakpoint or to the end.")
     else:
-        when = walk.console.time_of(place["execution"], step["at"])
-        caption = f"attempt {step['attempt']} · {plain(when)} · {step['elapsed_ms']:+.1f} ms"
+        timestamp = walk.console.time_of(place["execution"], step["at"])
+        caption = f"attempt {step['attempt']} · {plain(timestamp)} · {step['elapsed_ms']:+.1f} ms"
         with card(plain(step["kind"].capitalize()), caption, key="replay_step"):
             _json(step["detail"])
-    with card("Request", "of this attempt, secrets hidden", key="replay_request"):
+    with card("Request", "of this attempt, with secrets redacted", key="replay_request"):
         if state["request"]:
             _json(state["request"])
         else:
-            st.caption("Nothing was asked yet.")
-    with card("Response", "to this attempt, secrets hidden", key="replay_response"):
+            st.caption("No request has been sent yet.")
+    with card("Response", "to this attempt, with secrets redacted", key="replay_response"):
         if state["response"]:
             body = state["response"].get("body")
             _json({key: value for key, value in state["response"].items() if key != "body"})
             if body:
                 st.code(body, language=None, wrap_lines=True)
         else:
-            st.caption("Nothing was answered yet.")
+            st.caption("No response has been received yet.")
 
 
 def _json(value: Any) -> None:
     st.code(json.dumps(value, indent=2, ensure_ascii=False), language="json", wrap_lines=True)
 
 
-def _changes(place: Mapping[str, Any]) -> None:
-    """The difference that the latest step made; as high for each, so that State stays in place."""
-    with card("Difference", "what this step changed of the state", key="replay_changes"):
-        lines = [line for change in place["changes"] for line in _before_and_after(change)]
-        text = "\n".join(lines) or ("nothing but the time" if place["cursor"] else "nothing yet")
+def _changes(position: Mapping[str, Any]) -> None:
+    """Show what the latest step changed, at a fixed height so that State does not move."""
+    with card("Difference", "how this step changed the state", key="replay_changes"):
+        lines = [line for change in position["changes"] for line in _before_and_after(change)]
+        text = "\n".join(lines) or (
+            "only the time changed" if position["cursor"] else "nothing yet"
+        )
         st.code(text, language="diff", height=CHANGES_PX, wrap_lines=True)
 
 
@@ -73,40 +75,40 @@ def _before_and_after(change: Mapping[str, Any]) -> Iterator[str]:
     of_step = "step " if name in ("request", "response") else ""
     for sign, value in (("-", change["before"]), ("+", change["after"])):
         if value not in (None, ""):
-            # A line break in an error would begin a line that looks like another change.
+            # A line break in an error message would look like the start of another change.
             yield f"{sign} {name}: {of_step}{' '.join(str(value).split())}"
 
 
-def _state(place: Mapping[str, Any]) -> None:
-    changed = {change["name"] for change in place["changes"]}
-    with card("State", f"after step {place['cursor']}", key="replay_state"):
-        shown = {name: plain(word(place["state"].get(name))) for name in STATE_SHOWN}
+def _state(position: Mapping[str, Any]) -> None:
+    changed = {change["name"] for change in position["changes"]}
+    with card("State", f"after step {position['cursor']}", key="replay_state"):
+        values = {name: plain(word(position["state"].get(name))) for name in STATE_SHOWN}
         st.table(
             {
-                name.replace("_", " "): f":blue[**{said}**]" if name in changed else said
-                for name, said in shown.items()
+                name.replace("_", " "): f":blue[**{text}**]" if name in changed else text
+                for name, text in values.items()
             },
             border="horizontal",
-            alt=f"The state after step {place['cursor']}",
+            alt=f"The state after step {position['cursor']}",
         )
 
 
 def word(value: Any) -> str:
-    """A value as a cell shows it."""
+    """Format a value for a table cell, with a dash for an empty value."""
     return "–" if value is None or value == "" else str(value)
 
 
-def _watches(walk: Walk, place: Mapping[str, Any]) -> None:
-    with card("Watches", "expressions, computed here", key="replay_watches"):
-        for number, one in enumerate(place["watches"]):
-            fault = one["error"]
-            said = (
-                f":red[at character {fault['position']}: {plain(fault['reason'])} "
-                f"({plain(fault['hint'])})]"
-                if fault
-                else plain(json.dumps(one["value"], ensure_ascii=False))
+def _watches(walk: Walk, position: Mapping[str, Any]) -> None:
+    with card("Watches", "expressions evaluated at this step", key="replay_watches"):
+        for number, watch in enumerate(position["watches"]):
+            error = watch["error"]
+            result = (
+                f":red[at character {error['position']}: {plain(error['reason'])} "
+                f"({plain(error['hint'])})]"
+                if error
+                else plain(json.dumps(watch["value"], ensure_ascii=False))
             )
-            _kept_line(walk, "watches", number, f"{plain(one['expression'])} = {said}")
+            _kept_line(walk, "watches", number, f"{plain(watch['expression'])} = {result}")
         _add(walk, "watches", "Add a watch", "state.failures")
 
 
@@ -117,35 +119,35 @@ def _breakpoints(walk: Walk) -> None:
         _add(walk, "breakpoints", "Add a breakpoint", "5, response, error, detail.status >= 500")
 
 
-def _kept_line(walk: Walk, what: str, number: int, said: str) -> None:
-    """One that was set, and the way to be rid of it."""
+def _kept_line(walk: Walk, kind: str, number: int, text: str) -> None:
+    """Show a watch or breakpoint with its Remove button."""
     with st.container(horizontal=True, vertical_alignment="center"):
         with st.container(width="stretch"):
-            st.markdown(said)
+            st.markdown(text)
         st.button(
             "Remove",
             icon=":material/close:",
             type="tertiary",
-            key=f"replay_remove_{what}_{number}",
+            key=f"replay_remove_{kind}_{number}",
             on_click=walk.remove,
-            args=(what, number),
+            args=(kind, number),
         )
 
 
-def _add(walk: Walk, what: str, label: str, example: str) -> None:
-    field = f"replay_add_{what}"
+def _add(walk: Walk, kind: str, label: str, example: str) -> None:
+    field = f"replay_add_{kind}"
 
     def add() -> None:
         text = st.session_state[field].strip()
-        if text and text not in walk.kept(what):
-            wanted = [*walk.kept(what), text]
-            # Only what the node can read is kept; why it cannot is said beside the field.
-            if walk.attempt(lambda: walk.ask(**{what: wanted}), what) is None:
+        if text and text not in walk.kept(kind):
+            expressions = [*walk.kept(kind), text]
+            # Store the expression only if the node accepts it. Errors appear beside the field.
+            if walk.attempt(lambda: walk.ask(**{kind: expressions}), kind) is None:
                 return
-            walk.keep(what, wanted)
+            walk.keep(kind, expressions)
         st.session_state[field] = ""
 
-    walk.show_refusal(what)
+    walk.show_refusal(kind)
     st.text_input(
         label,
         key=field,

@@ -1,4 +1,4 @@
-"""The controls of a walk and its timeline."""
+"""Replay page controls for moving between steps, and the timeline of steps."""
 
 from __future__ import annotations
 
@@ -25,19 +25,19 @@ BADGES: Final = {
 }
 
 
-def controls(player: Player, place: Mapping[str, Any]) -> None:
-    """The buttons, the number of the step, and where the walk stands."""
+def controls(player: Player, position: Mapping[str, Any]) -> None:
+    """Show the replay buttons, the step number and the replay's status."""
     with st.container(horizontal=True, vertical_alignment="center", key="replay_controls"):
-        _buttons(player, place)
+        _buttons(player, position)
         speed_choice()
-        _number(player.walk, place)
-        status = place["status"]
-        words = status.replace("_", " ")
-        st.markdown(f"of {place['total']:,} :{BADGES.get(status, 'gray')}-badge[{words}]")
+        _number(player.walk, position)
+        status = position["status"]
+        label = status.replace("_", " ")
+        st.markdown(f"of {position['total']:,} :{BADGES.get(status, 'gray')}-badge[{label}]")
 
 
-def _buttons(player: Player, place: Mapping[str, Any]) -> None:
-    at_start, at_end = place["cursor"] == 0, place["cursor"] == place["total"]
+def _buttons(player: Player, position: Mapping[str, Any]) -> None:
+    at_start, at_end = position["cursor"] == 0, position["cursor"] == position["total"]
     plays = player.pace is not None
     for key, label, icon, shortcut, over in (
         ("restart", "Restart", "first_page", "Home", at_start),
@@ -55,16 +55,16 @@ def _buttons(player: Player, place: Mapping[str, Any]) -> None:
             on_click=player.toggle if key == "play" else player.walk.move,
             args=() if key == "play" else (key,),
             key=f"replay_{key}",
-            # Play and Pause are as wide, so that the next button stays under the pointer.
+            # Play and Pause have the same width, so that the next button does not move.
             width=PLAY_PX if key == "play" else "content",
         )
 
 
-def _number(walk: Walk, place: Mapping[str, Any]) -> None:
-    key, drawn = f"replay_goto_{walk.standing.field_number}", place["cursor"]
+def _number(walk: Walk, position: Mapping[str, Any]) -> None:
+    key, drawn = f"replay_goto_{walk.standing.field_number}", position["cursor"]
 
     def typed() -> None:
-        # The browser may still send a field that is gone, as it was drawn.
+        # The browser may still send the unchanged value of a field that has been replaced.
         if (step := st.session_state[key]) != drawn:
             walk.standing.wish(step)
 
@@ -72,7 +72,7 @@ def _number(walk: Walk, place: Mapping[str, Any]) -> None:
     st.number_input(
         "Step",
         0,
-        place["total"],
+        position["total"],
         key=key,
         label_visibility="collapsed",
         width=140,
@@ -80,10 +80,10 @@ def _number(walk: Walk, place: Mapping[str, Any]) -> None:
     )
 
 
-def strip(walk: Walk, place: Mapping[str, Any]) -> None:
-    """The attempts around the cursor on an axis of time; choosing a step goes there."""
-    near = _near_attempts(place)
-    # A new chart after each choice: the same step can be chosen again.
+def strip(walk: Walk, position: Mapping[str, Any]) -> None:
+    """Show a timeline of the attempts around the cursor. Clicking a step moves there."""
+    near = _near_attempts(position)
+    # Use a new chart after each click, so that the same step can be selected again.
     key = f"replay_axis_{st.session_state.get(_CHOICES, 0)}"
 
     def chosen() -> None:
@@ -91,38 +91,45 @@ def strip(walk: Walk, place: Mapping[str, Any]) -> None:
             st.session_state[_CHOICES] = st.session_state.get(_CHOICES, 0) + 1
             walk.standing.put(int(picked[0]["number"]))
 
-    with card("Timeline", _caption(place), key="replay_strip"):
+    with card("Timeline", _caption(position), key="replay_strip"):
         st.vega_lite_chart(
-            axis(near, place["cursor"]),
+            axis(near, position["cursor"]),
             key=key,
             width="stretch",
             on_select=chosen,
-            alt=in_words(near, place["cursor"]),
+            alt=in_words(near, position["cursor"]),
         )
-        if len(near) < (total := place["total"]):
+        if len(near) < (total := position["total"]):
             first, last = near[0]["number"], near[-1]["number"]
             st.caption(f"steps {first:,} to {last:,} of {total:,}")
 
 
-def _near_attempts(place: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """The steps of the current attempt, of the one before and of the one after.
+def _near_attempts(position: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """Return the steps of the current, previous and next attempts.
 
-    Always so many, so that what stands below stays where it is while it plays.
+    The number of attempts is constant, so that the content below does not move during playback.
     """
-    around: list[dict[str, Any]] = place["around"]
+    around: list[dict[str, Any]] = position["around"]
     numbers = list(dict.fromkeys(step["attempt"] for step in around))
-    current = place["step"]["attempt"] if place["step"] else numbers[0]
+    current = position["step"]["attempt"] if position["step"] else numbers[0]
     first = max(0, min(numbers.index(current) - 1, len(numbers) - ATTEMPTS_DRAWN))
     drawn = numbers[first : first + ATTEMPTS_DRAWN]
     return [step for step in around if step["attempt"] in drawn]
 
 
-def _caption(place: Mapping[str, Any]) -> str:
-    """What stopped the walk, in the place where it moves nothing."""
+def _caption(position: Mapping[str, Any]) -> str:
+    """Return the timeline's caption, which names any breakpoint that stopped the replay.
+
+    It is shown in the caption so that the layout does not shift.
+    """
     stops = [
         plain(stop["breakpoint"])
-        + (f", which cannot be computed: {plain(stop['error']['reason'])}" if stop["error"] else "")
-        for stop in place["stopped_by"]
+        + (
+            f", which cannot be evaluated: {plain(stop['error']['reason'])}"
+            if stop["error"]
+            else ""
+        )
+        for stop in position["stopped_by"]
     ]
     if not stops:
         return "click a step to go there"

@@ -1,4 +1,4 @@
-"""A walk that goes on by itself: a tick of the page after the other, each some steps on."""
+"""Automatic playback of a replay session, which advances on each tick of the page."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ SPEED: Final = "replay_speed"
 
 
 class Pace(NamedTuple):
-    """How a speed is kept: `stride` steps each `every_s` seconds.
+    """A playback speed: `stride` steps every `every_s` seconds.
 
-    A page is not drawn more often than it can be looked at, so that a faster walk takes several
-    steps at once rather than fall behind.
+    The page is not redrawn faster than a user can follow, so higher speeds take several steps per
+    tick instead of falling behind.
     """
 
     every_s: float
@@ -29,44 +29,44 @@ SPEEDS: Final = {
     "5×": Pace(0.4, 2),
     "10×": Pace(0.4, 4),
 }
-"""By their names: steps a second."""
+"""Playback speeds by label. The label is the number of steps per second."""
 
 
 @dataclass(frozen=True, slots=True)
 class Player:
-    """Plays a walk; any other move ends it."""
+    """Plays a replay session automatically. Any other move stops the playback."""
 
     walk: Walk
 
     @property
     def pace(self) -> Pace | None:
-        """How it goes on by itself; None while it does not."""
+        """The current playback speed, or None while playback is paused."""
         return _speed() if self.walk.standing.playing else None
 
     def toggle(self) -> None:
-        """Play, or pause where it is."""
-        standing = self.walk.standing
-        if standing.playing:
-            standing.put(standing.cursor)
+        """Start playback, or pause it at the current step."""
+        state = self.walk.standing
+        if state.playing:
+            state.put(state.cursor)
         else:
-            standing.playing = True
+            state.playing = True
 
     def tick(self) -> None:
-        """Take the steps of one tick; it ends at a breakpoint, at the end, and at a refusal."""
-        standing, pace = self.walk.standing, self.pace
+        """Advance playback by one tick. Stop at a breakpoint, at the end or on an error."""
+        state, pace = self.walk.standing, self.pace
         if pace is None:
             return
-        to = min(standing.cursor + pace.stride, standing.total)
-        place = self.walk.attempt(lambda: self.walk.ask(move="continue", to=to))
-        if place is not None:
-            standing.go_on(place["cursor"])
-        if place is None or place["status"] in ("at_breakpoint", "completed"):
-            standing.put(standing.cursor)
+        to = min(state.cursor + pace.stride, state.total)
+        position = self.walk.attempt(lambda: self.walk.ask(move="continue", to=to))
+        if position is not None:
+            state.go_on(position["cursor"])
+        if position is None or position["status"] in ("at_breakpoint", "completed"):
+            state.put(state.cursor)
 
     def look(self) -> dict[str, Any]:
-        """What is to be seen where it stands."""
-        place = self.walk.look()
-        return place | {"status": "running"} if self.walk.standing.playing else place
+        """Return the replay's current position, with the status "running" during playback."""
+        position = self.walk.look()
+        return position | {"status": "running"} if self.walk.standing.playing else position
 
 
 def _speed() -> Pace:
@@ -74,7 +74,7 @@ def _speed() -> Pace:
 
 
 def speed_choice() -> None:
-    """Let the viewer choose how fast it plays."""
+    """Show the control that selects the playback speed."""
     st.segmented_control(
         "Steps a second",
         list(SPEEDS),
@@ -83,5 +83,5 @@ def speed_choice() -> None:
         key=SPEED,
         bind="query-params",
         label_visibility="collapsed",
-        help="Steps a second while it plays",
+        help="Playback speed, in steps per second",
     )

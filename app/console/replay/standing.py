@@ -1,7 +1,7 @@
-"""Where a walk stands, kept in step between this tab, its URL and its fields.
+"""Synchronizes a replay's cursor between the browser tab, its URL and the step field.
 
-The browser tells URL and fields with each rerun, and one that was on its way while the walk moved
-still brings those from before. Believed, they would lead the walk back.
+The browser sends the URL and the field values with each rerun. A rerun that was in flight while the
+cursor moved still carries the old values, and trusting them would move the cursor back.
 """
 
 from __future__ import annotations
@@ -13,28 +13,32 @@ from typing import Final
 import streamlit as st
 
 STEP: Final = "step"
-"""What the URL calls the cursor."""
+"""Name of the URL parameter that holds the replay cursor."""
 
 URL_SETTLES_S: Final = 2.0
-"""So long after the page was drawn may a URL from before still arrive; later it is somebody's wish,
-such as Back."""
+"""How long after rendering a stale URL can still arrive from the browser.
+
+After that, a different URL is the user's own action, such as pressing Back.
+"""
 
 _KEY: Final = "replay_standing"
 
 
 @dataclass
 class Standing:
-    """Where a walk stands.
+    """The cursor position and playback state of a replay session in one browser tab.
 
     Attributes:
-        name: of the walk.
-        cursor: how many steps were taken. While it plays it runs ahead of the URL, which is told
-            at the end: browsers stop listening to an address that changes several times a second.
-        told: the step in the URL, as it was read or written last.
-        total: how many steps there are, as far as known.
-        playing: whether it goes on by itself.
-        field_number: which field shows the step. Each move makes a new one, but for the field's
-            own: the browser may still send what the old one held.
+        name: the name of the replay session.
+        cursor: the number of steps taken. During playback it runs ahead of the URL, which is
+            updated at the end, because browsers ignore URL changes that come several times a
+            second.
+        told: the step in the URL, as it was last read or written.
+        total: the number of steps, as far as it is known.
+        playing: whether playback is running.
+        field_number: identifies the input field that shows the step. Every move, except one typed
+            into the field, creates a new field, because the browser may still send the old field's
+            value.
     """
 
     name: str
@@ -47,49 +51,49 @@ class Standing:
     _told_s: float = 0.0
 
     def put(self, cursor: int) -> None:
-        """Stand somewhere, at rest; the URL is told."""
+        """Move the cursor to a step, stop playback and update the URL."""
         self._leave(self.told)
         self.go_on(cursor)
         self.told, self.playing = str(cursor), False
         st.query_params[STEP] = self.told
 
     def go_on(self, cursor: int) -> None:
-        """Stand somewhere, and play on."""
+        """Move the cursor to a step without stopping playback."""
         self._leave(str(self.cursor))
         self.cursor = cursor
         self.field_number += 1
 
     def wish(self, cursor: int) -> None:
-        """Stand where the field says, which stays in the viewer's hands."""
+        """Move the cursor to the step that the user typed, without replacing the input field."""
         typed_in = self.field_number
         self.put(cursor)
         self.field_number = typed_in
 
     def drawn(self) -> None:
-        """The browser is told of where it stands."""
+        """Record that the current position has just been sent to the browser."""
         self._told_s = time.monotonic()
 
     def explains(self, text: str) -> bool:
-        """Whether a step in the URL comes from here, now or a moment ago."""
+        """Return whether this object wrote the step in the URL, now or a moment ago."""
         return text == self.told or (text in self._left and not self._is_settled())
 
     def _leave(self, text: str) -> None:
         if self._is_settled():
             self._left.clear()
         self._left.add(text)
-        self._told_s = time.monotonic()  # a run that is interrupted draws nothing
+        self._told_s = time.monotonic()  # an interrupted script run renders nothing
 
     def _is_settled(self) -> bool:
         return time.monotonic() - self._told_s > URL_SETTLES_S
 
 
 def standing_of(name: str) -> Standing:
-    """Where a walk stands: as the URL says, when somebody else changed it."""
+    """Return a replay's cursor state, resetting it from the URL if the user changed that."""
     text = st.query_params.get(STEP, "")
-    kept: Standing | None = st.session_state.get(_KEY)
-    if kept is not None and kept.name == name and kept.explains(text):
-        return kept
+    stored: Standing | None = st.session_state.get(_KEY)
+    if stored is not None and stored.name == name and stored.explains(text):
+        return stored
     cursor = int(text) if text.isdecimal() and len(text) < 10 else 0
-    number = kept.field_number + 1 if kept is not None else 0
+    number = stored.field_number + 1 if stored is not None else 0
     fresh = st.session_state[_KEY] = Standing(name, cursor, text, field_number=number)
     return fresh

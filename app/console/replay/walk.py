@@ -1,4 +1,4 @@
-"""Where a walk stands and what this tab keeps of it; the node computes the rest at each move."""
+"""The state of a replay session in a browser tab. The node computes the rest per move."""
 
 from __future__ import annotations
 
@@ -20,61 +20,61 @@ T = TypeVar("T")
 
 _REFUSED: Final = "replay_refused"
 IN_URL: Final = {"breakpoints": "breakpoint", "watches": "watch"}
-"""What the URL calls them, once for each; as the exports do."""
+"""URL parameter for each kind of expression, repeated per value as in the export API."""
 
 AROUND: Final = 60
-"""So many steps are drawn around the cursor."""
+"""Number of steps that are drawn around the cursor."""
 
 
 class Source(Protocol):
-    """What is walked through."""
+    """The recording that a replay session steps through."""
 
     def ask(self, client: Client, question: Mapping[str, Any]) -> dict[str, Any]:
-        """The node's answer to a question about it."""
+        """Send a replay query about this recording to the node, and return the response."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class OfExecution:
-    """What was recorded of an execution."""
+    """Replay source for the recorded steps of a run."""
 
     identity: str
 
     def ask(self, client: Client, question: Mapping[str, Any]) -> dict[str, Any]:
-        """The node's answer to a question about it."""
+        """Send a replay query about this run to the node, and return the response."""
         return client.evaluate_replay(execution_id=self.identity, **question)
 
 
 @dataclass(frozen=True, slots=True)
 class OfFile:
-    """A session that was exported: sent once, and then asked about by the name it was given."""
+    """Replay source for an exported session file. It is uploaded once, then used by name."""
 
     file: UploadedFile
 
     def ask(self, client: Client, question: Mapping[str, Any]) -> dict[str, Any]:
-        """The node's answer to a question about it."""
+        """Send a replay query about this file to the node, uploading the file if necessary."""
         if name := st.session_state.get(self._key):
             try:
                 return client.evaluate_replay(recording=name, **question)
             except ApiError as error:
-                # A node forgets what it was sent when it restarts, or was sent much since.
+                # A node drops uploads when it restarts or has received many newer ones.
                 if error.code != "NOT_FOUND":
                     raise
-        place = client.evaluate_replay(session=self.session(), **question)
-        st.session_state[self._key] = place["recording"]
-        return place
+        position = client.evaluate_replay(session=self.session(), **question)
+        st.session_state[self._key] = position["recording"]
+        return position
 
     def session(self) -> Any:
-        """The file as JSON.
+        """Parse the uploaded session file as JSON.
 
         Raises:
-            InvalidDocument: it is none.
+            InvalidDocument: the file is not valid JSON.
         """
         return parse_json(decode(self.file.getvalue(), self.file.name), self.file.name)
 
     @property
     def is_new(self) -> bool:
-        """Whether the node was not asked yet."""
+        """Whether the file has not been sent to the node yet."""
         return self._key not in st.session_state
 
     @property
@@ -83,20 +83,20 @@ class OfFile:
 
 
 def failing_step(client: Client, execution_id: str) -> int:
-    """The last step of an execution that failed; 0 where none did."""
+    """Return the number of a run's last failed step, or 0 if no step failed."""
     total = client.evaluate_replay(execution_id=execution_id)["total"]
-    place = client.evaluate_replay(execution_id=execution_id, cursor=total, around=AROUND)
-    return max((step["number"] for step in place["around"] if step["failed"]), default=0)
+    position = client.evaluate_replay(execution_id=execution_id, cursor=total, around=AROUND)
+    return max((step["number"] for step in position["around"] if step["failed"]), default=0)
 
 
 @dataclass(frozen=True, slots=True)
 class Walk:
-    """What is walked through, and what this tab keeps of it.
+    """A replay session: a recording, and this browser tab's position in it.
 
     Attributes:
-        console: of this run.
-        name: under which this tab keeps where it stands.
-        source: what is walked through.
+        console: the context of the current page run.
+        name: the key under which this tab stores the position.
+        source: the recording to step through.
     """
 
     console: Console
@@ -105,27 +105,27 @@ class Walk:
 
     @property
     def standing(self) -> Standing:
-        """Where it stands, as this tab and the URL say."""
+        """The replay's cursor state, according to this tab and the URL."""
         return standing_of(self.name)
 
-    def kept(self, what: str) -> list[str]:
-        """The breakpoints or the watches, as the URL says: whoever opens it has them."""
-        return st.query_params.get_all(IN_URL[what])
+    def kept(self, kind: str) -> list[str]:
+        """Return the breakpoints or the watches. They are in the URL, so a link shares them."""
+        return st.query_params.get_all(IN_URL[kind])
 
     def keep(self, what: str, texts: Sequence[str]) -> None:
-        """Put breakpoints or watches in the place of those in the URL."""
+        """Replace the breakpoints or the watches in the URL."""
         if texts:
             st.query_params[IN_URL[what]] = list(texts)
         else:
             st.query_params.pop(IN_URL[what], None)
 
-    def remove(self, what: str, number: int) -> None:
-        """Forget a breakpoint or a watch."""
-        kept = self.kept(what)
-        self.keep(what, kept[:number] + kept[number + 1 :])
+    def remove(self, kind: str, number: int) -> None:
+        """Remove a breakpoint or a watch."""
+        expressions = self.kept(kind)
+        self.keep(kind, expressions[:number] + expressions[number + 1 :])
 
     def ask(self, **how: Any) -> dict[str, Any]:
-        """Where it stands, after a move if one is given."""
+        """Request the replay's position from the node, after a move if one is given."""
         question = {
             "cursor": self.standing.cursor,
             "breakpoints": self.kept("breakpoints"),
@@ -135,37 +135,37 @@ class Walk:
         return self.source.ask(self.console.client, question)
 
     def facts(self) -> dict[str, Any]:
-        """Of the execution: the job, how it ended."""
+        """Return the summary of the replayed run, such as its job and its outcome."""
         facts: dict[str, Any] = self.source.ask(self.console.client, {})["execution"]
         return facts
 
-    def attempt(self, action: Callable[[], T], place: str = "controls") -> T | None:
-        """Carry something out; a refusal gives None, and is shown where `place` is drawn next."""
+    def attempt(self, action: Callable[[], T], section: str = "controls") -> T | None:
+        """Run an action. On an API error, return None and save the error to show at `section`."""
         try:
             return action()
         except (ApiError, Unreachable) as error:
-            # A callback has no place of its own on the page to say it.
-            st.session_state[f"{_REFUSED}_{place}"] = error
+            # A callback has no position on the page where it could show the error.
+            st.session_state[f"{_REFUSED}_{section}"] = error
             return None
 
-    def show_refusal(self, place: str = "controls") -> None:
-        """Say why what was asked for last did not happen."""
-        if error := st.session_state.pop(f"{_REFUSED}_{place}", None):
+    def show_refusal(self, section: str = "controls") -> None:
+        """Show the error from the last failed action, if there is one."""
+        if error := st.session_state.pop(f"{_REFUSED}_{section}", None):
             show_failure(error)
 
     def look(self) -> dict[str, Any]:
-        """Where it stands, with the steps around; a link beyond the end leads to the end."""
+        """Return the current position and nearby steps, moving a cursor past the end to the end."""
         try:
-            place = self.ask(around=AROUND)
+            position = self.ask(around=AROUND)
         except ApiError as error:
             if all(detail.get("field") != "cursor" for detail in error.details):
                 raise
             self.standing.put(self.ask(cursor=0)["total"])
-            place = self.ask(around=AROUND)
-        self.standing.total = place["total"]
-        return place
+            position = self.ask(around=AROUND)
+        self.standing.total = position["total"]
+        return position
 
     def move(self, move: str) -> None:
-        """Go on by a move, from where it is; what played is at rest then."""
-        place = self.attempt(lambda: self.ask(move=move))
-        self.standing.put(place["cursor"] if place is not None else self.standing.cursor)
+        """Apply a move, such as forward or back, to the current position, and stop playback."""
+        position = self.attempt(lambda: self.ask(move=move))
+        self.standing.put(position["cursor"] if position is not None else self.standing.cursor)

@@ -1,1 +1,1 @@
-"""Parts of the page of webhooks."""
+"""Sections of the console's Webhooks page."""

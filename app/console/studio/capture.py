@@ -1,4 +1,4 @@
-"""One capture: what came, whether it is signed, sent again, compared, and made use of."""
+"""Webhooks page section that inspects, verifies, resends, compares or converts a capture."""
 
 from __future__ import annotations
 
@@ -25,17 +25,17 @@ SIDES: Final = ("left", "right")
 SIGNERS: Final = tuple(SCHEMES)
 
 
-def show_capture(console: Console, one: Json, identity: str) -> None:
-    """Draw the capture that is chosen; `one` is its bin."""
-    name, namespace = f"{one['namespace']}/{one['name']}", one["namespace"]
+def show_capture(console: Console, request_bin: Json, identity: str) -> None:
+    """Show the selected captured request of a request bin."""
+    name, namespace = f"{request_bin['namespace']}/{request_bin['name']}", request_bin["namespace"]
     revealed = st.session_state.get("capture_revealed", False)
     try:
-        found = console.client.capture(name, identity, revealed=revealed)
+        capture = console.client.capture(name, identity, revealed=revealed)
     except ApiError as error:
         show_error(error)
         return
-    line = f"{found['method']} {found['path'] or '/'}"
-    with card(plain(line), clock(found["at"], console.zone), key="capture"):
+    line = f"{capture['method']} {capture['path'] or '/'}"
+    with card(plain(line), clock(capture["at"], console.zone), key="capture"):
         view = st.segmented_control(
             "View",
             TABS,
@@ -45,38 +45,42 @@ def show_capture(console: Console, one: Json, identity: str) -> None:
             label_visibility="collapsed",
         )
         if view == "Request":
-            _request(console, found, namespace)
+            _request(console, capture, namespace)
         elif view == "Signature":
-            _signature(console, one, name, identity)
+            _signature(console, request_bin, name, identity)
         elif view == "Send again":
-            _send(console, one, name, identity)
+            _send(console, request_bin, name, identity)
         elif view == "Compare":
             _compare(console, name, identity)
         else:
-            _use(console, one, name, identity)
+            _use(console, request_bin, name, identity)
 
 
 def _request(console: Console, found: Json, namespace: str) -> None:
     if console.may("capture:reveal", namespace):
-        st.toggle("Show credentials", key="capture_revealed", help="It is noted in the audit.")
+        st.toggle(
+            "Show credentials",
+            key="capture_revealed",
+            help=("Showing credentials is recorded in the audit log."),
+        )
     st.dataframe(
         pd.DataFrame(found["headers"], columns=["header", "value"]),
         hide_index=True,
-        alt="The headers in their order",
+        alt="The request headers, in the order received",
     )
     if found["body"] is None:
         st.code(_hex(b64decode(found["body_base64"])[:HEX_SHOWN]), language=None)
-        st.caption(f"{found['size']:,} bytes, which are no text")
+        st.caption(f"{found['size']:,} bytes of binary data")
     elif found["body"]:
         st.code(_pretty(found["body"]), language="json" if found["body"][:1] in "{[" else None)
     else:
-        st.caption("It has no body.")
+        st.caption("This request has no body.")
     if found["cut"]:
-        st.caption(f"Cut: it has {found['size']:,} bytes.")
+        st.caption(f"The body is truncated. Its full size is {found['size']:,} bytes.")
 
 
 def _pretty(body: str) -> str:
-    """JSON in lines; other texts as they are."""
+    """Indent a JSON body. Return any other text unchanged."""
     try:
         return json.dumps(json.loads(body), indent=2, ensure_ascii=False)
     except (ValueError, RecursionError):
@@ -84,47 +88,55 @@ def _pretty(body: str) -> str:
 
 
 def _hex(data: bytes) -> str:
-    """Bytes as numbers and as letters, sixteen a line."""
-    lines = (data[at : at + 16] for at in range(0, len(data), 16))
+    """Format bytes as a hex dump with ASCII, 16 bytes per line."""
+    lines = (data[offset : offset + 16] for offset in range(0, len(data), 16))
     return "\n".join(
-        f"{line.hex(' '):<48} {''.join(chr(one) if 32 <= one < 127 else '.' for one in line)}"
+        f"{line.hex(' '):<48} {''.join(chr(byte) if 32 <= byte < 127 else '.' for byte in line)}"
         for line in lines
     )
 
 
-def _signature(console: Console, one: Json, name: str, identity: str) -> None:
-    """Ask who signs and by what, and say what is wrong."""
-    own = one["webhook"] or None
+def _signature(console: Console, request_bin: Json, name: str, identity: str) -> None:
+    """Show a form that checks a captured request's signature and explains any mismatch."""
+    bin_sender = request_bin["webhook"] or None
     with st.form("diagnosis", border=False):
         left, right = st.columns(2)
         sender = left.selectbox(
             "Who signs",
             SIGNERS,
-            SIGNERS.index(own) if own in SIGNERS else None,
-            placeholder="As its headers say",
+            SIGNERS.index(bin_sender) if bin_sender in SIGNERS else None,
+            placeholder="Detect from the headers",
         )
         secret = right.text_input(
             "Secret",
             type="password",
             autocomplete="new-password",
-            placeholder="that of the bin" if one["secret"] else "",
+            placeholder="the request bin's secret" if request_bin["secret"] else "",
         )
         computed = st.text_input(
             "What your own program computes",
-            help="The signature that it compares with. Then it is found out how it came to that.",
+            help=(
+                "The signature that your program expects. Chronos works out how your program "
+                "arrived at it."
+            ),
         )
         if not st.form_submit_button("Check", type="primary"):
             return
-    said = {"sender": sender, "secret": secret, "computed": computed}
-    asked = {key: value for key, value in said.items() if value}
-    told = console.attempt(lambda: console.client.diagnose_capture(name, identity, **asked))
-    if told is None:
+    inputs = {"sender": sender, "secret": secret, "computed": computed}
+    options = {key: value for key, value in inputs.items() if value}
+    diagnosis = console.attempt(lambda: console.client.diagnose_capture(name, identity, **options))
+    if diagnosis is None:
         return
-    if told["signed"]:
-        st.success(f"It is signed as {told['title']} does it.", icon=":material/verified:")
+    if diagnosis["signed"]:
+        st.success(
+            f"The request has a valid {diagnosis['title']} signature.", icon=":material/verified:"
+        )
     else:
-        st.error(f"It is not signed as {told['title']} does it.", icon=":material/gpp_bad:")
-    for reason in told["reasons"]:
+        st.error(
+            f"The request does not have a valid {diagnosis['title']} signature.",
+            icon=":material/gpp_bad:",
+        )
+    for reason in diagnosis["reasons"]:
         st.markdown(f"**{plain(_sentence(reason['what']))}** {plain(_sentence(reason['remedy']))}")
 
 
@@ -132,63 +144,74 @@ def _sentence(text: str) -> str:
     return f"{text[:1].upper()}{text[1:]}."
 
 
-def _send(console: Console, one: Json, name: str, identity: str) -> None:
-    """Ask where to and what changes, and show what came back."""
-    if not console.may("capture:send", one["namespace"]):
-        st.caption("Whoever sends captures again needs the permission capture:send.")
+def _send(console: Console, request_bin: Json, name: str, identity: str) -> None:
+    """Show a form that resends a captured request with changes, and show the response."""
+    if not console.may("capture:send", request_bin["namespace"]):
+        st.caption("You need the permission capture:send to resend captured requests.")
         return
     with st.form("send_capture", border=False):
         url = st.text_input("URL", placeholder="https://staging.example.com/hooks")
         headers = st.text_area(
-            "Other headers", height=80, placeholder="Name: value, one a line; Name: leaves it out"
+            "Other headers",
+            height=80,
+            placeholder=("One 'Name: value' per line. 'Name:' alone removes the header."),
         )
-        body = st.text_area("Another body", height=100, placeholder="As it came")
+        body = st.text_area("Another body", height=100, placeholder="Unchanged")
         left, right = st.columns(2)
-        sign = left.selectbox("Sign anew as", SIGNERS, None, placeholder="As it came")
+        sign = left.selectbox("Sign anew as", SIGNERS, None, placeholder="Unchanged")
         secret = right.text_input(
             "By the secret",
             type="password",
             autocomplete="new-password",
-            placeholder="that of the bin" if one["secret"] else "",
+            placeholder="the request bin's secret" if request_bin["secret"] else "",
         )
         if not st.form_submit_button("Send", type="primary", icon=":material/send:"):
             return
     pairs = (line.partition(":") for line in headers.splitlines() if line.strip())
     changed = {header.strip(): text.strip() or None for header, _, text in pairs}
-    said = {"body": body or None, "sign": sign, "secret": secret or None, "headers": changed}
-    wanted = {key: value for key, value in said.items() if value}
-    came = console.attempt(lambda: console.client.send_capture(name, identity, url=url, **wanted))
-    if came is None:
+    inputs = {"body": body or None, "sign": sign, "secret": secret or None, "headers": changed}
+    options = {key: value for key, value in inputs.items() if value}
+    response = console.attempt(
+        lambda: console.client.send_capture(name, identity, url=url, **options)
+    )
+    if response is None:
         return
-    took = f"{came['duration'] / 1e6:,.0f} ms"
-    if came["status_code"]:
-        st.markdown(f"**{came['status_code']}** in {took}")
-    if came["error"]:
-        st.error(plain(came["error"]), icon=":material/error:")
-    if came["body"]:
-        st.code(_pretty(came["body"]), language=None)
+    took = f"{response['duration'] / 1e6:,.0f} ms"
+    if response["status_code"]:
+        st.markdown(f"**{response['status_code']}** in {took}")
+    if response["error"]:
+        st.error(plain(response["error"]), icon=":material/error:")
+    if response["body"]:
+        st.code(_pretty(response["body"]), language=None)
 
 
 def _compare(console: Console, name: str, identity: str) -> None:
-    """Ask for another capture, and show where they differ."""
-    others = [
-        found for found in console.client.captures(name, 100)["captures"] if found["id"] != identity
+    """Let the user select another captured request, and show how the two differ."""
+    other_captures = [
+        capture
+        for capture in console.client.captures(name, 100)["captures"]
+        if capture["id"] != identity
     ]
-    if not others:
-        st.caption("Nothing else came to this bin.")
+    if not other_captures:
+        st.caption("This request bin has no other requests.")
         return
-    words = {
-        found["id"]: f"{clock(found['at'], console.zone)} {found['method']} {found['path'] or '/'}"
-        for found in others
+    labels = {
+        capture[
+            "id"
+        ]: f"{clock(capture['at'], console.zone)} {capture['method']} {capture['path'] or '/'}"
+        for capture in other_captures
     }
-    other = st.selectbox("With", [*words], format_func=words.__getitem__, key="compared_with")
-    told = console.client.compare_captures(name, identity, other)
-    if not told["differences"]:
-        st.success("They are equal to the byte.", icon=":material/check:")
+    other_id = st.selectbox("With", [*labels], format_func=labels.__getitem__, key="compared_with")
+    comparison = console.client.compare_captures(name, identity, other_id)
+    if not comparison["differences"]:
+        st.success("The two requests are identical, byte for byte.", icon=":material/check:")
         return
     rows = [
-        [found["field"], *("" if found[side] is None else str(found[side]) for side in SIDES)]
-        for found in told["differences"]
+        [
+            difference["field"],
+            *("" if difference[side] is None else str(difference[side]) for side in SIDES),
+        ]
+        for difference in comparison["differences"]
     ]
     st.dataframe(
         pd.DataFrame(rows, columns=["field", "this one", "the other"]),
@@ -197,11 +220,11 @@ def _compare(console: Console, name: str, identity: str) -> None:
     )
 
 
-def _use(console: Console, one: Json, name: str, identity: str) -> None:
-    """Make a job, a trigger, a test or a command of it."""
+def _use(console: Console, request_bin: Json, name: str, identity: str) -> None:
+    """Convert a captured request to a job, a trigger, a test or a curl command."""
     label = st.segmented_control("Make of it", [*FORMS], default="A job", required=True)
     form = FORMS[label]
-    aim: Json = {"name": st.text_input("Name", one["name"], key="turned_name")}
+    aim: Json = {"name": st.text_input("Name", request_bin["name"], key="turned_name")}
     secret = ""
     if form == "trigger":
         aim["job"] = st.selectbox("Job to start", named_things(console, "")(["job"]))
@@ -209,29 +232,31 @@ def _use(console: Console, one: Json, name: str, identity: str) -> None:
     else:
         aim["url"] = st.text_input("URL", key="turned_url", placeholder="the bin")
     try:
-        told = console.client.turn_capture(name, identity, form, **aim)
+        converted = console.client.turn_capture(name, identity, form, **aim)
     except ApiError as error:
         show_error(error)
         return
-    st.code(told["text"], language=LANGUAGES[form])
-    if told["left_out"]:
-        st.caption(f"Left out, as they hold credentials: {plain(', '.join(told['left_out']))}")
-    document = told["document"]
+    st.code(converted["text"], language=LANGUAGES[form])
+    if converted["left_out"]:
+        st.caption(
+            f"Omitted because they contain credentials: {plain(', '.join(converted['left_out']))}"
+        )
+    document = converted["document"]
     if form == "job" and st.button("Create the job", icon=":material/add:"):
-        made = console.carry_out(
+        created = console.carry_out(
             "turned_job",
             lambda key: console.client.create_job(document, idempotency_key=key),
-            f"{document['name']} is there, and off until you enable it",
+            f"Created {document['name']}. It is disabled until you enable it",
         )
-        if made is not None:
-            console.go("job", id=made["id"])
+        if created is not None:
+            console.go("job", id=created["id"])
     if form == "trigger" and st.button("Create the trigger", disabled=not secret):
-        made = console.carry_out(
+        created = console.carry_out(
             "turned_trigger",
             lambda key: console.client.create_resource(
                 "triggers", document | {"secret": secret}, idempotency_key=key
             ),
-            f"{document['job']} starts by such webhooks",
+            f"Webhooks like this one now start {document['job']}",
         )
-        if made is not None:
+        if created is not None:
             console.go("triggers")

@@ -1,6 +1,6 @@
-"""What people see of each other, and the text that they write together.
+"""Real-time collaboration in the console: user presence and shared text editing.
 
-The script is made of `source` beside this, as that of the canvas is.
+Like the canvas's script, this one is built from the `source` directory next to this file.
 """
 
 from __future__ import annotations
@@ -17,6 +17,6 @@ URL: Final = f"/app/static/{SCRIPT.name}?{_VERSION}"
 
 
 def component(name: str, function: str) -> Any:
-    """A component that a function of the script draws."""
+    """Create a Streamlit component that is rendered by a collaboration script function."""
     loads = (Path(__file__).parent / "component.js").read_text(encoding="utf-8")
     return st.components.v2.component(name, html="", js=loads.replace("FUNCTION", function))

@@ -1,4 +1,4 @@
-"""Who else looks at the same thing, as initials in the head of the console."""
+"""Shows the initials of other users viewing the same resource in the console's header."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from app.console.rooms import PATH
 from app.console.together import URL, component
 
 KEY: Final = "people_here"
-"""The stylesheet puts it into the head."""
+"""Key of the presence element. The stylesheet uses it to move it into the header."""
 _people = component("chronos_people", "meet")
 _ABOUT: Final = {
     "job": "job",
@@ -20,23 +20,23 @@ _ABOUT: Final = {
     "replay": "run",
     "again": "run",
 }
-"""Pages of one thing, and what it is; it has the same room wherever it is shown."""
+"""The type of item that each detail page shows. An item has one room on all its pages."""
 
 
-def room_of(page: str, asked: Mapping[str, str]) -> str:
-    """The room of whoever looks at a page.
+def room_of(page: str, params: Mapping[str, str]) -> str:
+    """Return the name of the collaboration room for the users who view a page.
 
     >>> room_of("editor", {"id": "job_1"}), room_of("jobs", {"q": "x"})
     ('job/job_1', 'page/jobs')
     >>> room_of("resources", {"id": "team//ops"})
     'team/ops'
     """
-    identity = asked.get("id", "")
+    identity = params.get("id", "")
     if identity and page == "resources":
         return "/".join(filter(None, identity.split("/")))
     return f"{_ABOUT[page]}/{identity}" if identity and page in _ABOUT else f"page/{page}"
 
 
-def show_people(page: str, asked: Mapping[str, str]) -> None:
-    """Draw the initials of who else is there, and let them know of this one."""
-    _people(data={"script": URL, "room": room_of(page, asked), "path": PATH}, key=KEY)
+def show_people(page: str, params: Mapping[str, str]) -> None:
+    """Show the initials of the other users on this page, and announce this user to them."""
+    _people(data={"script": URL, "room": room_of(page, params), "path": PATH}, key=KEY)

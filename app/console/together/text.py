@@ -1,4 +1,4 @@
-"""The text of a document in YAML, which several people write at once."""
+"""YAML editor in which several users can edit a document at the same time."""
 
 from __future__ import annotations
 
@@ -18,20 +18,20 @@ _text = component("chronos_text", "write")
 def text_editor(
     writing: Writing, *, room: str, label: str, height: int = 0, read_only: bool = False
 ) -> None:
-    """Draw the text of what is written, and follow what is typed there, by anybody.
+    """Show the collaborative YAML editor, and apply what any user types to `writing`.
 
     Args:
-        writing: what is written; its fields may be shown beside the text.
-        room: of the node, in which others write the same; empty for what each writes alone.
-        label: what the text is, for who does not see it.
-        height: of the element in pixels; as high as the text needs where none is given.
-        read_only: whether it can only be read.
+        writing: the document being edited. Its fields may be shown beside the text.
+        room: the node's collaboration room for the document, or "" to edit it alone.
+        label: a description of the text for screen readers.
+        height: the editor's height in pixels. By default it fits the text.
+        read_only: whether editing is disabled.
     """
     key = f"{writing.identity}_yaml"
 
     def take() -> None:
-        if said := st.session_state[key].said:
-            writing.hear(**said)
+        if update := st.session_state[key].said:
+            writing.hear(**update)
 
     lines = writing.text.count("\n") + 2
     data: dict[str, Any] = {

@@ -1,1 +1,1 @@
-"""Pieces that pages are made of."""
+"""Reusable widgets for console pages."""

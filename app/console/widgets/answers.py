@@ -1,4 +1,4 @@
-"""The answer of a query: rows, a chart of them, and downloads."""
+"""Shows the result of a SQL query as a table and a chart, with download buttons."""
 
 from __future__ import annotations
 
@@ -20,38 +20,41 @@ DOWNLOAD_ROWS_MAX: Final = 100_000
 KINDS: Final = ["bar", "line", "area", "point"]
 PANELS_A_ROW: Final = 3
 GROUPS_MAX: Final = 20
-"""A column with more values is no colour, and no panel, that anybody could read."""
+"""Most distinct values that a column may have to be readable as a colour or a panel."""
 MARKED_MAX: Final = 60
-"""Up to so many places along, a line has a dot at each: one of a single place would not be seen."""
+"""Lines with up to this many x values get markers, so that a single point is visible."""
 
 
-def answer_card(console: Console, asked: dict[str, Any]) -> None:
-    """Draw `answer` of what was asked; `sql` and `parameters` are asked again for a download."""
-    answer = asked["answer"]
-    table = pd.DataFrame(answer["rows"], columns=[column["name"] for column in answer["columns"]])
-    rows = counted(answer["row_count"], "row")
-    cut = ", cut; download for all" if answer["truncated"] else ""
-    with card("Result", f"{rows}{cut} in {answer['elapsed_ms']:.0f} ms", key="r"):
+def answer_card(console: Console, query: dict[str, Any]) -> None:
+    """Show the query result in `answer`. Downloads rerun its `sql` with its `parameters`."""
+    result = query["answer"]
+    table = pd.DataFrame(result["rows"], columns=[column["name"] for column in result["columns"]])
+    rows = counted(result["row_count"], "row")
+    cut = ", truncated (download for all rows)" if result["truncated"] else ""
+    with card("Result", f"{rows}{cut} in {result['elapsed_ms']:.0f} ms", key="r"):
         if table.empty:
             st.caption("No rows match.")
         else:
             names = ", ".join(map(str, table.columns))
             st.dataframe(
-                table, key="sql_table", hide_index=True, alt=f"The answer, {rows}: {names}"
+                table, key="sql_table", hide_index=True, alt=f"The query result, {rows}: {names}"
             )
-        st.caption(_freshness(answer["as_of"], console.zone))
-        _chart(table, answer["columns"], asked.get("chart") or {})
-        _downloads(console, asked)
+        st.caption(_freshness(result["as_of"], console.zone))
+        _chart(table, result["columns"], query.get("chart") or {})
+        _downloads(console, query)
 
 
 def _freshness(as_of: str | None, zone: str) -> str:
     if as_of is None:
-        return "The node has not exported any history yet. Run it again in a few seconds."
-    return f"The history as of {clock(as_of, zone)} {zone}. What ended later shows up in seconds."
+        return "The node has not exported any history yet. Run the query again in a few seconds."
+    return (
+        f"The history as of {clock(as_of, zone)} {zone}. Runs that finished later appear "
+        "within seconds."
+    )
 
 
 def default_kind(type_of_x: str) -> str:
-    """A line over time, bars over anything else.
+    """Return the default chart type: a line for a time axis, and bars for any other.
 
     >>> default_kind("TIMESTAMP"), default_kind("VARCHAR")
     ('line', 'bar')
@@ -60,9 +63,10 @@ def default_kind(type_of_x: str) -> str:
 
 
 def default_axes(types: Mapping[str, str], numbers: Sequence[str]) -> tuple[str, str, str | None]:
-    """What is drawn unless somebody says otherwise: along, up, and by colour.
+    """Return the default columns for a chart's x axis, y axis and colour.
 
-    Time goes along where there is any, else the first text; the next text is the colour.
+    The x axis is the first time column, or else the first text column. The next text column is the
+    colour.
 
     >>> default_axes({"week": "DATE", "job": "VARCHAR", "p50": "DOUBLE"}, ["p50"])
     ('week', 'p50', 'job')
@@ -81,13 +85,13 @@ def _is_time(kind: str) -> bool:
 
 
 def _chart(table: pd.DataFrame, columns: list[dict[str, str]], saved: Mapping[str, Any]) -> None:
-    """A chart of the answer: as the saved query says, where it names columns that are there."""
+    """Show a chart of a query result, using the saved query's columns if they exist."""
     numbers = [str(name) for name in table.select_dtypes("number").columns]
     if not numbers or table.shape[1] < 2 or table.empty:
         return
     types = {column["name"]: column["type"] for column in columns}
     names = list(types)
-    along, up, by = default_axes(types, numbers)
+    along, up, default_color = default_axes(types, numbers)
     with st.expander("Chart", icon=":material/bar_chart:", expanded=True):
         row = st.columns(5)
         x = row[0].selectbox("X", names, _place(names, saved.get("x") or along), key="sql_x")
@@ -95,32 +99,36 @@ def _chart(table: pd.DataFrame, columns: list[dict[str, str]], saved: Mapping[st
         y = row[1].selectbox("Y", heights, _place(heights, saved.get("y") or up), key="sql_y")
         usual = saved.get("kind") or default_kind(types.get(x, ""))
         kind = row[2].selectbox("Kind", KINDS, _place(KINDS, usual), key=f"sql_kind_{x}")
-        others = [
+        color_columns = [
             name for name in names if name not in (x, y) and table[name].nunique() <= GROUPS_MAX
         ]
-        chosen = others.index(by) if by in others else None
-        color = row[3].selectbox("Colour", others, chosen, key=f"sql_color_{x}_{y}")
-        rest = [name for name in others if name != color]
-        facet = row[4].selectbox("Panels", rest, None, key=f"sql_facet_{color}")
+        chosen = color_columns.index(default_color) if default_color in color_columns else None
+        color = row[3].selectbox("Colour", color_columns, chosen, key=f"sql_color_{x}_{y}")
+        facet_columns = [name for name in color_columns if name != color]
+        facet = row[4].selectbox("Panels", facet_columns, None, key=f"sql_facet_{color}")
         pairs = zip(table[x], table[y], strict=True)
-        known = [(place, value) for place, value in pairs if pd.notna(value)]
-        said = descriptions.answer(known, x, y, kind)
+        points = [(x_value, value) for x_value, value in pairs if pd.notna(value)]
+        alt_text = descriptions.answer(points, x, y, kind)
         drawn = table
         if _is_time(types.get(x, "")):
             times = pd.to_datetime(table[x], errors="coerce")
             drawn = table.assign(**{x: times}).sort_values(x, kind="stable")
-        explore(_drawn(drawn, kind, x=x, y=y, color=color, facet=facet), key="sql_chart", alt=said)
+        explore(
+            _drawn(drawn, kind, x=x, y=y, color=color, facet=facet), key="sql_chart", alt=alt_text
+        )
         if types.get(x, "").startswith("TIMESTAMP"):
-            st.caption("Times are the query's own, and those of the history are in UTC.")
+            st.caption(
+                "Times are shown as the query returns them. Times in the history are in UTC."
+            )
 
 
 def _drawn(
     table: pd.DataFrame, kind: str, *, x: str, y: str, color: str | None, facet: str | None
 ) -> Any:
-    """The figure that Plotly Express makes of a table."""
-    import plotly.express as px  # half a second, for those who draw
+    """Build a Plotly Express figure from a table."""
+    import plotly.express as px  # imported late, because it takes half a second
 
-    table = table.map(lambda one: inert(one) if isinstance(one, str) else one)
+    table = table.map(lambda cell: inert(cell) if isinstance(cell, str) else cell)
     draw = {"bar": px.bar, "line": px.line, "area": px.area, "point": px.scatter}[kind]
     plain: dict[str, Any] = {"labels": {name: inert(name) for name in table.columns}}
     plain["color_discrete_map"] = STATUS_COLOR
@@ -138,19 +146,21 @@ def _drawn(
         times = table[x].dropna()
         if (times == times.dt.normalize()).all():
             figure.update_xaxes(day_axis(times.min(), times.max()))
-    if not facet:  # whose titles stand where the legend would
+    if not facet:  # panel titles would overlap the legend
         figure.update_layout(legend=LEGEND)
     return figure.update_layout(margin={"l": 8, "r": 8, "t": 24, "b": 8})
 
 
-def _place(names: Sequence[str], wanted: str | None) -> int:
-    return names.index(wanted) if wanted in names else 0
+def _place(names: Sequence[str], preferred: str | None) -> int:
+    return names.index(preferred) if preferred in names else 0
 
 
-def _downloads(console: Console, asked: dict[str, Any]) -> None:
+def _downloads(console: Console, query: dict[str, Any]) -> None:
     def fetch(form: str) -> Any:
-        given = {"parameters": asked["parameters"]}
-        return lambda: console.client.sql_bytes(asked["sql"], DOWNLOAD_ROWS_MAX, form, **given).data
+        options = {"parameters": query["parameters"]}
+        return lambda: (
+            console.client.sql_bytes(query["sql"], DOWNLOAD_ROWS_MAX, form, **options).data
+        )
 
     with st.container(horizontal=True):
         for form, label in (("csv", "CSV"), ("arrow", "Arrow"), ("parquet", "Parquet")):

@@ -1,4 +1,4 @@
-"""A cloud's bill beside what runs cost here, and the discount that makes both the same."""
+"""Compares a cloud bill with the calculated cost of runs, and suggests a discount."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from engine.core.errors import InvalidDocument
 
 
 def compare_bill(console: Console) -> None:
-    """Take a bill, say how far a rate is from it, and change the rate if somebody says so."""
-    names = [one["name"] for one in console.client.resources("rates")]
+    """Compare an uploaded bill with a rate's calculated cost, and offer to adjust the rate."""
+    names = [rate_document["name"] for rate_document in console.client.resources("rates")]
     if not names:
         return
     with card("Compare with a bill", "FOCUS, or AWS' Cost and Usage Report", key="bill"):
@@ -28,28 +28,32 @@ def compare_bill(console: Console) -> None:
             return
         with st.container(horizontal=True, vertical_alignment="bottom"):
             rate = st.selectbox("Rate", names, key="bill_rate")
-            where = st.text_input(
+            row_filter = st.text_input(
                 "Only rows with",
                 key="bill_where",
                 placeholder="ServiceName=AWS Lambda",
-                help="A column and what stands there; * stands for any text.",
+                help="A column name and the value to match, as COLUMN=VALUE. * matches any text.",
             )
         try:
-            charge = read_bill(file, file.name, [where] if where else [])
+            charge = read_bill(file, file.name, [row_filter] if row_filter else [])
         except InvalidDocument as error:
             show_faults(error)
             return
-        found = console.client.calibration(rate, charge)
-        st.markdown(f"{charge.since:%Y-%m-%d} to {charge.until:%Y-%m-%d}: {plain(found['words'])}.")
-        discount = found["suggested_discount"]
+        calibration = console.client.calibration(rate, charge)
+        st.markdown(
+            f"{charge.since:%Y-%m-%d} to {charge.until:%Y-%m-%d}: {plain(calibration['words'])}."
+        )
+        discount = calibration["suggested_discount"]
         if discount is None or not console.may("rate:update"):
             return
         if st.button(f"Set a discount of {discount} %", type="primary", key="bill_use"):
-            said = {"discount": discount}
+            changes = {"discount": discount}
             saved = console.carry_out(
                 f"calibrate_{rate}_{discount}",
-                lambda key: console.client.patch_resource("rates", rate, said, idempotency_key=key),
-                "The rate follows the bill",
+                lambda key: console.client.patch_resource(
+                    "rates", rate, changes, idempotency_key=key
+                ),
+                "The rate now matches the bill",
             )
             if saved is not None:
                 st.rerun()

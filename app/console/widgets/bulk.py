@@ -1,4 +1,4 @@
-"""Do one thing to the jobs that were chosen: look at it first, and take it back after."""
+"""Bulk actions on the selected jobs, with a preview beforehand and undo afterwards."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _SINGLY: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Action:
-    """What can be done to several jobs at once; `do` is the API's word for it."""
+    """An action that applies to several jobs at once. `do` is its name in the API."""
 
     label: str
     icon: str
@@ -39,7 +39,7 @@ class Action:
 
     @property
     def needs(self) -> str:
-        """The permission for it."""
+        """The permission that the bulk action requires."""
         return _NEEDS.get(self.do, f"job:{self.do}")
 
 
@@ -47,27 +47,27 @@ _NEEDS: Final = {"run": "job:trigger", "change": "job:update", "pause": "pause:c
 ACTIONS: Final = (
     Action(
         *("Run now", ":material/play_arrow:", "run", "started"),
-        "Each runs once, now; the schedules stay as they are.",
+        "Each job runs once, now. The schedules do not change.",
     ),
     Action(
         *("Change", ":material/edit:", "change", "changed"),
-        "Each gets a new version; all can be taken back together.",
+        "Each job gets a new version. You can undo all of the changes together.",
     ),
     Action(
         *("Pause", ":material/pause:", "pause", "paused"),
-        "Their fire times are skipped meanwhile, with your note as the reason.",
+        "The jobs' fire times are skipped during the pause, with your note as the reason.",
     ),
     Action(
         *("Enable", ":material/toggle_on:", "enable", "enabled"),
-        "They fire from their next fire time on.",
+        "The jobs run again from their next fire time.",
     ),
     Action(
         *("Disable", ":material/toggle_off:", "disable", "disabled"),
-        "They stop firing until they are enabled again.",
+        "The jobs stop running until you enable them again.",
     ),
     Action(
         *("Delete", ":material/delete:", "delete", "deleted"),
-        "They stop firing and what runs is cancelled. Their history stays.",
+        "The jobs stop running, and active runs are cancelled. Their history is kept.",
     ),
 )
 FIELDS: Final = {
@@ -82,15 +82,15 @@ FIELDS: Final = {
     "description": ("Description", ""),
     "any": ("Any field, as JSON", '{"retry_policy": {"max_attempts": 5}}'),
 }
-"""What can be changed: its label, and an example."""
+"""The job fields that can be changed in bulk, each with its label and an example."""
 
 
 @st.dialog("Are these the jobs?", width="large")
 def ask(console: Console, action: Action, jobs: list[dict[str, Any]]) -> None:
-    """Names what is about to change; a job that is refused does not stop the others."""
+    """Show the dialog that confirms a bulk action. A rejected job does not block others."""
     names = [f"**{plain(job['name'])}** :gray[{plain(job['namespace'])}]" for job in jobs]
-    more = f" and {len(names) - _LISTED:,} more" if len(names) > _LISTED else ""
-    st.markdown(f"{counted(len(jobs), 'job')}: {', '.join(names[:_LISTED])}{more}")
+    overflow = f" and {len(names) - _LISTED:,} more" if len(names) > _LISTED else ""
+    st.markdown(f"{counted(len(jobs), 'job')}: {', '.join(names[:_LISTED])}{overflow}")
     request: dict[str, Any] | None = {"do": action.do, "jobs": [job["id"] for job in jobs]}
     if action.do == "change":
         change = _change()
@@ -112,7 +112,7 @@ def ask(console: Console, action: Action, jobs: list[dict[str, Any]]) -> None:
 
 
 def _act(client: Client, request: dict[str, Any], key: str) -> dict[str, Any]:
-    """Do it to all at once; one by one where a node of an older release has no way for many."""
+    """Apply a bulk action, job by job if the node is too old to have the bulk API."""
     try:
         return client.act_on_jobs(request, idempotency_key=key)
     except ApiError as error:
@@ -129,10 +129,10 @@ def _act(client: Client, request: dict[str, Any], key: str) -> dict[str, Any]:
 
 
 def _change() -> dict[str, Any] | None:
-    """What is to be changed, as a merge patch; None while it is not said."""
+    """Show the fields for a bulk change, and return a merge patch, or None if incomplete."""
     row = st.columns([1, 2])
     field = row[0].selectbox(
-        "Field", list(FIELDS), format_func=lambda one: FIELDS[one][0], key="bulk_field"
+        "Field", list(FIELDS), format_func=lambda name: FIELDS[name][0], key="bulk_field"
     )
     label, example = FIELDS[field]
     text = row[1].text_input(label, placeholder=example, key=f"bulk_{field}").strip()
@@ -152,13 +152,13 @@ def _change() -> dict[str, Any] | None:
 
 
 def _preview(console: Console, request: dict[str, Any]) -> bool:
-    """What would change; whether anything does."""
+    """Show a preview of a bulk change, and return whether any job would change."""
     try:
         plan = console.client.act_on_jobs(request, dry_run=True)
     except (ApiError, Unreachable) as error:
         show_failure(error)
         return False
-    rows = [(one["job"], row) for one in plan["changed"] for row in one["differences"]]
+    rows = [(change["job"], row) for change in plan["changed"] for row in change["differences"]]
     if rows:
         table = pd.DataFrame(
             {
@@ -168,11 +168,11 @@ def _preview(console: Console, request: dict[str, Any]) -> bool:
                 "then": [_text(row["after"]) for _, row in rows],
             }
         )
-        told = f"{counted(len(rows), 'field')} of {counted(len(plan['changed']), 'job')}"
-        st.dataframe(table, hide_index=True, key="bulk_preview", alt=f"{told} that would change")
-    for one in plan["skipped"][:_LISTED]:
-        st.caption(f"{plain(one['job'])} is left alone: {plain(one['reason'])}")
-    return bool(plan["changed"])  # a secret that changes shows no field
+        summary = f"{counted(len(rows), 'field')} of {counted(len(plan['changed']), 'job')}"
+        st.dataframe(table, hide_index=True, key="bulk_preview", alt=f"{summary} that would change")
+    for skipped in plan["skipped"][:_LISTED]:
+        st.caption(f"{plain(skipped['job'])} will be skipped: {plain(skipped['reason'])}")
+    return bool(plan["changed"])  # a changed secret is not listed as a field
 
 
 def _text(value: Any) -> str:
@@ -184,7 +184,7 @@ def _remember(past: str, done: dict[str, Any]) -> None:
 
 
 def last_action(console: Console) -> None:
-    """What was done last, what it left alone, and the way to take it back."""
+    """Show the result of the last bulk action, with any skipped jobs and an Undo button."""
     if _DONE not in st.session_state:
         return
     past, done = st.session_state[_DONE]
@@ -192,7 +192,7 @@ def last_action(console: Console) -> None:
         text = f":material/check: {counted(len(done['changed']), 'job')} {past}"
         if done["skipped"]:
             first = done["skipped"][0]
-            text += f" · {len(done['skipped'])} left alone: {plain(first['job'])}: "
+            text += f" · {len(done['skipped'])} skipped: {plain(first['job'])}: "
             text += plain(first["reason"])
         st.markdown(text, width="content")
         if done["undo"] and st.button("Undo", icon=":material/undo:", key="bulk_undo"):
@@ -213,16 +213,16 @@ def _take_back(console: Console, request: dict[str, Any]) -> None:
 
 
 def earlier_changes(console: Console) -> None:
-    """Changes of many jobs that anybody made and that can still be taken back."""
+    """List the bulk changes by any user that can still be undone."""
     try:
-        found = console.client.bulk_changes()["batches"]
+        batches = console.client.bulk_changes()["batches"]
     except ApiError as error:
         if error.status != _NOT_FOUND:
             raise
-        found = []  # a node of an older release keeps none
-    if not found:
-        st.caption("No change of many jobs can be taken back.")
-    for batch in found:
+        batches = []  # nodes of older releases do not record bulk changes
+    if not batches:
+        st.caption("There are no bulk changes to undo.")
+    for batch in batches:
         with st.container(horizontal=True, vertical_alignment="center"):
             jobs = counted(batch["undoable"], "job")
             st.markdown(

@@ -1,4 +1,4 @@
-"""A new version of a job on a share of its fires: begun, compared, and ended."""
+"""Widgets that start, compare and end a canary rollout of a new job version."""
 
 from __future__ import annotations
 
@@ -18,84 +18,98 @@ _EXAMPLE: Final = '{"timeout": "2m"}'
 
 
 def canary_card(console: Console, job: dict[str, Any]) -> None:
-    """How a version that is tried does beside the one before, and the ways on and back."""
+    """Compare a job's canary version with the previous one, and offer to advance or end it."""
     if not job.get("canary"):
         return
     try:
-        found = console.client.canary(job["id"])
+        canary = console.client.canary(job["id"])
     except ApiError as error:
         if error.status != CONFLICT:
             raise
-        st.rerun()  # it ended while somebody looked at the page
-    new, before = found["new"], found["before"]
-    title = f"Version {new['version']} takes {found['percent']} % of the fires"
-    with card(title, _course(found, console.zone_of(job)), key="canary"):
+        st.rerun()  # the rollout ended while the page was open
+    new, before = canary["new"], canary["before"]
+    title = f"Version {new['version']} handles {canary['percent']} % of the runs"
+    with card(title, _course(canary, console.zone_of(job)), key="canary"):
         sides = pd.DataFrame(
             {
-                "version": [one["version"] for one in (before, new)],
-                "runs": [one["runs"] for one in (before, new)],
-                "failed": [one["failed"] for one in (before, new)],
-                "success": [_interval(one["success_rate"], 100, "%") for one in (before, new)],
-                "usual duration": [_interval(one["median_ms"], 1, "ms") for one in (before, new)],
+                "version": [side["version"] for side in (before, new)],
+                "runs": [side["runs"] for side in (before, new)],
+                "failed": [side["failed"] for side in (before, new)],
+                "success": [_interval(side["success_rate"], 100, "%") for side in (before, new)],
+                "usual duration": [_interval(side["median_ms"], 1, "ms") for side in (before, new)],
             }
         )
-        told = f"The runs of versions {before['version']} and {new['version']}"
-        st.dataframe(sides, hide_index=True, key="canary_sides", alt=told)
-        st.markdown(plain(found["words"]))
+        alt_text = f"The runs of versions {before['version']} and {new['version']}"
+        st.dataframe(sides, hide_index=True, key="canary_sides", alt=alt_text)
+        st.markdown(plain(canary["words"]))
         if console.may("job:update", job["namespace"]):
-            _ways(console, job["id"], found)
+            _ways(console, job["id"], canary)
 
 
-def _course(found: dict[str, Any], zone: str) -> str:
-    """Since when, and when more comes."""
-    step, steps = found["step"], found["steps"]
-    more = f"{steps[step]} %" if step < len(steps) else "all"
-    ends = [f"{found['after_runs']} good runs"] if found["after_runs"] else []
-    ends += [found["after"]] if found["after"] else []
-    when = f"after {' or '.join(ends)}" if ends else "when somebody says so"
-    since = clock(found["started_at"], zone)
-    return f"and version {found['before']['version']} the rest, since {since}; {more} {when}"
+def _course(canary: dict[str, Any], zone: str) -> str:
+    """Describe when a canary rollout started, and when its share increases next."""
+    step, steps = canary["step"], canary["steps"]
+    next_share = f"{steps[step]} %" if step < len(steps) else "all"
+    ends = [f"{canary['after_runs']} good runs"] if canary["after_runs"] else []
+    ends += [canary["after"]] if canary["after"] else []
+    condition = f"after {' or '.join(ends)}" if ends else "when you advance it"
+    since = clock(canary["started_at"], zone)
+    return (
+        f"version {canary['before']['version']} has handled the rest since {since}; next: "
+        f"{next_share} {condition}"
+    )
 
 
-def _ways(console: Console, job_id: str, found: dict[str, Any]) -> None:
-    """Buttons that raise or end it, each by one click."""
-    client, version, step = console.client, found["new"]["version"], found["step"]
-    ways = {}
-    if step < len(found["steps"]):
-        share = f"{found['steps'][step]} %"
-        ways[f"Raise to {share}"] = (client.raise_canary, ":material/trending_up:", f"Now {share}")
-    ways["Promote"] = (client.promote_canary, ":material/check:", "It takes all fires")
-    ways["Roll back"] = (client.roll_back_canary, ":material/undo:", "Rolled back")
+def _ways(console: Console, job_id: str, canary: dict[str, Any]) -> None:
+    """Show the buttons that advance, promote or roll back a canary rollout."""
+    client, version, step = console.client, canary["new"]["version"], canary["step"]
+    actions = {}
+    if step < len(canary["steps"]):
+        share = f"{canary['steps'][step]} %"
+        actions[f"Raise to {share}"] = (
+            client.raise_canary,
+            ":material/trending_up:",
+            f"Now {share}",
+        )
+    actions["Promote"] = (
+        client.promote_canary,
+        ":material/check:",
+        "The new version now handles all runs",
+    )
+    actions["Roll back"] = (client.roll_back_canary, ":material/undo:", "Rolled back")
     with st.container(horizontal=True, vertical_alignment="bottom"):
         reason = st.text_input(
-            "Reason", key="canary_reason", max_chars=500, placeholder="kept with it, if you like"
+            "Reason",
+            key="canary_reason",
+            max_chars=500,
+            placeholder=("optional, saved with the change"),
         )
         clicked = [
             name
-            for name, (_, icon, _) in ways.items()
+            for name, (_, icon, _) in actions.items()
             if st.button(name, icon=icon, key=f"canary_{name}")
         ]
     if not clicked:
         return
-    act, _, said = ways[clicked[0]]
+    act, _, message = actions[clicked[0]]
     done = console.carry_out(
         f"canary_{job_id}_{version}_{step}_{clicked[0]}_{reason}",
         lambda key: act(job_id, reason, idempotency_key=key),
-        said,
+        message,
     )
     if done is not None:
         st.rerun()
 
 
-def _interval(one: dict[str, float] | None, times: int, unit: str) -> str:
-    if one is None:
+def _interval(estimate: dict[str, float] | None, times: int, unit: str) -> str:
+    if estimate is None:
         return "not known"
-    value, low, high = (f"{one[name] * times:,.0f}" for name in ("value", "low", "high"))
+    value, low, high = (f"{estimate[name] * times:,.0f}" for name in ("value", "low", "high"))
     return f"{value} {unit} ({low} to {high})"
 
 
 def canary_form(console: Console, job: dict[str, Any]) -> None:
-    """Try a new version, where none is tried."""
+    """Show the form that starts a canary rollout, unless one is already in progress."""
     if job.get("canary") or not console.may("job:update", job["namespace"]):
         return
     with (
@@ -103,14 +117,17 @@ def canary_form(console: Console, job: dict[str, Any]) -> None:
         st.form("canary_form", border=False),
     ):
         written = st.text_area(
-            "What is new, as JSON", _EXAMPLE, key="canary_changes", help="Fields of the job."
+            "What is new, as JSON",
+            _EXAMPLE,
+            key="canary_changes",
+            help=("The job fields that differ in the new version."),
         )
         steps = st.multiselect(
             "Shares of the fires in turn, %",
             range(1, 100),
             [10],
             key="canary_steps",
-            help="After the last one it takes all fires.",
+            help="After the last step, the new version handles all runs.",
         )
         runs = st.number_input(
             "Go on after so many good runs (0: by hand)", 0, 1_000, 0, key="canary_runs"
@@ -122,7 +139,7 @@ def canary_form(console: Console, job: dict[str, Any]) -> None:
     try:
         changes = json.loads(written)
     except ValueError as error:
-        st.error(f"This is no JSON: {plain(str(error))}")
+        st.error(f"The field contains no JSON document: {plain(str(error))}")
         return
     request = {
         "changes": changes,
@@ -133,7 +150,7 @@ def canary_form(console: Console, job: dict[str, Any]) -> None:
     begun = console.carry_out(
         f"canary_{job['id']}_{job['version']}_{json.dumps(request)}",
         lambda key: console.client.start_canary(job["id"], request, idempotency_key=key),
-        "It takes its share from the next fire on",
+        "The canary rollout starts at the next fire time",
     )
     if begun is not None:
         st.rerun()

@@ -1,4 +1,4 @@
-"""A fragment that is drawn again when something happens, not when it is time to ask."""
+"""Refreshes a Streamlit fragment when an event occurs, instead of polling."""
 
 from __future__ import annotations
 
@@ -21,16 +21,17 @@ _changes = st.components.v2.component(
 
 
 def redraw_on_changes(key: str, *, pace_s: float, filters: Mapping[str, Any] | None = None) -> None:
-    """Draw the fragment that calls this again after each event.
+    """Rerun the calling fragment after each matching event.
 
     Args:
-        key: of the invisible element.
-        pace_s: at most once in so many seconds; the first event after a rest at once.
-        filters: which events, as `GET /api/v1/events` takes them; all without.
+        key: the Streamlit key of the invisible element.
+        pace_s: the minimum interval between reruns, in seconds. The first event after a quiet
+            period causes a rerun immediately.
+        filters: event filters, as accepted by `GET /api/v1/events`. By default all events match.
     """
-    given = {name: value for name, value in (filters or {}).items() if value is not None}
+    params = {name: value for name, value in (filters or {}).items() if value is not None}
     _changes(
-        data={"url": f"{PATH}?{urlencode(given)}", "pace": pace_s * 1000},
+        data={"url": f"{PATH}?{urlencode(params)}", "pace": pace_s * 1000},
         key=key,
         on_changed_change=lambda: None,
     )

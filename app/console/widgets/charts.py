@@ -1,4 +1,4 @@
-"""Charts as plain specifications: data in, a dict for Vega-Lite or ECharts out. Pure."""
+"""Pure functions that turn data into chart specifications for Vega-Lite or ECharts."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from app.console.widgets.time_axis import axis_around
 
 Spec = dict[str, Any]
 QUIET: Final = 0.55
-"""Success steps back, so that the eye lands on what failed."""
+"""Opacity of successful runs, reduced so that failures stand out."""
 
 OUTCOMES: Final = ("success", "failed", "other")
 SPARK_MIN: Final = 12
@@ -20,22 +20,22 @@ PLAIN_AXIS: Final = {"labelColor": "#7C8794", "domainColor": "#7C879455", "gridC
 
 
 def since_first(series: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Buckets from the first in which anything ended, and no fewer than the last twelve.
+    """Drop the time buckets before the first finished run, but keep at least twelve.
 
-    A sparkline of a node that is minutes old would otherwise be a speck beside a line of nothing.
+    Otherwise the sparkline of a node that started minutes ago would be almost entirely empty.
     """
-    busy = (at for at, bucket in enumerate(series) if any(bucket[name] for name in OUTCOMES))
+    busy = (index for index, bucket in enumerate(series) if any(bucket[name] for name in OUTCOMES))
     first = next(busy, len(series))
     return series[max(0, min(first, len(series) - SPARK_MIN)) :]
 
 
 def throughput(series: list[dict[str, Any]], zone: str) -> Spec:
-    """Stacked bars of ended executions by outcome, as ECharts options."""
+    """Return ECharts options for stacked bars of finished runs by outcome."""
     tz = ZoneInfo(zone)
     labels = []
     for bucket in series:
-        at = moment(bucket["time"])
-        labels.append(at.astimezone(tz).strftime("%H:%M") if at else "")
+        start = moment(bucket["time"])
+        labels.append(start.astimezone(tz).strftime("%H:%M") if start else "")
     outcomes = (("success", "success", QUIET), ("failed", "failed", 1.0), ("other", "skipped", 1.0))
     return {
         "animation": False,
@@ -65,7 +65,10 @@ def throughput(series: list[dict[str, Any]], zone: str) -> Spec:
 
 
 def timeline(bars: list[dict[str, Any]], now: str, zone: str) -> Spec:
-    """A Gantt of executions, a row a job, as Vega-Lite; open ones reach to `now` (RFC 3339)."""
+    """Return a Vega-Lite Gantt chart of runs, with one row per job.
+
+    Unfinished runs extend to `now`, an RFC 3339 timestamp.
+    """
     begun = [bar for bar in bars if bar["started_at"]]
     axis = axis_around([now, *(bar["started_at"] for bar in begun)], zone)
     values = [

@@ -1,7 +1,7 @@
-"""The chosen row of a table as part of the address: a reload keeps it, and a link leads to it.
+"""Stores a table's selected row in the URL, so that it survives reloads and can be linked.
 
-The address is the truth, and the tick in the table follows it. It is written only when a person
-chooses, so that the browser's way back works, and in terms of the rows that this person saw.
+The URL is the source of truth, and the table's selection follows it. The URL is written only when
+the user selects a row, so that the Back button works, and it refers to the rows that the user saw.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import streamlit as st
 
 
 class Choosing(TypedDict):
-    """Arguments of a table of which a row can be chosen."""
+    """`st.dataframe` arguments for a table in which one row can be selected."""
 
     key: str
     on_select: Callable[[], None]
@@ -22,13 +22,15 @@ class Choosing(TypedDict):
 
 
 def choosing(name: str, rows: Sequence[str], key: str, *forgotten: str) -> Choosing:
-    """A table of which one row is chosen: `st.dataframe(table, **choosing("risk", ids, "risks"))`.
+    """Return the `st.dataframe` arguments that tie a table's selected row to the URL.
+
+    Example: `st.dataframe(table, **choosing("risk", ids, "risks"))`.
 
     Args:
-        name: of the parameter in the address.
-        rows: what the parameter says of each row.
-        key: of the table.
-        forgotten: other parameters, which mean nothing once another row is chosen.
+        name: the name of the URL parameter.
+        rows: the parameter's value for each row.
+        key: the Streamlit key of the table.
+        forgotten: other URL parameters to remove when another row is selected.
     """
     chosen = st.query_params.get(name)
     ticked = [rows.index(chosen)] if chosen in rows else []
@@ -39,14 +41,17 @@ def choosing(name: str, rows: Sequence[str], key: str, *forgotten: str) -> Choos
 
 
 def _ticked(key: str) -> list[int]:
-    held = st.session_state.get(key)
-    return list(held["selection"]["rows"]) if held else []
+    state = st.session_state.get(key)
+    return list(state["selection"]["rows"]) if state else []
 
 
 def _remember(name: str, rows: Sequence[str], key: str, forgotten: Sequence[str]) -> None:
-    """Each change of the address is a step of the browser's way back: no more than are needed."""
+    """Write the selected row to the URL, with as few changes as possible.
+
+    Each change of the URL adds an entry to the browser's history.
+    """
     ticked = _ticked(key)
     for parameter in forgotten if ticked else (name, *forgotten):
         st.query_params.pop(parameter, None)
-    for place in ticked:
-        st.query_params[name] = rows[place]
+    for index in ticked:
+        st.query_params[name] = rows[index]

@@ -1,4 +1,4 @@
-"""What people say of what a page shows, and a place to say something."""
+"""Shows the comments on a job, run or anomaly, with a field for adding one."""
 
 from __future__ import annotations
 
@@ -19,34 +19,36 @@ _TYPED: Final = "comment_of_"
 
 @st.fragment(key="comments")
 def comments(console: Console, about: str, namespace: str) -> None:
-    """Draw the comments on `job/ID`, `run/ID` or `finding/ID`, new ones too as they come."""
+    """Show the comments on `job/ID`, `run/ID` or `finding/ID`, with live updates."""
     if not console.may("discussion:read", namespace):
         return
     try:
-        found = console.client.comments(about)["comments"]
-    except ApiError:  # an older node has none
+        thread = console.client.comments(about)["comments"]
+    except ApiError:  # older nodes do not support comments
         return
     with card("Comments", key="comments"):
-        for one in found:
-            _comment(console, about, one)
+        for comment in thread:
+            _comment(console, about, comment)
         if console.may("discussion:create", namespace):
             _answer(console, about)
-        elif not found:
-            st.caption("Nobody has said anything.")
+        elif not thread:
+            st.caption("No comments yet.")
         redraw_on_changes("comment_changes", pace_s=PACE_S, filters={"kind": "resource"})
 
 
-def _comment(console: Console, about: str, one: dict[str, Any]) -> None:
-    with st.container(horizontal=True, vertical_alignment="top", key=f"said_{one['id']}"):
+def _comment(console: Console, about: str, comment: dict[str, Any]) -> None:
+    with st.container(horizontal=True, vertical_alignment="top", key=f"said_{comment['id']}"):
         with st.container(gap=None, width="stretch"):
-            st.caption(f"**{plain(one['by'])}** · {clock(one['at'], console.zone)}")
-            st.markdown("  \n".join(map(plain, one["text"].splitlines())))
-        if one["by"] == (console.person or ANONYMOUS) and st.button(
-            "Remove", icon=":material/close:", type="tertiary", key=f"unsay_{one['id']}"
+            st.caption(f"**{plain(comment['by'])}** · {clock(comment['at'], console.zone)}")
+            st.markdown("  \n".join(map(plain, comment["text"].splitlines())))
+        if comment["by"] == (console.person or ANONYMOUS) and st.button(
+            "Remove", icon=":material/close:", type="tertiary", key=f"unsay_{comment['id']}"
         ):
             done = console.carry_out(
-                f"unsay_{one['id']}",
-                lambda key: console.client.remove_comment(about, one["id"], idempotency_key=key),
+                f"unsay_{comment['id']}",
+                lambda key: console.client.remove_comment(
+                    about, comment["id"], idempotency_key=key
+                ),
             )
             if done is not None:
                 st.rerun(scope="fragment")
@@ -59,21 +61,23 @@ def _answer(console: Console, about: str) -> None:
         key=key,
         persist_state="session",
         height=68,
-        placeholder="@NAME calls the channel or rota of that name",
+        placeholder="@NAME notifies the channel or on-call schedule with that name",
         label_visibility="collapsed",
     )
 
     def say() -> None:
         text = st.session_state[key]
-        said = console.carry_out(
+        posted = console.carry_out(
             f"say_{about}_{hash(text)}",
             lambda sent: console.client.add_comment(about, text, idempotency_key=sent),
         )
-        if said is not None:
+        if posted is not None:
             st.session_state[key] = ""
-            st.session_state[f"{key}_missed"] = said["not_reached"]
+            st.session_state[f"{key}_missed"] = posted["not_reached"]
 
     st.button("Comment", icon=":material/comment:", on_click=say, key="say")
     if not text and (missed := st.session_state.get(f"{key}_missed")):
         names = ", ".join(f"@{plain(name)}" for name in missed)
-        st.caption(f":orange[Nobody is called by {names}: there is no such channel or rota.]")
+        st.caption(
+            f":orange[Could not notify {names}: no channel or on-call schedule has that name.]"
+        )

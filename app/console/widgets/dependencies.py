@@ -1,4 +1,4 @@
-"""The jobs that a job waits for, and those that wait for it, as links and as fields."""
+"""Links to a job's upstream and downstream jobs, and editor fields for its dependencies."""
 
 from __future__ import annotations
 
@@ -20,25 +20,25 @@ USUAL: Final[dict[str, Any]] = {"depends_on": [], "condition": "all_success", "t
 
 
 def neighbours(console: Console, job: dict[str, Any]) -> None:
-    """Lead to the jobs around a job, where it has any."""
-    given = job.get("dependencies")
-    if given:
-        place = job["namespace"]
-        names = [name if "/" in name else f"{place}/{name}" for name in given["depends_on"]]
-        _links(console, f"Begins once {CONDITIONS[given['condition']]}:", names, "awaited")
+    """Show links to the jobs that a job depends on, and to the jobs that depend on it."""
+    upstream = job.get("dependencies")
+    if upstream:
+        namespace = job["namespace"]
+        names = [name if "/" in name else f"{namespace}/{name}" for name in upstream["depends_on"]]
+        _links(console, f"Begins once {CONDITIONS[upstream['condition']]}:", names, "awaited")
     if users := job.get("waited_for_by"):
         _links(console, "Waited for by:", users, "users")
 
 
-def _links(console: Console, words: str, names: list[str], key: str) -> None:
+def _links(console: Console, caption: str, names: list[str], key: str) -> None:
     with st.container(horizontal=True, vertical_alignment="center", gap="small", key=f"job_{key}"):
-        st.caption(words, width="content")
+        st.caption(caption, width="content")
         for name in names:
             console.link(name, "job", id=name)
 
 
 def dependencies(draft: Draft) -> dict[str, Any] | None:
-    """The fields of the editor: which jobs it waits for, until what, and for how long."""
+    """Show the editor fields for a job's dependencies: the jobs, condition and timeout."""
     stored = draft.base.get("dependencies") or USUAL
     row = st.columns([2, 1, 1])
     with row[0]:
@@ -47,7 +47,7 @@ def dependencies(draft: Draft) -> dict[str, Any] | None:
             ", ".join(stored["depends_on"]),
             **draft.field("dependencies"),
             placeholder="extract, billing/close",
-            help="Each run waits for those of these jobs that belong to its fire time.",
+            help="Each run waits for the runs of these jobs that correspond to its fire time.",
         )
         fault(draft, "dependencies")
     conditions = list(CONDITIONS)
@@ -62,7 +62,9 @@ def dependencies(draft: Draft) -> dict[str, Any] | None:
         "Waits at most",
         stored["timeout"],
         **draft.field("patience"),
-        help="A run that waited for so long is skipped.",
+        help="A run is skipped if it has waited this long for the other jobs.",
     )
-    found = [name.strip() for name in names.split(",") if name.strip()]
-    return {"depends_on": found, "condition": condition, "timeout": timeout} if found else None
+    job_names = [name.strip() for name in names.split(",") if name.strip()]
+    return (
+        {"depends_on": job_names, "condition": condition, "timeout": timeout} if job_names else None
+    )

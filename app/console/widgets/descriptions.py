@@ -1,7 +1,7 @@
-"""What a chart shows, in a sentence, for whoever cannot see it. Pure: data in, text out.
+"""Pure functions that describe charts in one sentence, for screen readers.
 
-Streamlit gives it to screen readers as the chart's name (`alt`). It tells the main numbers and
-where they are, as a person would who looks at the picture for somebody else.
+Streamlit exposes the text as the chart's accessible name (`alt`). It gives the main values and
+where they occur, as a person describing the chart would.
 """
 
 from __future__ import annotations
@@ -19,25 +19,27 @@ Json = Mapping[str, Any]
 
 
 def board(board: Json, span: str) -> str:
-    """The Gantt of a window."""
+    """Describe the Gantt chart of the runs in a time window."""
     lanes = board["lanes"]
     runs, failed = (sum(lane[name] for lane in lanes) for name in ("runs", "failed"))
-    where = f"{counted(len(lanes), 'lane')}, {span}"
+    extent = f"{counted(len(lanes), 'lane')}, {span}"
     return (
-        f"{counted(runs, 'run')}, {failed:,} failed, in {where}; the same stands below as a table"
+        f"{counted(runs, 'run')}, {failed:,} failed, in {extent}; the table below has the same data"
     )
 
 
 def throughput(series: Sequence[Json], window: str) -> str:
-    """Ended runs by outcome."""
-    totals = {name: sum(one[name] for one in series) for name in ("success", "failed", "other")}
-    most = max((sum(one[name] for name in totals) for one in series), default=0)
-    said = ", ".join(f"{count:,} {name}" for name, count in totals.items())
-    return f"Runs that ended in the last {window}: {said}; at most {most:,} in one bar"
+    """Describe the chart of finished runs by outcome."""
+    totals = {
+        name: sum(bucket[name] for bucket in series) for name in ("success", "failed", "other")
+    }
+    most = max((sum(bucket[name] for name in totals) for bucket in series), default=0)
+    counts = ", ".join(f"{count:,} {name}" for name, count in totals.items())
+    return f"Runs that ended in the last {window}: {counts}; at most {most:,} in one bar"
 
 
 def durations(series: Sequence[Json], zone: str) -> str:
-    """A job's runs by how long they took."""
+    """Describe the chart of a job's run durations."""
     took = [run["duration_ms"] for run in series]
     between = f"{milliseconds(min(took))} to {milliseconds(max(took))}"
     runs = f"{counted(len(series), 'run')}, {_by_status(series)}"
@@ -47,29 +49,30 @@ def durations(series: Sequence[Json], zone: str) -> str:
 
 
 def failure_rates(points: Sequence[Json], zone: str) -> str:
-    """The share of failures among the twenty runs up to each."""
+    """Describe the chart of a job's failure rate over a rolling window of twenty runs."""
     last, worst = points[-1], max(points, key=itemgetter("failure_rate"))
     return (
-        f"Failure rate of the twenty runs up to each: {percent(last['failure_rate'])} at last, "
-        f"at most {percent(worst['failure_rate'])} at {zoned(_due(worst), zone)}"
+        "Failure rate over a rolling window of twenty runs: latest "
+        f"{percent(last['failure_rate'])}, highest {percent(worst['failure_rate'])} at "
+        f"{zoned(_due(worst), zone)}"
     )
 
 
 def judged(data: Json, title: str, zone: str) -> str:
-    """A job's runs over the band in which a detector expected them."""
+    """Describe the chart of a job's runs against an anomaly detector's expected range."""
     unusual = [run for run in data["runs"] if run["flagged"]]
-    said = f"{data['job_name']}, {title}: {data['verdict']['words']}"
+    text = f"{data['job_name']}, {title}: {data['verdict']['words']}"
     if unusual:
         last = max(unusual, key=_due)
-        said += f"; the last of them at {zoned(_due(last), zone)}, {_measured(last, data['unit'])}"
-    return said
+        text += f"; the last of them at {zoned(_due(last), zone)}, {_measured(last, data['unit'])}"
+    return text
 
 
 def _measured(run: Json, unit: str) -> str:
-    said = [_in(unit, run["value"])]
+    parts = [_in(unit, run["value"])]
     if run["low"] is not None and run["high"] is not None:
-        said.append(f"expected {_in(unit, run['low'])} to {_in(unit, run['high'])}")
-    return ", ".join(said)
+        parts.append(f"expected {_in(unit, run['low'])} to {_in(unit, run['high'])}")
+    return ", ".join(parts)
 
 
 def _in(unit: str, value: float | None) -> str:
@@ -79,65 +82,70 @@ def _in(unit: str, value: float | None) -> str:
 
 
 def load(measure: Json, zone: str) -> str:
-    """Hours that were and hours to come."""
-    said = []
+    """Describe the chart of past and forecast load by hour."""
+    parts = []
     sides = (("history", "value", "past hour"), ("points", "mean", "coming hour"))
     for name, field, hour in sides:
         if rows := measure[name]:
             most = max(rows, key=itemgetter(field))
             hours = counted(len(rows), hour)
-            said.append(f"{hours}, at most {most[field]:,.1f} at {_at(most, zone)}")
-    return f"Load in {measure['unit']}: {'; '.join(said)}"
+            parts.append(f"{hours}, at most {most[field]:,.1f} at {_at(most, zone)}")
+    return f"Load in {measure['unit']}: {'; '.join(parts)}"
 
 
 def workers(points: Sequence[Json], zone: str) -> str:
-    """How many workers are asked for when."""
+    """Describe the chart of the planned number of workers over time."""
     most = max(points, key=itemgetter("workers"))
-    return f"Workers of the next day: at most {most['workers']:,}, at {_at(most, zone)}"
+    return f"Workers needed over the next day: at most {most['workers']:,}, at {_at(most, zone)}"
 
 
 def coming(runs: Sequence[Json], zone: str) -> str:
-    """How long the coming runs take."""
+    """Describe the chart of the forecast durations of upcoming runs."""
     means = [run["mean"] for run in runs]
     between = f"{milliseconds(min(means))} to {milliseconds(max(means))}"
     low, high = milliseconds(runs[0]["low"]), milliseconds(runs[0]["high"])
-    first = f"the next at {_at(runs[0], zone)} {low} to {high} nine times of ten"
+    first = f"the next, at {_at(runs[0], zone)}, takes {low} to {high} with 90% probability"
     return f"{counted(len(runs), 'coming run')}, expected to take {between}; {first}"
 
 
 def night(ends: Sequence[Json], zone: str) -> str:
-    """A batch, a bar a job."""
+    """Describe the chart of a batch forecast, which has one bar per job."""
     last = max(ends, key=itemgetter("p50"))
-    until = f"the last is {last['job_name']}, over at {zoned(last['p50'], zone)} by the median"
+    until = (
+        f"the last is {last['job_name']}, with a median finish time of {zoned(last['p50'], zone)}"
+    )
     return (
-        f"{counted(len(ends), 'job')} of the batch, each from its first start to its end; {until}"
+        f"{counted(len(ends), 'job')} in the batch, each shown from its first start to "
+        f"its end; {until}"
     )
 
 
 def reliability(numbers: Mapping[str, Sequence[float]]) -> str:
-    """What a model said against what came."""
-    said, came = numbers["reliability_predicted"], numbers["reliability_observed"]
+    """Describe a model's calibration chart: predicted against observed probabilities."""
+    predicted, observed = numbers["reliability_predicted"], numbers["reliability_observed"]
     on = f"Calibration on {counted(int(sum(numbers['reliability_runs'])), 'run')}"
-    if not said:
+    if not predicted:
         return on
-    worst = max(zip(said, came, strict=True), key=lambda pair: abs(pair[0] - pair[1]))
-    groups = counted(len(said), "group")
-    apart = f"{percent(worst[0])} was said and {percent(worst[1])} came"
-    return f"{on} in {groups}: furthest apart, {apart}"
+    worst = max(zip(predicted, observed, strict=True), key=lambda pair: abs(pair[0] - pair[1]))
+    groups = counted(len(predicted), "group")
+    apart = f"{percent(worst[0])} predicted and {percent(worst[1])} observed"
+    return f"{on} in {groups}: the largest gap is {apart}"
 
 
 def reported(chart: Json) -> str:
-    """A chart of a report: each series with its highest and its last value."""
+    """Describe a chart in a report, giving the highest and last value of each series."""
     labels = chart["labels"]
-    told = []
+    parts = []
     for name, values in chart["series"].items():
         pairs = zip(values, labels, strict=True)
-        known = [(value, label) for value, label in pairs if value is not None]
-        if known:
-            most, where = max(known, key=itemgetter(0))
-            last = _value(known[-1][0], chart["unit"])
-            told.append(f"{name} at most {_value(most, chart['unit'])} ({where}), at last {last}")
-    return f"{chart['title']}, {labels[0]} to {labels[-1]}: {'; '.join(told) or 'nothing'}"
+        points = [(value, label) for value, label in pairs if value is not None]
+        if points:
+            most, peak_label = max(points, key=itemgetter(0))
+            last = _value(points[-1][0], chart["unit"])
+            parts.append(
+                f"{name} at most {_value(most, chart['unit'])} ({peak_label}), latest {last}"
+            )
+    return f"{chart['title']}, {labels[0]} to {labels[-1]}: {'; '.join(parts) or 'nothing'}"
 
 
 def _value(value: float, unit: str) -> str:
@@ -147,28 +155,31 @@ def _value(value: float, unit: str) -> str:
 
 
 def answer(rows: Sequence[tuple[Any, float]], across: str, up: str, kind: str) -> str:
-    """Two columns of a query's answer, drawn."""
+    """Describe the chart of two columns of a query result."""
     if not rows:
-        return f"{up} by {across}, as {kind}: no number"
+        return f"{up} by {across}, as {kind}: no numbers"
     (lowest, low), (highest, high) = (pick(rows, key=itemgetter(1)) for pick in (min, max))
-    said = f"from {low:,.6g} ({lowest}) to {high:,.6g} ({highest})"
-    return f"{up} by {across}, as {kind}, {counted(len(rows), 'row')}: {said}"
+    value_range = f"from {low:,.6g} ({lowest}) to {high:,.6g} ({highest})"
+    return f"{up} by {across}, as {kind}, {counted(len(rows), 'row')}: {value_range}"
 
 
-def slots(found: Json) -> str:
-    """How a job fares by hour of the day, the best hour first in `optimal_time_slots`."""
-    ranked = found["optimal_time_slots"]
+def slots(analysis: Json) -> str:
+    """Describe the chart of a job's score by hour of day.
+
+    `optimal_time_slots` lists the best hour first.
+    """
+    ranked = analysis["optimal_time_slots"]
     best, worst = ranked[0], ranked[-1]
     return (
-        f"Score of {counted(len(ranked), 'hour')} of the day in {found['timezone']}: best "
+        f"Score of {counted(len(ranked), 'hour')} of the day in {analysis['timezone']}: best "
         f"{best['hour']:02}:00 with {best['score']:.2f}, worst {worst['hour']:02}:00 with "
         f"{worst['score']:.2f}"
     )
 
 
-def what_if(found: Json) -> str:
-    """Fires by hour of the day, today and as suggested."""
-    today, after = found["today"], found["suggested"]
+def what_if(comparison: Json) -> str:
+    """Describe the chart of runs per hour of day, with the current and suggested schedules."""
+    today, after = comparison["today"], comparison["suggested"]
     moved = [
         f"{hour:02}:00 {before} to {then}"
         for hour, (before, then) in enumerate(zip(today["by_hour"], after["by_hour"], strict=True))
@@ -179,13 +190,13 @@ def what_if(found: Json) -> str:
 
 
 def herd(plan: Json) -> str:
-    """Starts of each minute of a day, before the moves and after them."""
-    (at, most), (then, fewer) = (
+    """Describe the chart of job starts per minute of the day, before and after rebalancing."""
+    (peak_minute, most), (then, fewer) = (
         max(enumerate(plan[side]["per_minute"]), key=itemgetter(1)) for side in ("before", "after")
     )
     return (
-        f"Starts a minute over the day, UTC: at most {most} today, at {_of_day(at)}; "
-        f"at most {fewer} as suggested, at {_of_day(then)}"
+        f"Starts per minute over the day, UTC: at most {most} today, at {_of_day(peak_minute)}; at "
+        f"most {fewer} as suggested, at {_of_day(then)}"
     )
 
 
@@ -202,6 +213,6 @@ def _at(point: Json, zone: str) -> str:
 
 
 def _by_status(rows: Iterable[Json]) -> str:
-    """How many there are of each status, the most frequent first."""
+    """Summarize the number of rows in each status, most frequent first."""
     counts = Counter(row["status"] for row in rows)
     return ", ".join(f"{count:,} {status}" for status, count in counts.most_common())

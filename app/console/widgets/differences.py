@@ -1,4 +1,4 @@
-"""Two requests beside each other: a field, what it was, what it is now."""
+"""Shows the differences between two requests, field by field."""
 
 from __future__ import annotations
 
@@ -19,26 +19,30 @@ TITLES: Final = {
 }
 
 
-def differences_table(found: Sequence[Mapping[str, Any]]) -> None:
-    """Each field that differs, as removed and added lines."""
-    for one in found:
-        st.markdown(f"**{TITLES.get(one['field'], one['field'])}**")
-        st.code(changed_lines(one["before"], one["after"]), language="diff", wrap_lines=True)
+def differences_table(differences: Sequence[Mapping[str, Any]]) -> None:
+    """Show each changed field as a diff of removed and added lines."""
+    for difference in differences:
+        st.markdown(f"**{TITLES.get(difference['field'], difference['field'])}**")
+        st.code(
+            changed_lines(difference["before"], difference["after"]),
+            language="diff",
+            wrap_lines=True,
+        )
 
 
 def changed_lines(before: Any, after: Any) -> str:
-    """Lines of two values that differ, with a few around them.
+    """Return a line diff of two values, with a few lines of context.
 
     >>> print(changed_lines("GET", "POST"))
     - GET
     + POST
     """
     old, new = _lines(before), _lines(after)
-    shown = list(difflib.unified_diff(old, new, n=LINES_AROUND, lineterm=""))[2:]
+    diff = list(difflib.unified_diff(old, new, n=LINES_AROUND, lineterm=""))[2:]
     return "\n".join(
         f"{line[0]} {line[1:]}" if not line.startswith("@@") else "…"
-        for place, line in enumerate(shown)
-        if place or not line.startswith("@@")
+        for index, line in enumerate(diff)
+        if index or not line.startswith("@@")
     )
 
 
@@ -46,12 +50,12 @@ def _lines(value: Any) -> list[str]:
     if value is None or value == "":
         return []
     if isinstance(value, Mapping):
-        return [f"{name}: {one}" for name, one in value.items()]
+        return [f"{name}: {item}" for name, item in value.items()]
     try:
         read = json.loads(str(value))
     except (ValueError, RecursionError):
         return str(value).splitlines()
-    # A body of one long line would differ as a whole; indented, only its members do.
+    # Indent JSON, so that the diff shows the changed members and not one long line.
     return (
         json.dumps(read, indent=2, ensure_ascii=False).splitlines()
         if isinstance(read, dict | list)

@@ -1,4 +1,4 @@
-"""A figure on a page: to zoom, to save as a picture, and to choose runs from."""
+"""Interactive Plotly charts that support zooming, saving as an image and selecting runs."""
 
 from __future__ import annotations
 
@@ -13,11 +13,14 @@ from app.console.session import Console
 from app.console.widgets.format import counted
 from app.console.widgets.rows import table_to_open
 
-HOW: Final = "Drag over a span to list its runs, click a run to open it; zoom and save above."
+HOW: Final = (
+    "Click a run to open it, or drag over a range to list its runs. Zoom and save with the "
+    "buttons above."
+)
 
 
 def explore(figure: Figure | Any, *, key: str, alt: str) -> None:
-    """Draw a figure, or one that Plotly Express made."""
+    """Show an interactive Plotly figure, including one from Plotly Express."""
     st.plotly_chart(figure, key=key, alt=alt, config=CONFIG)
 
 
@@ -29,14 +32,14 @@ def explore_runs(
     key: str,
     alt: str,
 ) -> None:
-    """Draw a figure of runs: one that is clicked opens, those of a span are listed.
+    """Show a chart of runs. Clicking a run opens it, and selecting a range lists its runs.
 
     Args:
-        console: of this run.
-        figure: its points carry the ids of executions.
-        runs: the rows of a table for such ids, in their order.
-        key: of the chart.
-        alt: what it shows, in words.
+        console: the context of the current page run.
+        figure: a figure whose points carry run IDs.
+        runs: returns the table rows for a list of run IDs, in the same order.
+        key: the Streamlit key of the chart.
+        alt: a description of the chart for screen readers.
     """
     event: Any = st.plotly_chart(
         figure, key=key, alt=alt, config=CONFIG, on_select="rerun", selection_mode=["points", "box"]

@@ -1,4 +1,4 @@
-"""Values as people read them. Pure: text in, text out."""
+"""Pure functions that format values for display in the console."""
 
 from __future__ import annotations
 
@@ -27,9 +27,9 @@ _STEPS: Final = ((86_400, "d"), (3_600, "h"), (60, "min"), (1, "s"))
 
 
 def plain(text: str | None) -> str:
-    r"""Text that others wrote, as itself: no Markdown in it takes effect.
+    r"""Escape the Markdown in untrusted text, so that the text is shown literally.
 
-    A job's description or a target's error could otherwise draw links, or images that are fetched.
+    Otherwise a job's description or a target's error could insert links or load images.
 
     >>> plain("![x](http://a/b) *hi*")
     '\\!\\[x\\]\\(http\\://a/b\\) \\*hi\\*'
@@ -38,26 +38,26 @@ def plain(text: str | None) -> str:
 
 
 def clock(text: str | None, zone: str = "UTC") -> str:
-    """A moment in a zone, to the second; a dash where there is none.
+    """Format a timestamp in a time zone, to the second. Return a dash if there is none.
 
     >>> clock("2026-11-25T14:30:00Z", "Europe/Berlin")
     '2026-11-25 15:30:00'
     """
-    at = moment(text)
-    return at.astimezone(ZoneInfo(zone)).strftime("%Y-%m-%d %H:%M:%S") if at else "–"
+    instant = moment(text)
+    return instant.astimezone(ZoneInfo(zone)).strftime("%Y-%m-%d %H:%M:%S") if instant else "–"
 
 
-def on_clock(words: str, zone: str) -> str:
-    """A sentence of the node's, the moments in it on this clock.
+def on_clock(message: str, zone: str) -> str:
+    """Convert the timestamps in a message from the node to the given time zone.
 
     >>> on_clock("paused by ann until 2026-11-25T14:30:00.5Z", "Europe/Berlin")
     'paused by ann until 2026-11-25 15:30:00'
     """
-    return _MOMENT.sub(lambda found: clock(found[0], zone), words)
+    return _MOMENT.sub(lambda match: clock(match[0], zone), message)
 
 
 def cause(run: Mapping[str, Any], zone: str) -> str:
-    """Why a run ended as it did, as a cell of a table shows it: what matters first, no ids.
+    """Return the main reason for a run's outcome, without IDs, for use in a table cell.
 
     >>> cause({"status": "failed", "error": "HTTP 503", "reason": "2 attempts failed"}, "UTC")
     'HTTP 503'
@@ -67,13 +67,13 @@ def cause(run: Mapping[str, Any], zone: str) -> str:
     >>> cause({"status": "success", "error": "", "reason": "", "injected": label}, "UTC")
     'delayed by experiment shop/slow'
     """
-    said = run["error"] if run["status"] == "failed" else run["reason"]
-    text = on_clock(without_ids(said or run["reason"] or run["error"]), zone)
+    detail = run["error"] if run["status"] == "failed" else run["reason"]
+    text = on_clock(without_ids(detail or run["reason"] or run["error"]), zone)
     return " · ".join(filter(None, (injected(run), text)))
 
 
 def injected(run: Mapping[str, Any]) -> str:
-    """What an experiment did to a run or an attempt; empty if nothing."""
+    """Describe what a chaos experiment did to a run or an attempt; "" if nothing."""
     label = run.get("injected")  # older nodes do not report it
     if not label:
         return ""
@@ -82,7 +82,7 @@ def injected(run: Mapping[str, Any]) -> str:
 
 
 def without_ids(reason: str) -> str:
-    """Why something was skipped, for people.
+    """Rewrite a skip reason for display, replacing the run ID with a plain phrase.
 
     >>> without_ids("one fire time: concurrency: execution exe_1a is still open")
     'one fire time: the run before was still open'
@@ -91,7 +91,7 @@ def without_ids(reason: str) -> str:
 
 
 def stretch(since: str, until: str, zone: str) -> str:
-    """From one moment to another in a zone, the day said once where it is one.
+    """Format a time range in a time zone, giving the date only once if it is the same.
 
     >>> stretch("2026-11-25T14:30:00Z", "2026-11-25T15:00:00Z", "UTC")
     'Wed 25 Nov 2026, 14:30 – 15:00'
@@ -106,12 +106,12 @@ def stretch(since: str, until: str, zone: str) -> str:
 
 
 def fire_times(fires: list[dict[str, str]], zone: str, viewer: str) -> dict[str, list[str]]:
-    """Columns of coming fire times: in the job's zone and in the viewer's if that is another.
+    """Return table columns of upcoming fire times, in the job's and the user's time zones.
 
-    Where a start is drawn in a window, or a pause or policy holds one, it has a column of its own.
-
-    Lists, not a mapping from one to the other: in the hour that a zone repeats in autumn two fires
-    read alike.
+    The user's zone is left out if it is the same as the job's. Extra columns show start times that
+    are randomized within a window, and fire times that a pause or policy blocks. The columns are
+    lists rather than a mapping, because two fire times look the same in the hour that repeats when
+    daylight saving time ends.
     """
     columns = {f"in {zone}": [clock(fire["utc"], zone) for fire in fires]}
     if viewer != zone:
@@ -126,15 +126,15 @@ def fire_times(fires: list[dict[str, str]], zone: str, viewer: str) -> dict[str,
 
 
 def ago(text: str | None, now: datetime) -> str:
-    """How long before (or after) `now`, roughly.
+    """Format a timestamp as an approximate time before or after `now`.
 
     >>> ago("2026-11-25T14:30:00Z", datetime(2026, 11, 25, 14, 32, 5, tzinfo=UTC))
     '2 min ago'
     """
-    at = moment(text)
-    if at is None:
+    instant = moment(text)
+    if instant is None:
         return "–"
-    seconds = (now.astimezone(UTC) - at).total_seconds()
+    seconds = (now.astimezone(UTC) - instant).total_seconds()
     for size, unit in _STEPS:
         if abs(seconds) >= size:
             count = f"{int(abs(seconds) // size)} {unit}"
@@ -142,17 +142,17 @@ def ago(text: str | None, now: datetime) -> str:
     return "now"
 
 
-def counted(count: int, what: str) -> str:
-    """So many of something that a plain s makes many.
+def counted(count: int, noun: str) -> str:
+    """Format a count with a noun, adding an "s" for the plural.
 
     >>> counted(1, "run"), counted(2160, "run")
     ('1 run', '2,160 runs')
     """
-    return f"{count:,} {what}{'' if count == 1 else 's'}"
+    return f"{count:,} {noun}{'' if count == 1 else 's'}"
 
 
 def percent(share: float | None) -> str:
-    """A share of 1.
+    """Format a fraction between 0 and 1 as a percentage.
 
     >>> percent(0.9925), percent(None)
     ('99.2%', '–')
@@ -165,6 +165,6 @@ def percent(share: float | None) -> str:
 
 
 def status_badge(status: str | None) -> str:
-    """A status as a coloured word, in Markdown."""
-    word = status or "none"
-    return f":{_BADGES.get(word, 'gray')}-badge[{word}]"
+    """Format a status as a coloured Markdown badge."""
+    label = status or "none"
+    return f":{_BADGES.get(label, 'gray')}-badge[{label}]"

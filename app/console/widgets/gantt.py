@@ -1,4 +1,4 @@
-"""A window of `GET /api/v1/timeline` as a Gantt for Vega-Lite. Pure: data in, a dict out."""
+"""Converts a response of `GET /api/v1/timeline` to a Vega-Lite Gantt chart."""
 
 from __future__ import annotations
 
@@ -18,15 +18,18 @@ from app.console.widgets.time_axis import TimeAxis
 LANE_PX: Final = 30
 LEVELS_MAX: Final = 4
 INSET: Final = 0.2
-"""Of a lane's height, so much stays free above and below its bars."""
+"""Padding above and below a lane's bars, as a fraction of the lane's height."""
 WIDTH_MIN: Final = 1 / 320
-"""Of the window: the width of a bar that would be too thin to be seen."""
+"""Minimum width of a bar, as a fraction of the time window, so that it stays visible."""
 SLICE_MIN: Final = 0.2
-"""Of a merged bar's height: the least that an outcome gets, so that one failure of many shows."""
+"""Minimum share of a merged bar's height for each outcome, so that one failure shows."""
 APART: Final = 1 / 90
-"""Of the window: rings of planned fires that stand closer become a dotted line."""
+"""Minimum gap between planned-run markers, as a fraction of the time window.
+
+Markers that are closer together are drawn as a dotted line.
+"""
 AROUND_PX: Final = 78
-"""What the legend and the axis need."""
+"""Height that the legend and the axis need."""
 LATE_MS: Final = 1_000
 _GREY: Final = "#7C8794"
 _LATE: Final = "#C77E05"
@@ -38,13 +41,13 @@ Json = dict[str, Any]
 
 @dataclass(frozen=True, slots=True)
 class Frame(TimeAxis):
-    """The window that is drawn, on whose clock, and when now is."""
+    """The time window of a Gantt chart, with its time zone and the current time."""
 
     now: datetime
 
 
 def frame_of(board: Json, zone: str) -> Frame:
-    """The frame of a timeline."""
+    """Return the time window of a timeline response."""
     since, until, now = (moment(board[name]) for name in ("since", "until", "now"))
     assert since is not None
     assert until is not None
@@ -53,7 +56,7 @@ def frame_of(board: Json, zone: str) -> Frame:
 
 
 def gantt(board: Json, zone: str) -> Spec:
-    """The chart. A click selects `go` in `chosen`, a drag selects `begin` in `zoom`.
+    """Return a Gantt chart. A click sets `go` in `chosen`; a drag sets `begin` in `zoom`.
 
     `go` is `run:<execution>`, `job:<id>` or, on a merged bar, `zoom:<from>:<to>` in milliseconds.
     """
@@ -61,7 +64,7 @@ def gantt(board: Json, zone: str) -> Spec:
     bars: list[Json] = []
     leads: list[Json] = []
     planned: list[Json] = []
-    more: list[Json] = []
+    dotted_lines: list[Json] = []
     for row, lane in enumerate(board["lanes"]):
         drawn = [mark for mark in lane["marks"] if mark["kind"] != "planned"]
         coming = [_planned(mark, row, frame) for mark in lane["marks"] if mark["kind"] == "planned"]
@@ -74,12 +77,12 @@ def gantt(board: Json, zone: str) -> Spec:
         planned += rings
         if len(rings) < len(coming) or (coming and lane["planned_more"]):
             end = frame.span_ms if lane["planned_more"] else coming[-1]["begin"]
-            more.append({"begin": rings[-1]["begin"], "end": end, "y": row + 0.5})
+            dotted_lines.append({"begin": rings[-1]["begin"], "end": end, "y": row + 0.5})
     now_x = frame.x(board["now"]) or 0.0
     layers = [
         _rules(leads, {"strokeWidth": 2}, colored=True),
         _bar_layer(bars),
-        _rules(more, {"strokeDash": [2, 4], "color": _GREY, "opacity": 0.7}),
+        _rules(dotted_lines, {"strokeDash": [2, 4], "color": _GREY, "opacity": 0.7}),
         _planned_layer(planned),
     ]
     if 0 <= now_x <= frame.span_ms:
@@ -110,7 +113,7 @@ def gantt(board: Json, zone: str) -> Spec:
 
 
 def _extent(mark: Json, frame: Frame) -> tuple[float, float]:
-    """Where a mark begins and ends; an open one reaches to now, a waiting one is but a moment."""
+    """Return a mark's start and end. A running one extends to now; a waiting one is a point."""
     now = frame.x(frame.now.isoformat()) or 0.0
     begin = frame.x(mark["from"])
     end = frame.x(mark["to"])
@@ -120,14 +123,16 @@ def _extent(mark: Json, frame: Frame) -> tuple[float, float]:
 
 
 def _levels(marks: list[Json], lane: Json, frame: Frame) -> list[tuple[Json, int, int]]:
-    """Marks with their level and how many levels the lane has: what overlaps stands stacked."""
-    if lane["cell_s"]:  # a merged bar stands for many that overlap as they like
+    """Stack a lane's overlapping marks, and return (mark, level, number of levels) for each."""
+    if lane["cell_s"]:  # merged bars represent many overlapping runs, so they are not stacked
         return [(mark, 0, 1) for mark in marks]
     ends: list[float] = []
     placed: list[tuple[Json, int]] = []
     for mark in sorted(marks, key=lambda mark: _extent(mark, frame)):
         begin, end = _extent(mark, frame)
-        free = next((level for level, taken in enumerate(ends) if taken <= begin), len(ends))
+        free = next(
+            (level for level, level_end in enumerate(ends) if level_end <= begin), len(ends)
+        )
         level = min(free, LEVELS_MAX - 1)
         if level == len(ends):
             ends.append(end)
@@ -143,12 +148,12 @@ def _place(row: int, level: int, levels: int) -> tuple[float, float]:
 
 
 def _bars(mark: Json, lane: Json, top: float, height: float, frame: Frame) -> Iterator[Json]:
-    """One rectangle, or one for each outcome of a merged mark, the gravest at the bottom."""
+    """Yield a mark's rectangle, or one per outcome if merged, with the worst at the bottom."""
     begin, end = _extent(mark, frame)
     if mark["runs"] > 1 and lane["cell_s"]:
         end = min(end, begin + lane["cell_s"] * 1000)
     wide = max(end, begin + frame.span_ms * WIDTH_MIN)
-    told = _told(mark, frame)
+    tooltip = _told(mark, frame)
     bottom = top + height
     for status, share in _shares(mark):
         yield {
@@ -157,7 +162,7 @@ def _bars(mark: Json, lane: Json, top: float, height: float, frame: Frame) -> It
             "y": bottom - share * height,
             "y2": bottom,
             "status": status,
-            **told,
+            **tooltip,
         }
         bottom -= share * height
 
@@ -166,28 +171,30 @@ def _shares(mark: Json) -> list[tuple[str, float]]:
     if mark["runs"] == 1:
         return [(mark["status"], 1.0)]
     counts = mark["counts"]
-    some = [status for status in _GRAVEST_FIRST if counts.get(status)]
-    total = sum(counts[status] for status in some)
-    heights = [max(SLICE_MIN, counts[status] / total) for status in some]
-    return [(status, height / sum(heights)) for status, height in zip(some, heights, strict=True)]
+    present = [status for status in _GRAVEST_FIRST if counts.get(status)]
+    total = sum(counts[status] for status in present)
+    heights = [max(SLICE_MIN, counts[status] / total) for status in present]
+    return [
+        (status, height / sum(heights)) for status, height in zip(present, heights, strict=True)
+    ]
 
 
 def _told(mark: Json, frame: Frame) -> Json:
-    """What a bar says when it is pointed at, and where a click leads."""
+    """Return a bar's tooltip fields and the destination of a click on it."""
     begin, end = moment(mark["from"]), moment(mark["to"]) or frame.now
     took = (end - begin) / timedelta(milliseconds=1) if begin else None
     if mark["runs"] > 1:
         first, last = frame.x(mark["from"]) or 0.0, frame.x(mark["to"]) or 0.0
         parts = [f"{count} {status}" for status, count in mark["counts"].items() if count]
-        what, go = f"{mark['runs']} runs: {', '.join(parts)}", f"zoom:{first:.0f}:{last:.0f}"
+        summary, go = f"{mark['runs']} runs: {', '.join(parts)}", f"zoom:{first:.0f}:{last:.0f}"
     else:
         fires = mark["counts"].get("skipped", 0)
-        what = f"{fires} fires skipped" if fires > 1 else mark["status"]
+        summary = f"{fires} fires skipped" if fires > 1 else mark["status"]
         go = f"run:{mark['execution_id']}"
     return {
         "go": go,
         "job": mark["job_name"],
-        "what": what,
+        "what": summary,
         "from": zoned(mark["from"], frame.zone),
         "to": zoned(mark["to"], frame.zone) if mark["to"] else "now",
         "took": milliseconds(took),
@@ -196,7 +203,7 @@ def _told(mark: Json, frame: Frame) -> Json:
 
 
 def _lead(mark: Json, y: float, frame: Frame) -> Json | None:
-    """From the fire time to the start; of what still waits, to now."""
+    """Return the line from a run's fire time to its start, or to now if it is waiting."""
     fire = frame.x(mark["fire"])
     if fire is None or mark["runs"] > 1:
         return None
@@ -220,10 +227,10 @@ def _planned(mark: Json, row: int, frame: Frame) -> Json:
 
 
 def _apart(coming: list[Json], frame: Frame) -> list[Json]:
-    """The first rings of a lane, up to where they would run into one another."""
-    for at, (before, ring) in enumerate(pairwise(coming), 1):
+    """Return a lane's planned-run markers, up to the point where they would overlap."""
+    for index, (before, ring) in enumerate(pairwise(coming), 1):
         if ring["begin"] - before["begin"] < frame.span_ms * APART:
-            return coming[:at]
+            return coming[:index]
     return coming
 
 
@@ -236,11 +243,11 @@ _TOLD: Final = (
 
 
 def _tooltip(*names: str) -> list[Json]:
-    wanted = names or tuple(name for name, _ in _TOLD)
+    fields = names or tuple(name for name, _ in _TOLD)
     return [
         {"field": name, "type": "nominal", "title": title}
         for name, title in _TOLD
-        if name in wanted
+        if name in fields
     ]
 
 

@@ -1,4 +1,4 @@
-"""Choose a job, a namespace or a tag from those that there are, or write another."""
+"""Select boxes for an existing job, namespace or tag that also accept a typed name."""
 
 from __future__ import annotations
 
@@ -15,36 +15,40 @@ JOBS_OFFERED: Final = 200
 KINDS: Final = {"Tag": "tags", "Namespace": "namespaces"}
 
 
-def group_choice(console: Console, label: str, *, key: str, **how: Any) -> str | None:
-    """The namespace, or the tag as `key:value`; None while nothing is chosen.
+def group_choice(console: Console, label: str, *, key: str, **options: Any) -> str | None:
+    """Show a namespace or tag select box, and return the choice, or None if there is none.
+
+    A tag is returned as `key:value`.
 
     Args:
-        console: of this run.
-        label: a name of `KINDS`.
-        key: of the field.
-        how: further arguments of `st.selectbox`.
+        console: the context of the current page run.
+        label: a key of `KINDS`.
+        key: the Streamlit key of the field.
+        options: more arguments for `st.selectbox`.
     """
     sizes = _sizes(console, KINDS[label])
     chosen: str | None = st.selectbox(
         label,
         list(sizes),
         None,
-        format_func=lambda one: f"{one} · {counted(sizes[one], 'job')}" if one in sizes else one,
+        format_func=lambda name: (
+            f"{name} · {counted(sizes[name], 'job')}" if name in sizes else name
+        ),
         key=key,
         accept_new_options=True,
         placeholder=f"Choose a {label.lower()}",
-        **how,
+        **options,
     )
     return chosen
 
 
-def job_choice(console: Console, *, key: str, **how: Any) -> str:
-    """The job as `namespace/name`, or whatever names it; empty while none is chosen.
+def job_choice(console: Console, *, key: str, **options: Any) -> str:
+    """Show a job select box, and return `namespace/name`, the typed text, or "" if empty.
 
     Args:
-        console: of this run.
-        key: of the field.
-        how: further arguments of `st.selectbox`.
+        console: the context of the current page run.
+        key: the Streamlit key of the field.
+        options: more arguments for `st.selectbox`.
     """
     jobs = console.client.jobs(limit=JOBS_OFFERED)["jobs"]
     chosen: str | None = st.selectbox(
@@ -53,15 +57,15 @@ def job_choice(console: Console, *, key: str, **how: Any) -> str:
         None,
         key=key,
         accept_new_options=True,
-        **{"placeholder": "Choose a job", **how},
+        **{"placeholder": "Choose a job", **options},
     )
     return (chosen or "").strip()
 
 
 def _sizes(console: Console, kind: str) -> dict[str, int]:
     try:
-        return {one["name"]: one["jobs"] for one in console.client.groups()[kind]}
+        return {group["name"]: group["jobs"] for group in console.client.groups()[kind]}
     except ApiError as error:
         if error.status != NOT_FOUND:
             raise
-        return {}  # a node of an older release lists none; they can be written
+        return {}  # older nodes do not list groups, but the user can still type a name

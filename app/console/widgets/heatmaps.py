@@ -1,6 +1,7 @@
-"""Heat maps of `GET /api/v1/calendar` as ECharts options. Pure: data in, a dict out.
+"""Converts responses of `GET /api/v1/calendar` to ECharts heat maps.
 
-One hue in steps of opacity serves light and dark; what was not there is left out rather than pale.
+One hue at several opacities works in both light and dark themes. Cells without data are left out
+rather than drawn pale.
 """
 
 from __future__ import annotations
@@ -20,14 +21,14 @@ MEASURES: Final = {
     "Duration": "duration_p95_ms",
     "Lateness": "lateness_p95_ms",
 }
-"""What a cell may show, and the field of the answer that says it."""
+"""The measures that a calendar heat map can show, each with its response field."""
 WEEK_MEASURES: Final = {
     "Duration": "duration_mean_ms",
     "Lateness": "lateness_mean_ms",
     "Runs": "runs",
     "Failures": "failed",
 }
-"""What an hour of a job's week may show, and the field of the answer that says it."""
+"""The measures that a job's weekly heat map can show, each with its response field."""
 WEEKDAYS: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 _HUES: Final = {
     "runs": (31, 169, 113),
@@ -43,7 +44,7 @@ _STEPS: Final = (0.12, 0.22, 0.4, 0.66, 1.0)
 
 
 def year_map(year: Json, measure: str) -> Spec:
-    """The days of a year, weeks as columns; a cell's `name` says what is in it."""
+    """Return a heat map of a year's days, a column per week. `name` is a cell's tooltip."""
     cells = [
         {"name": _day_words(day), "value": [day["date"], day[measure]]}
         for day in days_with(year, measure)
@@ -67,19 +68,19 @@ def year_map(year: Json, measure: str) -> Spec:
 
 
 def week_map(year: Json, measure: str) -> Spec:
-    """The hours of the week, all weeks of the year together."""
+    """Return a heat map of the hours of the week, aggregated over the whole year."""
     return _hours(year["hours"], measure, _words)
 
 
 def profile_map(week: list[Json], measure: str) -> Spec:
-    """The hours of a job's week, of `GET /api/v1/jobs/{ref}/statistics`."""
+    """Return a job's heat map by hour of the week, from `GET /api/v1/jobs/{ref}/statistics`."""
     return _hours(week, measure, _profile_words)
 
 
-def _hours(hours: list[Json], measure: str, words: Callable[[Json], str]) -> Spec:
+def _hours(hours: list[Json], measure: str, describe: Callable[[Json], str]) -> Spec:
     cells = [
         {
-            "name": f"{WEEKDAYS[hour['weekday']]} {hour['hour']:02}:00: {words(hour)}",
+            "name": f"{WEEKDAYS[hour['weekday']]} {hour['hour']:02}:00: {describe(hour)}",
             "value": [hour["hour"], hour["weekday"], hour[measure]],
         }
         for hour in hours
@@ -103,17 +104,17 @@ def _hours(hours: list[Json], measure: str, words: Callable[[Json], str]) -> Spe
 
 
 def days_with(year: Json, measure: str) -> list[Json]:
-    """The days that are drawn, in their order: those with anything to show."""
+    """Return the days that the heat map draws, in order: those with a non-zero measure."""
     return [day for day in year["days"] if day[measure]]
 
 
 def picked_day(year: Json, measure: str, selection: Any) -> str | None:
-    """The date of the cell that was clicked."""
+    """Return the date of the heat map cell that the user clicked, or None."""
     days = days_with(year, measure)
     for group in selection.get("selected") or []:
-        for place in group["data_indices"]:
-            if place < len(days):
-                return str(days[place]["date"])
+        for index in group["data_indices"]:
+            if index < len(days):
+                return str(days[index]["date"])
     return None
 
 
@@ -135,7 +136,7 @@ def _around(cells: list[Json], measure: str) -> Spec:
         "aria": {"enabled": True},
         "tooltip": {"formatter": "{b}"},
         "visualMap": {
-            "show": False,  # its bar would show the ramp on white, whatever the theme
+            "show": False,  # the legend would draw the colour ramp on white in every theme
             "type": "continuous",
             "min": 0,
             "max": max(strongest, 1),
@@ -145,7 +146,7 @@ def _around(cells: list[Json], measure: str) -> Spec:
 
 
 def strongest(cells: list[Json], measure: str) -> str:
-    """What the strongest colour stands for."""
+    """Format the value that a heat map's strongest colour represents."""
     value = max((cell[measure] or 0 for cell in cells), default=0)
     return milliseconds(value) if measure.endswith("_ms") else f"{value:,}"
 
@@ -155,18 +156,18 @@ def _day_words(day: Json) -> str:
 
 
 def _words(numbers: Json) -> str:
-    said = [f"{numbers['runs']:,} runs", f"{numbers['failed']:,} failed"]
+    parts = [f"{numbers['runs']:,} runs", f"{numbers['failed']:,} failed"]
     if numbers["skipped"]:
-        said.append(f"{numbers['skipped']:,} skipped")
-    for field, word in (("duration_p95_ms", "p95"), ("lateness_p95_ms", "late p95")):
+        parts.append(f"{numbers['skipped']:,} skipped")
+    for field, label in (("duration_p95_ms", "p95"), ("lateness_p95_ms", "late p95")):
         if numbers[field] is not None:
-            said.append(f"{word} {milliseconds(numbers[field])}")
-    return ", ".join(said)
+            parts.append(f"{label} {milliseconds(numbers[field])}")
+    return ", ".join(parts)
 
 
 def _profile_words(hour: Json) -> str:
-    said = [f"{hour['runs']:,} runs, {hour['failed']:,} failed"]
-    for field, word in (("duration_mean_ms", "mean"), ("lateness_mean_ms", "late")):
+    parts = [f"{hour['runs']:,} runs, {hour['failed']:,} failed"]
+    for field, label in (("duration_mean_ms", "mean"), ("lateness_mean_ms", "late")):
         if hour[field] is not None:
-            said.append(f"{word} {milliseconds(hour[field])}")
-    return ", ".join(said)
+            parts.append(f"{label} {milliseconds(hour[field])}")
+    return ", ".join(parts)

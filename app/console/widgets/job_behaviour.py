@@ -30,7 +30,7 @@ WHEN_FULL = {"wait": "waits for its turn", "skip": "is skipped"}
 
 
 def _field_for_target(draft: Draft, name: str, value: Any, command_value: Any) -> dict[str, Any]:
-    """Arguments of a field whose default depends on the target type.
+    """Return the widget arguments of a field whose default depends on the target type.
 
     `command_value` is the default for a new command job, and None for other jobs. It applies only
     if the user has entered no other value.
@@ -43,12 +43,14 @@ def _field_for_target(draft: Draft, name: str, value: Any, command_value: Any) -
 
 
 def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
-    """Draw the section and return its values by job field."""
+    """Show the job editor's Behaviour section, and return its values by job field."""
     stored = draft.base
     policy = stored["retry_policy"]
-    said = said_job()  # what the user's sentence set stays as it is
-    command_timeout = COMMAND_TIMEOUT if is_new_command and "timeout" not in said else None
-    command_attempts = COMMAND_ATTEMPTS if is_new_command and "retry_policy" not in said else None
+    described = said_job()  # keep the values that came from the user's plain-English description
+    command_timeout = COMMAND_TIMEOUT if is_new_command and "timeout" not in described else None
+    command_attempts = (
+        COMMAND_ATTEMPTS if is_new_command and "retry_policy" not in described else None
+    )
     overlap = ["forbid", "allow", "replace", "queue"]
     missed = ["execute_one", "execute_all", "ignore"]
     about = "Behaviour: overlap, missed runs, time-out, retries"
@@ -65,7 +67,10 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
                 guarantees.index(stored["guarantee"]),
                 **draft.field("guarantee"),
                 format_func=GUARANTEES.__getitem__,
-                help="After a lost attempt, a time-out or a broken connection.",
+                help=(
+                    "What to do if a run may have reached its target: after a lost attempt, "
+                    "a timeout or a broken connection."
+                ),
             )
             fault(draft, "guarantee")
         row = st.columns(4)
@@ -80,8 +85,8 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
                 "Catch-up window",
                 stored["catch_up_window"] or "",
                 **draft.field("catch_up"),
-                placeholder="no bound, or 6h",
-                help="What was missed longer ago is not made up for.",
+                placeholder="no limit, or 6h",
+                help="Runs that were missed longer ago than this are not caught up.",
             )
             fault(draft, "catch_up_window")
         with row[2]:
@@ -96,7 +101,9 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
             ends.index(stored.get("after_last_run", "keep")),
             **draft.field("after_last_run"),
             format_func=AFTER_LAST_RUN.__getitem__,
-            help="Once its schedule has no fire time any more, such as that of @at.",
+            help=(
+                "Applies when the schedule has no more fire times, as with a one-time @at schedule."
+            ),
         )
         waits = st.columns(4)
         attempts = waits[0].number_input(
@@ -104,8 +111,10 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
             1,
             ATTEMPTS_MAX,
             **_field_for_target(draft, "attempts", int(policy["max_attempts"]), command_attempts),
-            help="As long as attempts and waits are the usual ones, a job is not tried again "
-            "after an answer that will not change, such as 404.",
+            help=(
+                "With the default attempts and waits, a job is not retried after a permanent "
+                "error, such as HTTP 404."
+            ),
         )
         initial = waits[1].text_input(
             "First wait", policy["initial_interval"], **draft.field("initial")
@@ -148,7 +157,10 @@ def _semaphore_fields(draft: Draft) -> dict[str, Any]:
             ", ".join(stored.get("semaphores", ())),
             **draft.field("semaphores"),
             placeholder="db-load",
-            help="Each run takes a permit of these; the page Limits has them.",
+            help=(
+                "Each run holds one permit of each of these semaphores. They are listed on "
+                "the Limits page."
+            ),
         )
         fault(draft, "semaphores")
     choices = list(WHEN_FULL)
@@ -158,7 +170,9 @@ def _semaphore_fields(draft: Draft) -> dict[str, Any]:
         choices.index(stored.get("on_full", "wait")),
         **draft.field("on_full"),
         format_func=WHEN_FULL.__getitem__,
-        help="While a semaphore is taken, or a quota of the namespace is used up.",
+        help=(
+            "Applies while a semaphore has no free permit, or a quota of the namespace is used up."
+        ),
     )
-    found = [name.strip() for name in names.split(",") if name.strip()]
-    return {"semaphores": found, "on_full": on_full}
+    semaphores = [name.strip() for name in names.split(",") if name.strip()]
+    return {"semaphores": semaphores, "on_full": on_full}

@@ -45,7 +45,7 @@ NEW_JOB: dict[str, Any] = {
 
 
 def needs_attention(draft: Draft, names: Iterable[str]) -> bool:
-    """Whether any of these fields differs from its default or has a validation error."""
+    """Return whether any given job field differs from its default or has an error."""
     return any(
         draft.base.get(name, NEW_JOB[name]) != NEW_JOB[name]
         or any(belongs(field, name) for field, _ in draft.faults)

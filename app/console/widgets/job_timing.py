@@ -32,7 +32,7 @@ CLOSED = {
 
 
 def timing_fields(console: Console, draft: Draft, timezone: str) -> dict[str, Any]:
-    """Draw the section and return its values by job field."""
+    """Show the job editor's advanced schedule section, and return its values by job field."""
     title = "More about time: dialect, clock changes, window, bounds, calendar"
     with st.expander(title, expanded=needs_attention(draft, TIMING[2:])):
         return _schedule_fields(draft, timezone) | _calendar_fields(console, draft)
@@ -47,7 +47,7 @@ def _schedule_fields(draft: Draft, timezone: str) -> dict[str, Any]:
         DIALECTS,
         DIALECTS.index(stored["dialect"]),
         **draft.field("dialect"),
-        help="Whose cron the expression is written for.",
+        help="The cron implementation that the expression is written for.",
     )
     policies = list(CLOCK_CHANGES)
     dst = row[1].selectbox(
@@ -56,14 +56,20 @@ def _schedule_fields(draft: Draft, timezone: str) -> dict[str, Any]:
         policies.index(stored["dst"]),
         **draft.field("dst"),
         format_func=CLOCK_CHANGES.__getitem__,
-        help="What becomes of times that do not exist or come twice: the card beside tells.",
+        help=(
+            "How to handle times that daylight saving skips or repeats. The card alongside "
+            "shows the effect."
+        ),
     )
     with row[2]:
         window = st.text_input(
             "Window",
             stored["window"],
             **draft.field("window"),
-            help="The job may start up to so long after its fire time. 0s: it keeps its minute.",
+            help=(
+                "The job may start up to this long after its fire time. With 0s, it starts "
+                "at its fire time."
+            ),
         )
         fault(draft, "window")
     starts = list(WINDOW_STARTS)
@@ -73,8 +79,11 @@ def _schedule_fields(draft: Draft, timezone: str) -> dict[str, Any]:
         starts.index(stored["window_start"]),
         **draft.field("window_start"),
         format_func=WINDOW_STARTS.__getitem__,
-        help="Drawn: at a moment of its own for each fire time, so that many jobs spread. "
-        "At its fire time: the balancer may move it.",
+        help=(
+            "Drawn each time: each run starts at a random point in the window, which spreads "
+            "the load of many jobs. Its fire time: the run starts on time, unless the "
+            "balancer moves it."
+        ),
     )
     bounds = {}
     for column, name, label in zip(
@@ -104,16 +113,19 @@ def _calendar_fields(console: Console, draft: Draft) -> dict[str, Any]:
     """Draw the fields for the business calendar."""
     stored = draft.base
     names = [calendar["name"] for calendar in console.client.business_calendars()["calendars"]]
-    known = list(dict.fromkeys(["", *names, stored["calendar"]]))
+    choices = list(dict.fromkeys(["", *names, stored["calendar"]]))
     row = st.columns(2)
     with row[0]:
         calendar = st.selectbox(
             "Calendar",
-            known,
-            known.index(stored["calendar"]),
+            choices,
+            choices.index(stored["calendar"]),
             **draft.field("calendar"),
             format_func=lambda name: name or "none",
-            help="When the job must not run: see Business days.",
+            help=(
+                "A business calendar that defines when the job must not run. See the "
+                "Business days page."
+            ),
         )
         fault(draft, "calendar")
     if not calendar:

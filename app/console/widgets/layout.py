@@ -1,4 +1,4 @@
-"""Headers, cards and the states that are not the happy one."""
+"""Page headers, cards, and the views for empty and error states."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ from app.console.widgets.format import plain
 
 DEMO_HISTORY: Final = "90d"
 TALL_PX: Final = 480
-"""Where no stylesheet says better."""
+"""Default height of a tall container, used unless the stylesheet overrides it."""
 
 
 @contextmanager
 def header(title: str, caption: str = "") -> Iterator[None]:
-    """A page's title with its caption; what is drawn inside stands at the right."""
-    name = "".join(filter(str.isalnum, title))  # the stylesheet puts them in a column on a phone
+    """Show a page's title and caption. Content in the block appears at the right."""
+    name = "".join(filter(str.isalnum, title))  # the stylesheet stacks these containers on phones
     row = st.container(horizontal=True, vertical_alignment="center", key=f"head_{name}")
     with row:
         with st.container(width="stretch", gap=None):
@@ -39,7 +39,7 @@ def header(title: str, caption: str = "") -> Iterator[None]:
 
 @contextmanager
 def card(title: str, caption: str = "", *, key: str) -> Iterator[None]:
-    """A bordered box with a bold title and a grey caption on one line."""
+    """Show a bordered card with a bold title and a grey caption on one line."""
     with st.container(border=True, key=f"card_{key}", gap="xsmall"):
         grey = f" &nbsp; :gray[{caption}]" if caption else ""
         st.markdown(f"**{title}**{grey}")
@@ -47,32 +47,36 @@ def card(title: str, caption: str = "", *, key: str) -> Iterator[None]:
 
 
 def tall(key: str) -> Any:
-    """A place as tall as the window leaves free; a table with `height="stretch"` fills it.
+    """Return a container that fills the window's remaining height.
 
-    The stylesheet of the console knows it by its key.
+    A table with `height="stretch"` fills the container. The console's stylesheet identifies it by
+    its key.
     """
     return st.container(height=TALL_PX, border=False, key=f"tall_{key}")
 
 
 def empty_state(title: str, text: str, *, key: str) -> None:
-    """Nothing here yet, said kindly."""
+    """Show a placeholder for a section that has no content yet."""
     with st.container(border=True, key=f"empty_{key}", horizontal_alignment="center"):
         st.markdown(f"**{title}**", text_alignment="center")
         st.caption(text, text_alignment="center")
 
 
 def first_job(console: Console) -> None:
-    """Three ways to a first job."""
-    create, bring, look = st.columns(3)
-    with create, _way("Create a job", "A name, a schedule and a URL are enough.", key="create"):
+    """Show three ways to get started: create a job, import a crontab or load the demo."""
+    create, bring, explore = st.columns(3)
+    with (
+        create,
+        _way("Create a job", "All you need is a name, a schedule and a URL.", key="create"),
+    ):
         if st.button("Create your first job", type="primary", icon=":material/add:"):
             console.go("editor")
-    told = "Paste or upload it, and see what becomes of each line first."
-    with bring, _way("Bring your crontab", told, key="bring"):
+    caption = "Paste or upload a crontab, and preview the job for each line before you import it."
+    with bring, _way("Bring your crontab", caption, key="bring"):
         if st.button("Import a crontab", icon=":material/terminal:"):
             console.go("import_crontab")
-    told = "Real jobs that call this node's own echo, and 90 days of synthetic history."
-    with look, _way("Look around", told, key="look"):
+    caption = "Real jobs that call this node's echo endpoint, with 90 days of synthetic history."
+    with explore, _way("Look around", caption, key="look"):
         if st.button("Load the demo workspace", icon=":material/science:"):
             with st.spinner("Loading jobs and 90 days of history"):
                 load = partial(console.client.load_demo, history=DEMO_HISTORY)
@@ -82,7 +86,7 @@ def first_job(console: Console) -> None:
 
 
 def _way(title: str, text: str, *, key: str) -> Any:
-    """One way to begin; its button is drawn inside."""
+    """Return the card for one way to get started. The caller adds its button."""
     box = st.container(border=True, height="stretch", key=f"first_{key}")
     box.markdown(f"**{title}**")
     box.caption(text)
@@ -92,7 +96,7 @@ def _way(title: str, text: str, *, key: str) -> Any:
 def confirmed(
     label: str, name: str, effect: str, action: Callable[[], None], icon: str = ":material/check:"
 ) -> None:
-    """A button that says what it will do, and asks before it does."""
+    """Show a button that describes its effect and asks for confirmation before acting."""
     with st.popover(label, icon=icon, key=f"confirm_{name}"):
         st.markdown(effect)
         if st.button(f"{label} now", type="primary", key=f"now_{name}"):
@@ -100,25 +104,26 @@ def confirmed(
 
 
 def unreachable(error: Unreachable) -> None:
-    """The node does not answer: a calm card, and the page tries again by itself."""
+    """Show a notice that the node is unreachable, and retry automatically."""
     with st.container(border=True, key="unreachable"):
-        st.markdown(":material/cloud_off: **The node does not answer**")
+        st.markdown(":material/cloud_off: **The node is not responding**")
         st.caption(f"{error.url}: {error.reason}. Trying again every few seconds.")
     _retry()
 
 
 def no_key(error: ApiError) -> None:
-    """The node does not know this console: what to do about it."""
+    """Show a notice that the node rejected the console's API key, and how to fix it."""
     with st.container(border=True, key="no_key"):
         st.markdown(f":material/lock: **{plain(error.message)}**")
         st.caption(
-            "The console asks with the key in the environment variable CHRONOS_API_KEY: set it to "
-            "one of the keys under `auth` in the node's configuration, and start the console again."
+            "The console authenticates with the key in the environment variable "
+            "CHRONOS_API_KEY. Set it to one of the keys under `auth` in the node's "
+            "configuration, and restart the console."
         )
 
 
 def not_permitted(message: str, remedy: str) -> None:
-    """Who looks may not see this page: what is missing, and whom to ask."""
+    """Show which permission the user is missing for this page, and who can grant it."""
     with st.container(border=True, key="not_permitted"):
         st.markdown(f":material/lock: **{plain(message)}**")
         st.caption(f"{plain(remedy)}.")

@@ -1,4 +1,4 @@
-"""Fields for a moment: it is written as people write it, on the clock that the page shows."""
+"""Input fields for a date and time, typed in everyday formats in the page's time zone."""
 
 from __future__ import annotations
 
@@ -14,62 +14,63 @@ from engine.timing.moments import HINT, parse_moment
 HELP: Final = f"In {{zone}}, {HINT}"
 
 
-def moment_field(label: str, zone: str, *, placeholder: str = "now", **how: Any) -> str | None:
-    """A field for a moment.
+def moment_field(label: str, zone: str, *, placeholder: str = "now", **options: Any) -> str | None:
+    """Show an input field for a date and time.
 
     Args:
-        label: of the field.
-        zone: on whose clock it is meant.
-        placeholder: what it means to leave it empty.
-        how: further arguments of `st.text_input`.
+        label: the field's label.
+        zone: the time zone in which the input is interpreted.
+        placeholder: describes what an empty field means.
+        options: more arguments for `st.text_input`.
 
     Returns:
-        RFC 3339; empty where nothing is written; None where it is no moment, which is said.
+        An RFC 3339 timestamp, "" if the field is empty, or None if the input is invalid, in which
+        case an error is shown.
     """
-    text = st.text_input(label, placeholder=placeholder, help=HELP.format(zone=zone), **how)
+    text = st.text_input(label, placeholder=placeholder, help=HELP.format(zone=zone), **options)
     return read_moment(text, zone)
 
 
 def read_moment(text: str | None, zone: str) -> str | None:
-    """What was written as RFC 3339; None, and why, where it is no moment."""
+    """Convert a typed time to RFC 3339. If it is invalid, show why and return None."""
     if not text or not text.strip():
         return ""
     try:
-        at = parse_moment(text, zone, SystemClock().now_us())
+        time_us = parse_moment(text, zone, SystemClock().now_us())
     except InvalidDocument as error:
         problem = error.problems[0]
         st.markdown(f":red[{plain(problem.reason)}]: write one {plain(problem.hint)}")
         return None
-    return rfc3339(at)
+    return rfc3339(time_us)
 
 
 def moment_choice(label: str, zone: str, known: list[str], *, key: str) -> str | None:
-    """The same with moments to choose from; the address keeps the choice.
+    """Show a date and time field with suggested values. The choice is stored in the URL.
 
     Args:
-        label: of the field.
-        zone: on whose clock it is meant.
-        known: RFC 3339.
-        key: of the field and of the address's parameter.
+        label: the field's label.
+        zone: the time zone in which the input is interpreted.
+        known: the suggested times, in RFC 3339.
+        key: the Streamlit key of the field, and the name of the URL parameter.
     """
     linked = st.query_params.get(key)
     text = st.selectbox(
         label,
         [*([linked] if linked and linked not in known else []), *known],
         None,
-        format_func=lambda one: clock(one, zone) if one in known else _shown(one, zone),
+        format_func=lambda option: clock(option, zone) if option in known else _shown(option, zone),
         key=key,
         bind="query-params",
         accept_new_options=True,
         placeholder="the latest fire time",
-        help=f"Choose a fire time, or write a moment in {zone}, {HINT}",
+        help=f"Choose a fire time, or type a time in {zone}, {HINT}",
         width=420,
     )
     return read_moment(text, zone)
 
 
 def _shown(text: str, zone: str) -> str:
-    """A moment of a link on this clock; what a person wrote stays as it is."""
+    """Format a timestamp from a link in the given time zone; leave typed text unchanged."""
     try:
         return clock(text, zone) if text.endswith("Z") else text
     except ValueError:

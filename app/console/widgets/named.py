@@ -1,4 +1,4 @@
-"""What a field can name: the things of its kinds, as they are written from a namespace."""
+"""Lists the jobs and resources that a form field can refer to, relative to a namespace."""
 
 from __future__ import annotations
 
@@ -22,7 +22,10 @@ def named_things(
     namespace: str,
     fits: Callable[[dict[str, Any]], bool] = lambda _: True,
 ) -> Choices:
-    """What there is to name from a namespace; `fits` leaves out what cannot be used."""
+    """Return a function that lists the names a field can refer to from a namespace.
+
+    Resources for which `fits` returns False are left out.
+    """
 
     @cache
     def named(kind: str) -> list[str]:
@@ -31,27 +34,29 @@ def named_things(
             return sorted(available_timezones())
         try:
             if name == "namespace":
-                return [one["name"] for one in console.client.groups()["namespaces"]]
+                return [group["name"] for group in console.client.groups()["namespaces"]]
             if name == "job":
                 jobs = console.client.jobs(limit=JOBS_OFFERED)["jobs"]
-                return [f"{one['namespace']}/{one['name']}" for one in jobs]
-            found = console.client.resources(KINDS[name].plural) if name in KINDS else []
-        except ApiError:  # it is not for this caller; names can be typed
+                return [f"{job['namespace']}/{job['name']}" for job in jobs]
+            resources = console.client.resources(KINDS[name].plural) if name in KINDS else []
+        except ApiError:  # the user may not list this kind, but can still type a name
             return []
-        own = list(BUILT_IN) if name == "role" else []
+        built_in = list(BUILT_IN) if name == "role" else []
         sign = "@" if kind.startswith("@") else ""
-        return own + [sign + _name(one, namespace) for one in found if fits(one)]
+        return built_in + [
+            sign + _name(resource, namespace) for resource in resources if fits(resource)
+        ]
 
-    return lambda kinds: [one for kind in kinds for one in named(kind)]
+    return lambda kinds: [choice for kind in kinds for choice in named(kind)]
 
 
 def has_scheme(schemes: Collection[str]) -> Callable[[dict[str, Any]], bool]:
-    """Whether a connection's URL has one of these schemes."""
-    return lambda one: str(one.get("url", "")).partition("://")[0].lower() in schemes
+    """Return a predicate that tests whether a connection's URL has one of these schemes."""
+    return lambda connection: str(connection.get("url", "")).partition("://")[0].lower() in schemes
 
 
-def _name(one: dict[str, Any], namespace: str) -> str:
-    """A thing by its name, behind its namespace where it is in another."""
-    place = one.get("namespace")
-    name = name_of(one)
-    return name if place in (None, namespace) else f"{place}/{name}"
+def _name(resource: dict[str, Any], namespace: str) -> str:
+    """Return a resource's name, prefixed with its namespace if that is a different one."""
+    own_namespace = resource.get("namespace")
+    name = name_of(resource)
+    return name if own_namespace in (None, namespace) else f"{own_namespace}/{name}"

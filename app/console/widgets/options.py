@@ -1,4 +1,4 @@
-"""The options of a protocol as a form that is drawn from their schema, whatever the protocol."""
+"""Form for the options of any target protocol, generated from the protocol's schema."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ Json = Mapping[str, Any]
 
 @dataclass(frozen=True, slots=True)
 class Typed:
-    """Options as somebody types them, kept in this session.
+    """The protocol options that the user has entered, stored in the session state.
 
     Attributes:
-        identity: where they are kept, and the beginning of the keys of their fields.
-        begun: what the fields show at first.
-        faults: what the node said of them: field and reason.
+        identity: the session state key, and the prefix of the fields' keys.
+        begun: the initial values of the fields.
+        faults: the node's validation errors, as (field, reason).
     """
 
     identity: str
@@ -34,32 +34,32 @@ class Typed:
     secrets: Mapping[str, str] = field(default_factory=dict)
 
     def read(self) -> tuple[dict[str, Any], str]:
-        """The options, without those that are as they would be anyway."""
+        """Return the entered protocol options, without those that have their default value."""
         if self.identity not in st.session_state:
             st.session_state[self.identity] = dict(self.begun)
         return dict(st.session_state[self.identity]), ""
 
     def put(self, name: str, value: Any) -> None:
-        """Set an option, or leave it out."""
-        others = {key: one for key, one in self.read()[0].items() if key != name}
-        st.session_state[self.identity] = others if value is None else others | {name: value}
+        """Set a protocol option, or remove it if `value` is None."""
+        remaining = {key: current for key, current in self.read()[0].items() if key != name}
+        st.session_state[self.identity] = remaining if value is None else remaining | {name: value}
 
     def put_secret(self, name: str, value: str, *, is_stored: bool) -> None:
-        """No option is a secret: they name those that are kept apart."""
+        """Always fail: protocol options refer to secrets by name, and never contain them."""
         raise AssertionError(f"{name} is declared as a secret")
 
 
 def options_form(
     console: Console, protocol: Json, typed: Typed, namespace: str, without: Iterable[str] = ()
 ) -> dict[str, Any]:
-    """Draw the options of a protocol, and return them.
+    """Show the form for a protocol's options, and return their values.
 
     Args:
-        console: of this run.
-        protocol: as the node tells of it.
-        typed: what the fields show and change.
-        namespace: of the job, whose connections are offered.
-        without: options that are not drawn.
+        console: the context of the current page run.
+        protocol: the node's description of the protocol.
+        typed: the values that the fields show and change.
+        namespace: the job's namespace, whose connections are offered.
+        without: the options to leave out of the form.
     """
     fields = protocol["schema"]["properties"]
     with st.container(horizontal=True, vertical_alignment="center"):

@@ -1,7 +1,7 @@
-"""The command palette: Ctrl+K finds a job, a run, a page or an action and goes there.
+"""The command palette (Ctrl+K), which finds a job, run, page or action and opens it.
 
-The component only asks and shows; the node ranks, and nothing is done from here: an action leads to
-the page where it is confirmed.
+The component only sends the query and shows the results, which the node ranks. It performs no
+action itself: an action opens the page where the user confirms it.
 """
 
 from __future__ import annotations
@@ -37,8 +37,8 @@ _palette = st.components.v2.component(
 
 @st.fragment(key="palette_fragment")
 def palette(console: Console) -> None:
-    """Draw the button and the palette; only this is drawn again while words are typed."""
-    if _ASKED in st.session_state:  # not on every draw of a page
+    """Show the command palette and its button. Only this fragment reruns during typing."""
+    if _ASKED in st.session_state:  # search only when the query changes, not on every rerun
         st.session_state[_ANSWER] = _answer(console, st.session_state.pop(_ASKED))
     chosen = _palette(
         data=st.session_state.get(_ANSWER, NOTHING),
@@ -55,12 +55,15 @@ def _asked() -> None:
 
 
 def _answer(console: Console, question: str) -> dict[str, Any]:
-    asked = {**NOTHING, "question": question}
+    empty = {**NOTHING, "question": question}
     try:
-        found = console.client.search(question, RESULTS)
+        response = console.client.search(question, RESULTS)
     except ApiError as error:
-        return {**asked, "error": error.message}
+        return {**empty, "error": error.message}
     except Unreachable as error:
-        return {**asked, "error": f"No answer: {error.reason}"}
-    # A node of an earlier release knows neither filters nor notes.
-    return {**asked, **{key: found[key] for key in ("results", "filters", "note") if key in found}}
+        return {**empty, "error": f"No response from the node: {error.reason}"}
+    # Older nodes return neither filters nor notes.
+    return {
+        **empty,
+        **{key: response[key] for key in ("results", "filters", "note") if key in response},
+    }

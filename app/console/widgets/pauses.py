@@ -1,4 +1,4 @@
-"""The pause of one job: the banner that tells it, and the button that makes one."""
+"""Widgets for pausing a job: the banner for an active pause, and the Pause button."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ OPEN_END: Final = "until resumed"
 
 
 def pause_banner(console: Console, job: dict[str, Any]) -> None:
-    """Who holds the job back, until when and why; with the way to end it."""
+    """Show who paused a job, until when and why, with a Resume button."""
     pause = job.get("paused")
     if not pause:
         return
@@ -23,14 +23,14 @@ def pause_banner(console: Console, job: dict[str, Any]) -> None:
     scope = "" if pause["scope"].startswith("job:") else f" with {plain(scope_words(pause))}"
     note = f": {plain(pause['note'])}" if pause["note"] else ""
     with st.container(horizontal=True, vertical_alignment="center", key="card_paused"):
-        words = f"Paused by {plain(pause['by'])}{scope}, {until}{note}"
-        st.markdown(f":orange-badge[:material/pause_circle: paused] {words}", width="stretch")
+        summary = f"Paused by {plain(pause['by'])}{scope}, {until}{note}"
+        st.markdown(f":orange-badge[:material/pause_circle: paused] {summary}", width="stretch")
         if st.button("Resume", icon=":material/play_arrow:", key="job_resume"):
             carry_out_end(console, pause)
 
 
 def scope_words(pause: dict[str, Any]) -> str:
-    """Which jobs a pause is about, with a tag spelled as everywhere.
+    """Describe which jobs a pause applies to, writing a tag in the usual `key:value` form.
 
     >>> scope_words({"scope": "tag:team=data", "job_name": ""})
     'tag team:data'
@@ -42,7 +42,7 @@ def scope_words(pause: dict[str, Any]) -> str:
 
 
 def carry_out_end(console: Console, pause: dict[str, Any]) -> None:
-    """End a pause, or take back a planned one; a refusal stays on the page."""
+    """End an active pause or cancel a planned one. Show the error if that fails."""
     done = console.carry_out(
         f"resume_{pause['id']}",
         lambda key: console.client.resume_jobs(pause["id"], idempotency_key=key),
@@ -53,28 +53,28 @@ def carry_out_end(console: Console, pause: dict[str, Any]) -> None:
 
 
 def pause_jobs(console: Console, document: dict[str, str]) -> None:
-    """Pause, and say so; a refusal stays on the page."""
-    made = console.carry_out(
+    """Create a pause and confirm it to the user. Show the error if that fails."""
+    created = console.carry_out(
         f"pause_{sorted(document.items())}",
         lambda key: console.client.pause_jobs(document, idempotency_key=key),
         "Paused",
     )
-    if made is not None:
+    if created is not None:
         st.rerun()
 
 
 def length_and_note(name: str) -> dict[str, str]:
-    """The fields that every pause has, as they stand in its document."""
+    """Show the duration and note fields of a pause, and return them as document fields."""
     length = st.pills("For", [*LENGTHS, OPEN_END], default="1h", key=f"{name}_for")
     note = st.text_input(
-        "Note", placeholder="why; everybody reads it", key=f"{name}_note", max_chars=200
+        "Note", placeholder="the reason, visible to all users", key=f"{name}_note", max_chars=200
     )
     document = {"note": note} if note else {}
     return document | ({"for": length} if length in LENGTHS else {})
 
 
 def pause_button(console: Console, job: dict[str, Any]) -> None:
-    """Hold the job back for a while."""
+    """Show the button that pauses a job for a chosen duration."""
     with st.popover("Pause", icon=":material/pause:", key="job_pause"):
         document = length_and_note("job_pause")
         if st.button("Pause now", type="primary", key="job_pause_now"):

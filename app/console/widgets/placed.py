@@ -1,4 +1,4 @@
-"""In which region a job runs, and why there."""
+"""Shows in which regions a job runs, and why."""
 
 from __future__ import annotations
 
@@ -11,11 +11,15 @@ from app.console.widgets.format import plain
 
 
 def placed(console: Console, job: Mapping[str, Any]) -> None:
-    """One line with the way to the regions, if they share the job."""
+    """Show where a job runs as a link to the Regions page, if regions share the job."""
     try:
-        found = console.client.placed_jobs(job=job["id"])["jobs"]
-    except ApiError:  # a node of an older release knows none
+        placements = console.client.placed_jobs(job=job["id"])["jobs"]
+    except ApiError:  # older nodes do not support regions
         return
-    for one in found:
-        where = f"Runs in {' and '.join(one['regions'])}" if one["regions"] else "Runs nowhere"
-        console.link(plain(f"{where}: {one['why']}"), "regions", regions_q=one["job"])
+    for placement in placements:
+        label = (
+            f"Runs in {' and '.join(placement['regions'])}"
+            if placement["regions"]
+            else "Runs nowhere"
+        )
+        console.link(plain(f"{label}: {placement['why']}"), "regions", regions_q=placement["job"])

@@ -1,4 +1,4 @@
-"""What writing a job would do, for a person to look at before they say yes."""
+"""Preview of a planned job change, for the user to review before confirming it."""
 
 from __future__ import annotations
 
@@ -16,38 +16,38 @@ _VERBS: Final = {"create": "Create it", "update": "Change it"}
 
 
 def show_plan(plan: Json) -> None:
-    """What would differ, and who is against it."""
+    """Show what a planned job change would alter, and any policy warnings or violations."""
     if plan["differences"]:
         differences_table(plan["differences"])
-    for one in (plan["effect"], plan["cost"]):
-        if one:
-            st.caption(plain(one["words"]))
-    for one in plan["warnings"]:
-        said = f"{one['message']} ({one['policy_name']})"
-        st.markdown(f":orange-badge[:material/warning: {plain(said)}]")
+    for item in (plan["effect"], plan["cost"]):
+        if item:
+            st.caption(plain(item["words"]))
+    for item in plan["warnings"]:
+        message = f"{item['message']} ({item['policy_name']})"
+        st.markdown(f":orange-badge[:material/warning: {plain(message)}]")
     if plan["allowed"]:
-        st.markdown(":green-badge[:material/verified: No policy is against it]")
-    for one in plan["violations"]:
-        said = f"{one['message']} ({one['policy_name']})"
-        st.markdown(f":red-badge[:material/gavel: {plain(said)}]")
+        st.markdown(":green-badge[:material/verified: All policies allow this]")
+    for item in plan["violations"]:
+        message = f"{item['message']} ({item['policy_name']})"
+        st.markdown(f":red-badge[:material/gavel: {plain(message)}]")
     if not plan["violations"]:
-        for one in plan["against"]:
-            st.caption(plain(f"Still open: {one['field']} {one['reason']}".strip()))
+        for item in plan["against"]:
+            st.caption(plain(f"Still to resolve: {item['field']} {item['reason']}".strip()))
 
 
 def show_times(plan: Json, zone: str) -> None:
-    """When it would run, where it has a schedule."""
+    """Show the next fire times of a planned job, if it has a schedule."""
     if preview := plan["preview"]:
         st.markdown(f"**{plain(preview['words'])}**")
         table = pd.DataFrame(fire_times(preview["next"], preview["timezone"], zone))
-        told = f"The next {counted(len(table), 'fire time')}"
-        st.dataframe(table, hide_index=True, key="plan_next", alt=told)
+        alt_text = f"The next {counted(len(table), 'fire time')}"
+        st.dataframe(table, hide_index=True, key="plan_next", alt=alt_text)
         if preview["clock_change"]:
             st.caption(f":material/schedule: {plain(preview['clock_change']['words'])}")
 
 
 def decide_plan(console: Console, plan: Json) -> None:
-    """The plan with its fire times, and the button that carries it out."""
+    """Show a planned job change with its fire times, and the button that applies it."""
     show_plan(plan)
     show_times(plan, console.zone)
     if not plan["allowed"] or plan["action"] == "none":

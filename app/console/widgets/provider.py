@@ -1,4 +1,4 @@
-"""The button "Log in with ...", and why the last login by it failed."""
+"""The single sign-on button, and the reason why the last single sign-on failed."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _LINK: Final = '<a class="provider" href="{}" target="_self">Log in with {}</a>'
 
 
 def way_to_provider(console: Console) -> None:
-    """Nothing where the node knows no identity provider."""
+    """Show the "Log in with ..." button, if the node has an identity provider."""
     if failure := WHY.get(st.query_params.get(FAILURE, "")):
         st.warning(failure)
     try:
@@ -24,5 +24,5 @@ def way_to_provider(console: Console) -> None:
     except (ApiError, Unreachable):
         return
     if provider is not None:
-        # Not Streamlit's own link: that opens another tab, and this one would stay behind.
+        # Streamlit's own link would open a new tab and leave this one behind.
         st.html(_LINK.format(BEGIN.removeprefix("/"), escape(provider["title"])))

@@ -1,4 +1,4 @@
-"""A dialog that has the messages of a server start a job."""
+"""Dialog that creates a trigger to start a job for each message from a broker."""
 
 from __future__ import annotations
 
@@ -9,36 +9,44 @@ from app.console.widgets.named import named_things
 
 
 def read_messages(console: Console) -> None:
-    """Ask for a job, a server and what is read there, and make a trigger of it."""
+    """Show a form for a job, a connection and a topic, and create a trigger from them."""
     job = st.selectbox("Job", named_things(console, "")(["job"]), key="reading_job")
-    namespace, _, own = (job or "default/").partition("/")
+    namespace, _, job_name = (job or "default/").partition("/")
     servers = named_things(console, namespace)(["connection"])
     server = st.selectbox(
         "Server",
         servers,
         key="reading_connection",
-        placeholder="There is no connection yet" if not servers else "Choose one",
-        help="Kafka, NATS, RabbitMQ, Redis, MQTT or S3. A connection says where it is, and how to "
-        "log in there.",
+        placeholder="There are no connections yet" if not servers else "Choose one",
+        help=(
+            "Kafka, NATS, RabbitMQ, Redis, MQTT or S3. The connection holds the server's "
+            "address and credentials."
+        ),
     )
     if console.may("connection:create"):
         console.link("New connection", "resources", new="connection")
     topic = st.text_input(
         "Topic",
         key="reading_topic",
-        help="Of NATS a subject, of RabbitMQ a queue, of Redis a stream, of S3 bucket/in/*.csv.",
+        help=(
+            "A subject for NATS, a queue for RabbitMQ, a stream for Redis, or a pattern such "
+            "as bucket/in/*.csv for S3."
+        ),
     )
-    usual = f"{own}-by-messages"
+    usual = f"{job_name}-by-messages"
     name = st.text_input("Name of the trigger", usual, key=f"reading_name_{job}")
-    st.caption("Each message starts the job, whose request can have `${{ event.data.id }}` of it.")
+    st.caption(
+        "Each message starts the job. The job's request can use values from the message, "
+        "such as `${{ event.data.id }}`."
+    )
     if not st.button("Read", type="primary", disabled=not (job and server and topic)):
         return
-    trigger = {"name": name, "namespace": namespace, "job": own}
+    trigger = {"name": name, "namespace": namespace, "job": job_name}
     trigger |= {"connection": server, "topic": topic}
-    made = console.carry_out(
+    created = console.carry_out(
         "read_messages",
         lambda key: console.client.create_resource("triggers", trigger, idempotency_key=key),
-        f"{job} starts by messages of {topic} now",
+        f"Messages on {topic} now start {job}",
     )
-    if made is not None:
+    if created is not None:
         st.rerun()

@@ -1,4 +1,4 @@
-"""What a reason names, such as a policy, a semaphore or a target, as links to it."""
+"""Links to the policies, semaphores, targets and so on that a run's reason mentions."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ NEEDS: Final = {
     "cluster": "job:read",
     "job": "job:read",
 }
-"""The permissions without which a page has nothing to say of it."""
+"""The permission that a user needs to see each linked page."""
 
 
 def links_of(reason: str) -> list[tuple[str, str, dict[str, str]]]:
-    """What a reason names: the label of each link, its page and the parameters.
+    """Return (label, page, parameters) for each item that a run's reason mentions.
 
     >>> links_of("policy https: Jobs must use HTTPS")
     [('The policy https', 'policies', {'policy': 'https'})]
@@ -43,31 +43,31 @@ def links_of(reason: str) -> list[tuple[str, str, dict[str, str]]]:
     >>> links_of("paused by ann")
     []
     """
-    found = [
+    links = [
         (f"The policy {name}", "policies", {"policy": name})
         for name in dict.fromkeys(_POLICY.findall(reason))
     ]
-    found += [
+    links += [
         (f"The semaphore {name}", "namespaces", {})
         for name in dict.fromkeys(_SEMAPHORE.findall(reason))
     ]
-    found += [
+    links += [
         (f"The quotas of {name}", "namespaces", {})
         for name in dict.fromkeys(_QUOTA.findall(reason))
     ]
-    found += [
+    links += [
         (f"The target {name}", "targets", {"target": name})
         for name in dict.fromkeys(_TARGET.findall(reason))
     ]
-    found += [
+    links += [
         (f"The job {name}", "job", {"id": name}) for name in dict.fromkeys(_JOB.findall(reason))
     ]
-    found += [("The workers", "cluster", {})] if _WORKER.search(reason) else []
-    return found
+    links += [("The workers", "cluster", {})] if _WORKER.search(reason) else []
+    return links
 
 
 def link_reason(console: Console, reason: str) -> None:
-    """Lead to what a reason names, as far as whoever looks may see it."""
+    """Show links to the items that a run's reason mentions, if the user may see them."""
     for label, page, params in links_of(reason):
         if console.may(NEEDS[page]):
             console.link(label, page, **params)

@@ -1,4 +1,4 @@
-"""In which regions a job may run, as fields of the editor."""
+"""Job editor fields that restrict the regions in which a job may run."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _MOST: Final = {"latitude": 90.0, "longitude": 180.0}
 
 
 def region_config(draft: Draft) -> dict[str, Any] | None:
-    """The countries and regions where it may run, and how one is chosen."""
+    """Show the fields for a job's allowed countries and regions, and its routing method."""
     stored = draft.base.get("region_config") or {}
     row = st.columns([1, 1, 1])
     with row[0]:
@@ -30,7 +30,10 @@ def region_config(draft: Draft) -> dict[str, Any] | None:
             ", ".join(stored.get("data_residency", ())),
             **draft.field("residency"),
             placeholder="DE, FR",
-            help="Nothing overrides this: where no region is in one of them, the job does not run.",
+            help=(
+                "This is a strict limit: if no region is in one of these countries, the job "
+                "does not run."
+            ),
         )
     with row[1]:
         regions = st.text_input(
@@ -38,7 +41,10 @@ def region_config(draft: Draft) -> dict[str, Any] | None:
             ", ".join(stored.get("regions", ())),
             **draft.field("regions"),
             placeholder="frankfurt, us-*",
-            help="Of those that its placement allows; the first are preferred.",
+            help=(
+                "Narrows down the regions that the job's placement allows. Regions listed "
+                "first are preferred."
+            ),
         )
     choices = list(ROUTINGS)
     routing = row[2].selectbox(
@@ -47,19 +53,19 @@ def region_config(draft: Draft) -> dict[str, Any] | None:
         choices.index(stored.get("routing") or ""),
         **draft.field("routing"),
         format_func=ROUTINGS.__getitem__,
-        help="Where several clusters share jobs.",
+        help="Applies when several clusters share jobs.",
     )
-    at = {name: stored.get(name) for name in _MOST}
+    coordinates = {name: stored.get(name) for name in _MOST}
     if routing == "nearest":
         for column, (name, most) in zip(st.columns(2), _MOST.items(), strict=True):
-            at[name] = column.number_input(
+            coordinates[name] = column.number_input(
                 name.capitalize(),
                 -most,
                 most,
-                at[name],
+                coordinates[name],
                 **draft.field(name),
                 placeholder="in degrees",
             )
     fault(draft, "region_config")
-    said = {"data_residency": countries, "regions": regions, "routing": routing, **at}
-    return {name: value for name, value in said.items() if value not in ("", None)} or None
+    config = {"data_residency": countries, "regions": regions, "routing": routing, **coordinates}
+    return {name: value for name, value in config.items() if value not in ("", None)} or None

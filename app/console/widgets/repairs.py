@@ -1,4 +1,4 @@
-"""Why a job fails, and what would mend it; a person looks at the plan of a repair first."""
+"""Shows why a job fails and suggests fixes, which the user previews before applying."""
 
 from __future__ import annotations
 
@@ -15,29 +15,37 @@ COLORS: Final = {"high": "red", "medium": "orange", "low": "gray"}
 
 
 def repairs(console: Console, job: dict[str, Any]) -> None:
-    """What its failures advise, what helps most first."""
-    found = console.client.troubleshoot(job["id"])
-    latest = found["latest"]
+    """Show suggested fixes for a job's recent failures, most helpful first."""
+    advice = console.client.troubleshoot(job["id"])
+    latest = advice["latest"]
     if latest is None:
-        st.caption(f"None of its runs failed in the last {found['days']} days.")
+        st.caption(f"None of this job's runs failed in the last {advice['days']} days.")
         return
-    count = counted(found["failures"], "failure")
-    at = clock(latest["ended_at"], console.zone_of(job))
+    count = counted(advice["failures"], "failure")
+    ended = clock(latest["ended_at"], console.zone_of(job))
     st.markdown(
-        f"**{count}** in {found['days']} days, the latest at {at}: {plain(latest['error'])}"
+        f"**{count}** in {advice['days']} days, the latest at {ended}: {plain(latest['error'])}"
     )
     console.link("The latest failure", "execution", id=latest["execution_id"])
-    for place, one in enumerate(found["suggestions"]):
-        with card(one["title"], key=f"repair_{place}"):
-            color = COLORS[one["priority"]]
-            share = f":{color}-badge[{one['seen']} of {one['of']}] " if one["of"] else ""
-            st.markdown(f"{share}{plain(one['description'])}")
-            if one["rollback_to"]:
-                label = f"Look at version {one['rollback_to']}"
+    for index, suggestion in enumerate(advice["suggestions"]):
+        with card(suggestion["title"], key=f"repair_{index}"):
+            color = COLORS[suggestion["priority"]]
+            share = (
+                f":{color}-badge[{suggestion['seen']} of {suggestion['of']}] "
+                if suggestion["of"]
+                else ""
+            )
+            st.markdown(f"{share}{plain(suggestion['description'])}")
+            if suggestion["rollback_to"]:
+                label = f"Look at version {suggestion['rollback_to']}"
                 console.link(label, "job", id=job["id"], job_tab="Versions")
             may = console.may("job:update", job["namespace"])
-            if one["change"] and may and st.button("See the plan", key=f"repair_plan_{place}"):
-                _plan(console, job, one["change"])
+            if (
+                suggestion["change"]
+                and may
+                and st.button("See the plan", key=f"repair_plan_{index}")
+            ):
+                _plan(console, job, suggestion["change"])
 
 
 @st.dialog("Change this job?")

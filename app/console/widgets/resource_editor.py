@@ -1,4 +1,4 @@
-"""One resource of any kind: a form beside its text, its versions, and who names it."""
+"""Editor for a resource of any kind: a form, its YAML, its versions and its references."""
 
 from __future__ import annotations
 
@@ -25,41 +25,41 @@ from engine.model.resource import CONNECTION, VAULT
 
 Json = dict[str, Any]
 PAGE: Final = "resources"
-"""The page that shows them."""
+"""Name of the console page that shows resources."""
 PLACE: Final = ("kind", "name", "namespace")
 GIVEN: Final = ("namespace", "job")
-"""What a link can say of a new one."""
+"""The fields of a new resource that a link can prefill."""
 TESTED: Final = (CONNECTION, VAULT)
-"""What the node can log in to."""
+"""The resource kinds whose login the node can test."""
 
 
-def ref_of(one: Json) -> str:
-    """The name of a resource, behind its namespace where it is in one."""
-    return "/".join(filter(None, (one.get("namespace"), name_of(one))))
+def ref_of(resource: Json) -> str:
+    """Return a resource's name, prefixed with its namespace if it has one."""
+    return "/".join(filter(None, (resource.get("namespace"), name_of(resource))))
 
 
 def title_of(kind: Json) -> str:
-    """What the resources of a kind are called, also in the address of their list."""
+    """Return the plural title of a resource kind, which is also used in its list's URL."""
     return str(kind["plural"]).capitalize()
 
 
 def about_of(kind: Json) -> str:
-    """What a kind is, without the marks of code."""
+    """Return a resource kind's description without its Markdown backticks."""
     return str(kind["about"]).replace("`", "")
 
 
-def id_of(one: Json) -> str:
-    """By which the page knows a resource: its key."""
-    return f"{one['kind']}/{one.get('namespace', '')}/{name_of(one)}"
+def id_of(resource: Json) -> str:
+    """Return the key that identifies a resource on the Resources page."""
+    return f"{resource['kind']}/{resource.get('namespace', '')}/{name_of(resource)}"
 
 
 def resource_editor(console: Console, kind: Json, key: str) -> None:
-    """Draw one that is there, or a new one where no key names it.
+    """Show the editor for an existing resource, or for a new one if `key` is empty.
 
     Args:
-        console: of this run.
-        kind: of the resource.
-        key: of the resource, or empty.
+        console: the context of the current page run.
+        kind: the description of the resource's kind.
+        key: the resource's key, or "" for a new resource.
     """
     ref = key.partition("/")[2].strip("/")
     stored = console.client.resource(kind["plural"], ref) if ref else None
@@ -68,9 +68,9 @@ def resource_editor(console: Console, kind: Json, key: str) -> None:
         changed = f"{clock(stored['updated_at'], console.zone)} by {stored['updated_by']}"
         title, caption = ref_of(stored), f"{kind['name']} · version {stored['version']}, {changed}"
     else:
-        given = {name: st.query_params[name] for name in GIVEN if name in st.query_params}
-        name = " ".join(["new", kind["name"], *given.values()])
-        writing = new_writing(name, _begun(kind, console.zone, given))
+        prefilled = {name: st.query_params[name] for name in GIVEN if name in st.query_params}
+        name = " ".join(["new", kind["name"], *prefilled.values()])
+        writing = new_writing(name, _begun(kind, console.zone, prefilled))
         title, caption = f"New {kind['name']}", about_of(kind)
     with header(title, caption):
         if st.button(f"All {kind['plural']}", icon=":material/arrow_back:"):
@@ -80,7 +80,7 @@ def resource_editor(console: Console, kind: Json, key: str) -> None:
         if stored and kind["name"] in TESTED and st.button("Test", icon=":material/cable:"):
             _test(console, kind["name"], ref)
         save = st.button("Save", type="primary", icon=":material/check:", shortcut="Ctrl+Enter")
-    with st.container():  # always: what comes after it must stay in its place while somebody types
+    with st.container():  # always present, so that later elements do not move during typing
         _notes(writing, stored, kind)
         suspension_notice(stored or {})
         if stored and stored.get("unwatched"):
@@ -102,41 +102,46 @@ def resource_editor(console: Console, kind: Json, key: str) -> None:
             _versions(console, kind, stored)
 
 
-def _begun(kind: Json, zone: str, given: dict[str, str]) -> str:
-    """What a new one says at first: all that it needs, and the zone of whoever writes it.
+def _begun(kind: Json, zone: str, prefilled: dict[str, str]) -> str:
+    """Return the initial YAML of a new resource: its required fields and the user's zone.
 
-    `given` is what the link said that led here.
+    `prefilled` holds the values that the link to this page prefilled.
     """
     fields = kind["schema"]["properties"]
-    place = {} if kind["is_global"] else {"namespace": "default"}
+    namespace = {} if kind["is_global"] else {"namespace": "default"}
     needed = {
         name: EMPTY.get(fields[name].get("type"), "") for name in kind["schema"].get("required", ())
     }
     local = {"timezone": zone} if "timezone" in fields and zone != "UTC" else {}
-    known = {name: text for name, text in given.items() if name in (*fields, *place)}
-    return write_yaml({"kind": kind["name"], "name": "", **place, **needed, **local, **known})
+    accepted = {name: text for name, text in prefilled.items() if name in (*fields, *namespace)}
+    return write_yaml(
+        {"kind": kind["name"], "name": "", **namespace, **needed, **local, **accepted}
+    )
 
 
 def _notes(writing: Writing, stored: Json | None, kind: Json) -> None:
-    """That something is not saved, and what was said of no field that is shown."""
+    """Show the unsaved-changes notice, and any errors that belong to no visible field."""
     newest = stored["version"] if stored else 0
     if writing.is_changed:
         note = "Not saved yet"
         if writing.version != newest:
-            note += f": begun from version {writing.version}, and version {newest} was saved since"
+            note += (
+                f": you started from version {writing.version}, and version {newest} was "
+                "saved since"
+            )
         with st.container(horizontal=True, vertical_alignment="center", gap="xsmall"):
             st.markdown(f":orange-badge[:material/edit_note: {note}]", width="content")
             if st.button("Discard", type="tertiary", key="writing_discard"):
                 writing.discard()
                 st.rerun()
-    shown = {*kind["schema"]["properties"], *(() if stored else PLACE)}
+    visible_fields = {*kind["schema"]["properties"], *(() if stored else PLACE)}
     for field, text in writing.faults:
-        if field.partition(".")[0] not in shown:
+        if field.partition(".")[0] not in visible_fields:
             st.error(plain(f"{field} {text}".strip()), icon=":material/error:")
 
 
 def _place(writing: Writing, kind: Json) -> None:
-    """Name and namespace, which stay once it is saved."""
+    """Show the name and namespace fields, which cannot change once the resource is saved."""
     document, unreadable = writing.read()
     names = ("name",) if kind["is_global"] else ("name", "namespace")
     for column, name in zip(st.columns(2), names, strict=False):
@@ -155,9 +160,12 @@ def _place(writing: Writing, kind: Json) -> None:
 
 
 def _room(kind: Json, writing: Writing, stored: Json | None) -> str:
-    """Where others write the same; none for what has secrets, which each types alone."""
-    known = KINDS.get(kind["name"])
-    if known is None or known.secret_fields:
+    """Return the resource's collaboration room, or "" if its kind has secret fields.
+
+    Each user edits resources with secrets alone.
+    """
+    registered = KINDS.get(kind["name"])
+    if registered is None or registered.secret_fields:
         return ""
     return (
         f"{kind['name']}/{ref_of(stored)}" if stored else f"new/{kind['name']}/{writing.identity}"
@@ -165,7 +173,7 @@ def _room(kind: Json, writing: Writing, stored: Json | None) -> str:
 
 
 def _text(writing: Writing, room: str) -> None:
-    with card("As text", "the fields follow it, and it follows them", key="resource_text"):
+    with card("As text", "kept in sync with the fields", key="resource_text"):
         if room:
             text_editor(writing, room=room, label="YAML")
         else:
@@ -203,17 +211,17 @@ def _save(console: Console, kind: Json, writing: Writing, stored: Json | None) -
         )
 
     intent = f"save_{writing.name}_{writing.version}_{hash((writing.text, str(writing.secrets)))}"
-    saved, heard = save_form(console, writing, intent, write)
+    saved, warnings = save_form(console, writing, intent, write)
     if stored and writing.heard is not None:
         writing.is_saved(saved["version"])
     else:
         writing.discard()
-    console.flash_with(f"Saved as version {saved['version']}", heard)
+    console.flash_with(f"Saved as version {saved['version']}", warnings)
     console.go(PAGE, id=id_of(saved))
 
 
 def _test(console: Console, kind: str, ref: str) -> None:
-    """Have the node log in as it is saved, and say what came of it."""
+    """Test a saved connection or vault by logging in from the node, and show the result."""
     client = console.client
     with st.spinner("Connecting"):
         if kind == VAULT:
@@ -221,17 +229,17 @@ def _test(console: Console, kind: str, ref: str) -> None:
         else:
             tried = console.attempt(lambda: client.test_connection(ref))
     if tried is not None and tried.get("fault"):
-        st.error(f"**It does not work.** {plain(tried['fault'])}", icon=":material/error:")
+        st.error(f"**The test failed.** {plain(tried['fault'])}", icon=":material/error:")
     elif tried is not None and tried.get("warning"):
         text = f"**The server is reachable,** but {plain(tried['warning'])}."
         st.warning(text, icon=":material/warning:")
     elif tried is not None:
-        said = f"It works from {plain(tried['node'])}: logged in within {tried['took_ms']:.0f} ms"
-        st.toast(said, icon=":material/check:")
+        message = f"The login works from {plain(tried['node'])} and took {tried['took_ms']:.0f} ms"
+        st.toast(message, icon=":material/check:")
 
 
 def _users(console: Console, users: list[str]) -> None:
-    with card("Named by", "it stays while they do", key="resource_users"):
+    with card("Named by", "it cannot be deleted while these refer to it", key="resource_users"):
         for user in users[:50]:
             page = (PAGE, user) if user.count("/") > 1 else ("job", user)
             console.link(plain(user), page[0], id=page[1])
@@ -249,7 +257,10 @@ def _deletion(console: Console, kind: Json, stored: Json) -> None:
         if done is not None:
             console.go(PAGE, kind=title_of(kind))
 
-    effect = f"**{plain(ref)}** is gone; `chronosctl rollback` brings it back, but no secret of it."
+    effect = (
+        f"**{plain(ref)}** will be deleted. `chronosctl rollback` can restore it, but not its "
+        "secrets."
+    )
     confirmed("Delete", "resource", effect, delete, ":material/delete:")
 
 
@@ -268,7 +279,7 @@ def _versions(console: Console, kind: Json, stored: Json) -> None:
     done = console.carry_out(
         f"rollback_{id_of(stored)}_{stored['version']}_{number}",
         lambda key: console.client.roll_back_resource(plural, ref, number, idempotency_key=key),
-        f"As version {number} was; secrets stay as they are",
+        f"Rolled back to version {number}. Secrets are unchanged",
     )
     if done is not None:
         st.rerun()

@@ -1,4 +1,4 @@
-"""A table of which a row opens a page."""
+"""A table in which selecting a row opens a page."""
 
 from __future__ import annotations
 
@@ -20,20 +20,21 @@ def table_to_open(
     *,
     key: str,
     alt: str,
-    **how: Any,
+    **options: Any,
 ) -> None:
-    """Draw the rows, and go to the page of the one that is chosen.
+    """Show a table, and open the page of the row that the user selects.
 
-    The rows may be others by now, so that a choice means what stood there when it was made.
+    The rows may have changed in the meantime, so a selection refers to the row that was shown when
+    it was made.
 
     Args:
-        console: of this run.
-        table: what is shown.
-        page: where a row leads.
-        ids: the parameter `id` of that page, for each row.
-        key: of the table.
-        alt: what it shows, in words.
-        how: further arguments of `st.dataframe`.
+        console: the context of the current page run.
+        table: the data to show.
+        page: the page that a row opens.
+        ids: the value of that page's `id` parameter for each row.
+        key: the Streamlit key of the table.
+        alt: a description of the table for screen readers.
+        options: more arguments for `st.dataframe`.
     """
     if chosen := st.session_state.pop(f"{key}_opened", None):
         console.go(page, id=chosen)
@@ -45,7 +46,7 @@ def table_to_open(
         selection_mode="single-row",
         row_height=36,
         alt=alt,
-        **how,
+        **options,
     )
 
 

@@ -1,4 +1,4 @@
-"""A job's latest runs as small bars in a table's cell. Pure: rows in, an image's address out."""
+"""Renders a job's latest runs as a small SVG bar chart for a table cell."""
 
 from __future__ import annotations
 
@@ -12,32 +12,32 @@ RUNS: Final = 20
 WIDTH_PX: Final = 5
 HEIGHT_PX: Final = 22
 AIR_PX: Final = 7
-"""Above and below the bars, as an image fills its cell."""
+"""Padding above and below the bars, needed because an image fills its whole cell."""
 LEAST_PX: Final = 3
 QUIET: Final = 0.6
-"""Of what succeeded: the eye should land on failures."""
+"""Opacity of successful runs, reduced so that failures stand out."""
 
 
 def run_bars(runs: Sequence[dict[str, Any]]) -> str:
-    """Bars as high as the runs took, failures in red, the latest at the right.
+    """Return a bar chart of run durations, with failures in red and the latest at the right.
 
     Args:
-        runs: `recent_runs` of a job, oldest first.
+        runs: a job's `recent_runs`, oldest first.
 
     Returns:
-        A data URL of an SVG; empty without runs.
+        An SVG data URL, or "" if there are no runs.
     """
     if not runs:
         return ""
     longest = max((run["duration_ms"] or 0 for run in runs), default=0) or 1
     first = RUNS - len(runs)
     bars = []
-    for place, run in enumerate(runs[-RUNS:]):
+    for index, run in enumerate(runs[-RUNS:]):
         height = LEAST_PX + (HEIGHT_PX - LEAST_PX) * (run["duration_ms"] or 0) / longest
         color = STATUS_COLOR["failed" if run["failed"] else "success"]
         opacity = 1 if run["failed"] else QUIET
         bars.append(
-            f"<rect x='{(max(0, first) + place) * WIDTH_PX}' y='{AIR_PX + HEIGHT_PX - height:.1f}' "
+            f"<rect x='{(max(0, first) + index) * WIDTH_PX}' y='{AIR_PX + HEIGHT_PX - height:.1f}' "
             f"width='{WIDTH_PX - 1}' height='{height:.1f}' fill='{color}' opacity='{opacity}'/>"
         )
     size = f"width='{RUNS * WIDTH_PX}' height='{HEIGHT_PX + 2 * AIR_PX}'"

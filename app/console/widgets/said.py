@@ -1,4 +1,4 @@
-"""A job in somebody's own words, beside its form."""
+"""Input beside the job form in which the user describes a job in plain English."""
 
 from __future__ import annotations
 
@@ -17,53 +17,59 @@ _FOUND: Final = "said_found"
 
 
 def said_job() -> dict[str, Any]:
-    """What the sentence says of the job that is begun; nothing where there is none.
+    """Return the new job's fields from the user's sentence, or {} if there is no sentence.
 
-    While it does not say when, the form has no schedule: nobody shall save the usual one for it.
+    If the sentence gives no time, the schedule is left empty, so that the user does not save the
+    default schedule by mistake.
     """
-    found: dict[str, Any] = st.session_state.get(_FOUND, {})
-    is_new = "draft" in found and found.get("about", "job") == "job" and not says_change()
-    return {"schedule": ""} | found["draft"] if is_new else {}
+    parsed: dict[str, Any] = st.session_state.get(_FOUND, {})
+    is_new = "draft" in parsed and parsed.get("about", "job") == "job" and not says_change()
+    return {"schedule": ""} | parsed["draft"] if is_new else {}
 
 
 def says_change() -> bool:
-    """Whether the sentence is about a job that is there."""
+    """Return whether the user's sentence describes a change to an existing job."""
     plan = st.session_state.get(_FOUND, {}).get("plan") or {}
     return plan.get("action") in ("update", "none")
 
 
 def say_job(console: Console, draft: Draft) -> None:
-    """Take a sentence, and begin the form anew with what it says; nothing is saved.
+    """Read a plain-English job description, and refill the form from it without saving.
 
-    The change of a job that is there is shown as a plan.
+    A change to an existing job is shown as a plan.
     """
     with card("In your own words", key="said"):
-        words = st.text_input(
+        sentence = st.text_input(
             "What should happen, and when?",
             key=_WORDS,
             placeholder="call https://example.com/run every weekday at 9am, retry twice",
         )
-        found = st.session_state.get(_FOUND, {"input": ""})
-        if words != found["input"]:
-            answer = console.client.parse_sentence(words, console.zone) if words.strip() else {}
-            st.session_state[_FOUND] = {**answer, "input": words}
+        parsed = st.session_state.get(_FOUND, {"input": ""})
+        if sentence != parsed["input"]:
+            response = (
+                console.client.parse_sentence(sentence, console.zone) if sentence.strip() else {}
+            )
+            st.session_state[_FOUND] = {**response, "input": sentence}
             draft.discard()
             st.rerun()
-        if found.get("provider", "grammar") != "grammar":
-            said = f"Read by the language model {found['provider']}: look at it twice"
-            st.markdown(f":violet-badge[:material/smart_toy: {plain(said)}]")
-        if message := found.get("message"):
+        if parsed.get("provider", "grammar") != "grammar":
+            notice = (
+                f"Interpreted by the language model {parsed['provider']}: check the result "
+                "carefully"
+            )
+            st.markdown(f":violet-badge[:material/smart_toy: {plain(notice)}]")
+        if message := parsed.get("message"):
             st.markdown(f":orange-badge[:material/help: {plain(message)}]")
         with st.container(horizontal=True, gap="xsmall"):
-            for choice in found.get("choices", ()):
+            for choice in parsed.get("choices", ()):
                 st.button(plain(choice), key=f"said_{choice}", on_click=_add, args=(choice,))
-        if found.get("about", "job") != "job":
-            console.link("That is a question about the past: ask it in SQL", "sql", ask=words)
+        if parsed.get("about", "job") != "job":
+            console.link("That is a question about the past: ask it in SQL", "sql", ask=sentence)
         if says_change():
-            st.markdown(f"**{plain(found['plan']['job'])}** is there already. This would change:")
-            decide_plan(console, found["plan"])
+            st.markdown(f"**{plain(parsed['plan']['job'])}** already exists. This would change:")
+            decide_plan(console, parsed["plan"])
 
 
 def _add(choice: str) -> None:
-    """Say it at the end of the sentence."""
+    """Append a suggested phrase to the user's sentence."""
     st.session_state[_WORDS] = f"{st.session_state[_WORDS]}, {choice}"

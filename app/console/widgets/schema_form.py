@@ -1,4 +1,4 @@
-"""A form drawn from the JSON Schema of a document; each field sets its own part of the text."""
+"""Form generated from a JSON Schema, in which each field edits its part of a document."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from engine.model.checked import has_lines
 
 Json = Mapping[str, Any]
 Choices = Callable[[Iterable[str]], list[str]]
-"""What there is to name, of the kinds that a field's schema has under `x-names`."""
+"""Function that lists the names available for the kinds in a field's `x-names`."""
 MUST: Final = " ∗"
 NUMBERS: Final = {"integer": int, "number": float}
 SPELLED: Final = {
@@ -26,74 +26,82 @@ SPELLED: Final = {
     "cronjob": "CronJob",
 }
 EMPTY: Final[dict[str | None, Any]] = {"array": [], "object": {}}
-"""What a field is by its type whose schema has no default."""
+"""The empty value for each JSON type, used when a field's schema has no default."""
 LINES_PX, LINES_PX_MAX = 120, 400
 
 
 class Written(Protocol):
-    """What a form shows and changes: a document, and what the node said of it."""
+    """A document that a form shows and edits, with the node's validation errors for it."""
 
     @property
     def identity(self) -> str:
-        """Part of the keys of its fields."""
+        """Prefix of the Streamlit keys of the form's fields."""
 
     @property
     def version(self) -> int:
-        """Of what is stored; 0 where nothing is."""
+        """The version of the stored document, or 0 if it has not been saved yet."""
 
     @property
     def secrets(self) -> Mapping[str, str]:
-        """What was typed into fields that show nothing."""
+        """The values that the user typed into password fields, by field name."""
 
     @property
     def faults(self) -> Sequence[tuple[str, str]]:
-        """Field and reason."""
+        """The node's validation errors, as (field, reason)."""
 
     def read(self) -> tuple[dict[str, Any], str]:
-        """The document, and why it cannot be read."""
+        """Return the parsed document and an error message, which is "" if parsing succeeded."""
 
     def put(self, name: str, value: Any) -> None:
-        """Have a field say something else; None takes it out."""
+        """Set a field of the document, or remove it if `value` is None."""
 
     def put_secret(self, name: str, value: str, *, is_stored: bool) -> None:
-        """Keep what was typed as a secret."""
+        """Store a value that the user typed into a password field."""
 
 
 def schema_form(
     writing: Written, schema: Json, choices: Choices, *, without: Iterable[str] = ()
 ) -> None:
-    """Draw the fields of a schema, with what was said of each beneath it.
+    """Show a form field for each property of a schema, with its errors below it.
 
     Args:
-        writing: what they show and change.
-        schema: of an object.
-        choices: see `Choices`.
-        without: fields that are not drawn.
+        writing: the document that the fields show and edit.
+        schema: the JSON Schema of an object.
+        choices: lists the names that a reference field can offer.
+        without: the fields to leave out.
     """
     document, unreadable = writing.read()
-    known = schema.get("$defs", {})
+    definitions = schema.get("$defs", {})
     fields = {
-        name: _resolved(part, known)
+        name: _resolved(part, definitions)
         for name, part in schema["properties"].items()
         if name not in without
     }
-    shown = {name: one for name, one in fields.items() if not one.get("readOnly")}
+    editable = {
+        name: field_schema
+        for name, field_schema in fields.items()
+        if not field_schema.get("readOnly")
+    }
     needed = schema.get("required", ())
-    for row in _rows(shown, needed):
+    for row in _rows(editable, needed):
         for column, name in zip(st.columns(len(row)), row, strict=True):
             if name:
                 with column:
-                    one = _Field(writing, name, fields[name], name in needed)
-                    one.draw(document.get(name), choices, is_off=bool(unreadable))
+                    form_field = _Field(writing, name, fields[name], name in needed)
+                    form_field.draw(document.get(name), choices, is_off=bool(unreadable))
                     faults(writing, name)
 
 
 def _rows(fields: Mapping[str, Json], needed: Iterable[str]) -> Iterator[Sequence[str]]:
-    """The names as they stand: two a row, and by itself what has several lines.
+    """Yield the field names by form row: two per row, or one for a multi-line field.
 
-    That comes last, unless nothing goes without it.
+    Multi-line fields come last, unless they are required.
     """
-    tall = [name for name, one in fields.items() if has_lines(one) or one.get("type") == "object"]
+    tall = [
+        name
+        for name, field_schema in fields.items()
+        if has_lines(field_schema) or field_schema.get("type") == "object"
+    ]
     short = [name for name in fields if name not in tall]
     yield from ([name] for name in tall if name in needed)
     for first in range(0, len(short), 2):
@@ -102,26 +110,26 @@ def _rows(fields: Mapping[str, Json], needed: Iterable[str]) -> Iterator[Sequenc
 
 
 def faults(writing: Written, name: str) -> None:
-    """What the node said of a field, or of a part of it."""
+    """Show the node's validation errors for a field and its nested fields."""
     for field, text in writing.faults:
         if field.partition(".")[0] == name:
             st.caption(f":red[:material/error: {plain(text)}]")
 
 
-def _resolved(part: Json, known: Json) -> dict[str, Any]:
-    """A schema without references, and of what may be null the other."""
-    found = dict(part)
-    if "$ref" in found:
-        found = known[found.pop("$ref").rpartition("/")[2]] | found
-    if "anyOf" in found:
-        found = _resolved(found.pop("anyOf")[0], known) | found
-    if "items" in found:
-        found["items"] = _resolved(found["items"], known)
-    return found
+def _resolved(part: Json, definitions: Json) -> dict[str, Any]:
+    """Resolve a schema's references, and reduce a nullable type to its non-null part."""
+    schema = dict(part)
+    if "$ref" in schema:
+        schema = definitions[schema.pop("$ref").rpartition("/")[2]] | schema
+    if "anyOf" in schema:
+        schema = _resolved(schema.pop("anyOf")[0], definitions) | schema
+    if "items" in schema:
+        schema["items"] = _resolved(schema["items"], definitions)
+    return schema
 
 
 class _Field:
-    """One field: how its value is shown, and what becomes of it in the text."""
+    """One form field: shows a value from the document and writes changes back to it."""
 
     def __init__(self, writing: Written, name: str, schema: Json, is_needed: bool):
         self._writing = writing
@@ -135,44 +143,49 @@ class _Field:
         self._label = label + (MUST if is_needed else "")
 
     def draw(self, value: Any, choices: Choices, *, is_off: bool) -> None:
-        """Draw it with a value of the text."""
+        """Show the field with the given value from the document."""
         schema, kind = self._schema, self._schema.get("type")
         value = self._default if value is None else value
-        how: dict[str, Any] = {"help": plain(schema.get("description")) or None, "disabled": is_off}
+        arguments: dict[str, Any] = {
+            "help": plain(schema.get("description")) or None,
+            "disabled": is_off,
+        }
         if schema.get("format") == "password":
-            self._secret(value, how)
+            self._secret(value, arguments)
         elif "enum" in schema:
             options = schema["enum"]
-            shown = value if value in options else None
-            st.selectbox(self._label, options, **self._kept(shown), **how)
+            selected = value if value in options else None
+            st.selectbox(self._label, options, **self._kept(selected), **arguments)
         elif kind == "boolean":
-            st.toggle(self._label, **self._kept(value is True), **how)
+            st.toggle(self._label, **self._kept(value is True), **arguments)
         elif kind in NUMBERS:
-            self._number(value, how)
+            self._number(value, arguments)
         elif kind == "array" and has_lines(
             schema.get("items", {})
-        ):  # such as arguments, which may also be equal
-            self._other(value, how)
+        ):  # such as command arguments, which may repeat
+            self._other(value, arguments)
         elif kind == "array" and schema.get("items", {}).get("type") in ("string", *NUMBERS):
-            self._list(value, choices, how)
+            self._list(value, choices, arguments)
         elif kind == "object" and _has_texts(schema):
-            self._map(value, how)
+            self._map(value, arguments)
         elif kind == "string" and not isinstance(value, list):
-            self._text(value, choices, how)
+            self._text(value, choices, arguments)
         else:
-            self._other(value, how)
+            self._other(value, arguments)
 
-    def _kept(self, shown: Any, read: Callable[[Any], Any] = lambda one: one) -> dict[str, Any]:
-        """The key of the widget, which shows what the text says, and what it does when changed."""
-        if st.session_state.get(self._key, self) != shown:
-            st.session_state[self._key] = shown
+    def _kept(
+        self, current: Any, read: Callable[[Any], Any] = lambda entered: entered
+    ) -> dict[str, Any]:
+        """Sync the widget with the document's value, and return its key and change callback."""
+        if st.session_state.get(self._key, self) != current:
+            st.session_state[self._key] = current
         return {"key": self._key, "on_change": partial(self._take, read)}
 
     def _take(self, read: Callable[[Any], Any]) -> None:
         value = read(st.session_state[self._key])
         self._writing.put(self._name, None if value == self._default else value)
 
-    def _secret(self, value: Any, how: dict[str, Any]) -> None:
+    def _secret(self, value: Any, arguments: dict[str, Any]) -> None:
         is_stored = self._writing.version > 0
         if st.session_state.get(self._key) != (typed := self._writing.secrets.get(self._name, "")):
             st.session_state[self._key] = typed
@@ -181,18 +194,18 @@ class _Field:
             typed = st.session_state[self._key]
             self._writing.put_secret(self._name, typed, is_stored=is_stored)
 
-        how |= {
-            "placeholder": "stays as it is" if is_stored and value else "",
+        arguments |= {
+            "placeholder": "unchanged" if is_stored and value else "",
             "key": self._key,
             "on_change": take,
         }
-        if has_lines(self._schema):  # a key has lines, which a field for passwords would lose
+        if has_lines(self._schema):  # a password field would drop a key's line breaks
             with st.container(key=f"hidden_{self._key}"):
-                st.text_area(self._label, height=LINES_PX, **how)
+                st.text_area(self._label, height=LINES_PX, **arguments)
             return
-        st.text_input(self._label, type="password", autocomplete="new-password", **how)
+        st.text_input(self._label, type="password", autocomplete="new-password", **arguments)
 
-    def _number(self, value: Any, how: dict[str, Any]) -> None:
+    def _number(self, value: Any, arguments: dict[str, Any]) -> None:
         schema, number = self._schema, NUMBERS[self._schema["type"]]
         least = schema.get("minimum", schema.get("exclusiveMinimum"))
         most = schema.get("maximum", schema.get("exclusiveMaximum"))
@@ -204,70 +217,70 @@ class _Field:
             None if most is None else number(most),
             step=number(1),
             **self._kept(number(value) if is_within else None),
-            **how,
+            **arguments,
         )
 
-    def _list(self, value: Any, choices: Choices, how: dict[str, Any]) -> None:
+    def _list(self, value: Any, choices: Choices, arguments: dict[str, Any]) -> None:
         items = self._schema["items"]
-        known = items.get("enum") or choices(self._schema.get("x-names", ()))
-        chosen = [str(one) for one in value] if isinstance(value, list) else []
+        options = items.get("enum") or choices(self._schema.get("x-names", ()))
+        chosen = [str(item) for item in value] if isinstance(value, list) else []
         number = NUMBERS.get(items.get("type", ""))
 
         def read(texts: list[str]) -> list[Any]:
-            return [_number(number, one) if number else one for one in texts]
+            return [_number(number, text) if number else text for text in texts]
 
         st.multiselect(
             self._label,
-            list(dict.fromkeys([*known, *chosen])),
+            list(dict.fromkeys([*options, *chosen])),
             accept_new_options="enum" not in items,
-            placeholder="Choose" if known else "Type, and press Enter",
+            placeholder="Choose" if options else "Type a value and press Enter",
             **self._kept(chosen, read),
-            **how,
+            **arguments,
         )
 
-    def _map(self, value: Any, how: dict[str, Any]) -> None:
+    def _map(self, value: Any, arguments: dict[str, Any]) -> None:
         pairs = value if isinstance(value, dict) else {}
         st.text_area(
             self._label,
             height=100,
-            placeholder="name: value, one a line",
+            placeholder="name: value, one per line",
             **self._kept(pairs_text(pairs), pairs_of),
-            **how,
+            **arguments,
         )
 
-    def _other(self, value: Any, how: dict[str, Any]) -> None:
-        """What has parts of its own, as YAML; what is none is sent as it is, and refused."""
+    def _other(self, value: Any, arguments: dict[str, Any]) -> None:
+        """Show a structured value as YAML. Invalid YAML is sent as text, for the node to reject."""
         text = value if isinstance(value, str) else write_yaml(value) if value else ""
-        kept = self._kept(text, read_yaml)
-        st.text_area(self._label, height=120, placeholder="as YAML", **kept, **how)
+        binding = self._kept(text, read_yaml)
+        st.text_area(self._label, height=120, placeholder="as YAML", **binding, **arguments)
 
-    def _text(self, value: Any, choices: Choices, how: dict[str, Any]) -> None:
+    def _text(self, value: Any, choices: Choices, arguments: dict[str, Any]) -> None:
         text = "" if value is None else str(value)
         if names := self._schema.get("x-names"):
-            known = list(dict.fromkeys(["", *choices(names), text]))
-            kept = self._kept(text, lambda one: one or "")
-            st.selectbox(self._label, known, accept_new_options=True, **kept, **how)
+            options = list(dict.fromkeys(["", *choices(names), text]))
+            binding = self._kept(text, lambda selected: selected or "")
+            st.selectbox(self._label, options, accept_new_options=True, **binding, **arguments)
         elif has_lines(self._schema) or "\n" in text:
             height = min(LINES_PX_MAX, max(LINES_PX, 24 * text.count("\n") + 60))
             with st.container(key=f"lines_{self._key}"):
-                st.text_area(self._label, height=height, **self._kept(text), **how)
+                st.text_area(self._label, height=height, **self._kept(text), **arguments)
         else:
-            st.text_input(self._label, autocomplete="off", **self._kept(text), **how)
+            st.text_input(self._label, autocomplete="off", **self._kept(text), **arguments)
 
 
 def _has_texts(schema: Json) -> bool:
-    """Whether all values of an object are texts."""
+    """Return whether a schema describes an object whose values are all strings."""
     values = schema.get("additionalProperties")
     return isinstance(values, Mapping) and values.get("type") == "string"
 
 
 def pairs_text(pairs: Json) -> str:
-    """Names and their values, one a line."""
+    """Format a mapping as `name: value` lines."""
     return "\n".join(f"{name}: {value}" for name, value in pairs.items())
 
 
 def pairs_of(text: str) -> dict[str, str]:
-    r"""The pairs of `name: value`, one a line.
+    r"""Parse `name: value` lines into a mapping.
 
     >>> pairs_of("ann: operator\n\nbob")
     {'ann': 'operator', 'bob': ''}
@@ -277,7 +290,7 @@ def pairs_of(text: str) -> dict[str, str]:
 
 
 def read_yaml(text: str) -> Any:
-    r"""The value of a text in YAML; the text itself where it is none.
+    r"""Parse a text as YAML. Return the text itself if it is not valid YAML.
 
     >>> read_yaml("- 1\n- a"), read_yaml("{"), read_yaml("")
     ([1, 'a'], '{', None)
@@ -289,7 +302,7 @@ def read_yaml(text: str) -> Any:
 
 
 def _number(kind: Callable[[str], Any], text: str) -> Any:
-    """A number that was typed; the text itself where it is none."""
+    """Parse a typed number. Return the text itself if it is not a number."""
     try:
         return kind(text)
     except ValueError:

@@ -1,4 +1,4 @@
-"""What starts a job besides its schedule: links to its triggers, and to a new one."""
+"""Links to the triggers that start a job, and to the form for a new trigger."""
 
 from __future__ import annotations
 
@@ -12,13 +12,17 @@ from app.console.widgets.format import plain
 
 
 def started_by(console: Console, job: dict[str, Any]) -> None:
-    """Draw the links, as far as whoever looks may see triggers, or write them."""
+    """Show links to a job's triggers and to a new one, as the user's permissions allow."""
     ref = f"{job['namespace']}/{job['name']}"
     try:
-        found = console.client.resources("triggers") if console.may("trigger:read") else []
-    except ApiError:  # an older node has none
+        triggers = console.client.resources("triggers") if console.may("trigger:read") else []
+    except ApiError:  # older nodes do not support triggers
         return
-    names = [f"{one['namespace']}/{one['name']}" for one in found if _started(one) == ref]
+    names = [
+        f"{trigger['namespace']}/{trigger['name']}"
+        for trigger in triggers
+        if _started(trigger) == ref
+    ]
     may_add = console.may("trigger:create", job["namespace"])
     if not names and not may_add:
         return
@@ -28,19 +32,22 @@ def started_by(console: Console, job: dict[str, Any]) -> None:
         for name in names:
             console.link(name, "triggers", trigger=name)
         if may_add:
-            given = {"job": job["name"], "namespace": job["namespace"]}
-            console.link("Start it by files or events", "resources", new="trigger", **given)
+            prefilled = {"job": job["name"], "namespace": job["namespace"]}
+            console.link("Start it by files or events", "resources", new="trigger", **prefilled)
 
 
 def unwatched(trigger: dict[str, Any]) -> None:
-    """Say that a trigger gets no event, since no node may look for its files."""
+    """Warn that a file trigger receives no events, because the node may not watch its folder."""
     folder = trigger["files"].rpartition("/")[0]
-    text = f"No file starts it: the settings of this node do not let it watch {plain(folder)}"
+    text = (
+        "No file starts this trigger: the settings of this node do not let it watch "
+        f"{plain(folder)}"
+    )
     text += ", or that path is invalid, for example because of a symlink loop."
     st.warning(f"{text} `scheduler: {{watched_folders: [...]}}`", icon=":material/folder_off:")
 
 
 def _started(trigger: dict[str, Any]) -> str:
-    """The job of a trigger, behind its namespace."""
+    """Return the job that a trigger starts, as `namespace/name`."""
     name = str(trigger["job"])
     return name if "/" in name else f"{trigger['namespace']}/{name}"

@@ -1,4 +1,4 @@
-"""A table of things with their states, of which one is chosen."""
+"""A table of resources with their states, in which the user selects one row."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from app.console.widgets.choice import choosing
 def chosen_of(
     kind: str, columns: Mapping[str, Sequence[Any]], colors: Mapping[str, str], about: str
 ) -> str:
-    """Draw the table; the name of the row that is chosen, else of the first.
+    """Show the state table, and return the name in the selected row, or else the first.
 
     Args:
-        kind: the column that has the names, and the parameter of the address.
-        columns: by their titles; `state` has one of `colors` in each row, or "".
-        colors: by state.
-        about: what the table shows, for those who hear it.
+        kind: the column that holds the names, which is also the URL parameter.
+        columns: the columns by title. Each row of `state` is a key of `colors`, or "".
+        colors: the colour for each state.
+        about: a description of the table for screen readers.
     """
     names: list[str] = list(columns[kind])
     states = [[state] if state else [] for state in columns["state"]]

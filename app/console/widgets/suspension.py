@@ -13,7 +13,7 @@ def suspension_notice(document: dict[str, Any]) -> None:
     """Show why a job or resource is suspended, if it is."""
     if reason := document.get("suspended_reason"):
         st.warning(
-            f"{plain(document['name'])} is {plain(reason)}. An administrator can restore the "
-            "permission, or transfer it under People › Owners.",
+            f"{plain(document['name'])} is {plain(reason)}. An administrator can restore "
+            "the permission, or transfer ownership under People › Owners.",
             icon=":material/person_off:",
         )

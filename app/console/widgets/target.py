@@ -1,4 +1,4 @@
-"""What a job's fires do, as a part of its editor."""
+"""The job editor's Target section, which defines what each run does."""
 
 from __future__ import annotations
 
@@ -31,18 +31,20 @@ ACTS: Final = {
     "report": "Write a report",
     "heartbeat": "Runs elsewhere, reports here",
 }
-"""What is not called by the name of its protocol."""
+"""Labels for the target types that are not labelled with their protocol's title."""
 
 
 def target(console: Console, draft: Draft, namespace: str) -> dict[str, Any]:
-    """The card; returns `webhook` or `dispatch` of the job's document."""
+    """Show the Target card, and return the `webhook` or `dispatch` part of the job."""
     stored = draft.base.get("dispatch") or {}
-    known = {one["name"]: one for one in console.client.protocols()["protocols"]}
-    acts = ACTS | {name: one["title"] for name, one in known.items() if name not in ACTS}
+    protocols = {protocol["name"]: protocol for protocol in console.client.protocols()["protocols"]}
+    acts = ACTS | {
+        name: protocol["title"] for name, protocol in protocols.items() if name not in ACTS
+    }
     kind = stored.get("type", "http")
-    if kind != WORKFLOW:  # which has a page of its own
+    if kind != WORKFLOW:  # workflows have their own page
         acts.pop(WORKFLOW, None)
-    with card("Target", "what each fire does", key="target"):
+    with card("Target", "what each run does", key="target"):
         act = st.pills(
             "Each fire",
             list(dict.fromkeys([*acts, kind])),
@@ -54,24 +56,29 @@ def target(console: Console, draft: Draft, namespace: str) -> dict[str, Any]:
         if act == "http":
             webhook = draft.base.get("webhook") or EMPTY_WEBHOOK
             return {"webhook": _webhook(console, draft, webhook, namespace)}
-        own = stored.get(act) or {}
+        options = stored.get(act) or {}
         if act == "report":
-            return {"dispatch": {"type": act, act: _report(console, draft, own)}}
-        if act not in known:
-            st.caption("Newer nodes of the cluster know it; this one leaves it as it is.")
+            return {"dispatch": {"type": act, act: _report(console, draft, options)}}
+        if act not in protocols:
+            st.caption(
+                "Only newer nodes in the cluster support this target type. This node leaves "
+                "it unchanged."
+            )
             return {"dispatch": stored}
-        place = f"dispatch.{act}"
-        said = [
-            (name.removeprefix(place).removeprefix("."), text)
+        path = f"dispatch.{act}"
+        errors = [
+            (name.removeprefix(path).removeprefix("."), text)
             for name, text in draft.faults
-            if belongs(name, place)
+            if belongs(name, path)
         ]
-        typed = Typed(draft.field(f"options_{act}")["key"], own, said)
-        return {"dispatch": {"type": act, act: options_form(console, known[act], typed, namespace)}}
+        typed = Typed(draft.field(f"options_{act}")["key"], options, errors)
+        return {
+            "dispatch": {"type": act, act: options_form(console, protocols[act], typed, namespace)}
+        }
 
 
 def _report(console: Console, draft: Draft, ordered: Mapping[str, Any]) -> dict[str, Any]:
-    kinds = {one["kind"]: one for one in console.client.reports()["reports"]}
+    kinds = {report["kind"]: report for report in console.client.reports()["reports"]}
     names = list(dict.fromkeys([ordered.get("kind", "weekly"), *kinds]))
     row = st.columns([2, 1, 1])
     with row[0]:
@@ -87,7 +94,7 @@ def _report(console: Console, draft: Draft, ordered: Mapping[str, Any]) -> dict[
             "Span",
             ordered.get("span", "7d"),
             **draft.field("report_span"),
-            help="How far back from its fire time the report looks, such as 7d or 24h.",
+            help="How far back from its fire time the report covers, such as 7d or 24h.",
         )
         fault(draft, "dispatch.report.span")
     with row[2]:
@@ -123,8 +130,11 @@ def _report(console: Console, draft: Draft, ordered: Mapping[str, Any]) -> dict[
             placeholder="team:data",
         )
         fault(draft, "dispatch.report.tags")
-    st.caption("Its reports are listed and can be downloaded under Reports, in every format.")
-    given = {
+    st.caption(
+        "The job's reports are listed on the Reports page, where you can download them in "
+        "any format."
+    )
+    selection = {
         "namespace": namespace.strip(),
         "job": job.strip(),
         "tags": tags_of(tags, ordered.get("tags", {})),
@@ -133,7 +143,7 @@ def _report(console: Console, draft: Draft, ordered: Mapping[str, Any]) -> dict[
         "kind": kind,
         "span": span,
         "slo": round(slo / 100, 7),
-        **{name: value for name, value in given.items() if value},
+        **{name: value for name, value in selection.items() if value},
     }
 
 
@@ -176,8 +186,11 @@ def _webhook(
             webhook.get("status_url", ""),
             **draft.field("status_url"),
             placeholder="/runs/{execution_id}",
-            help="Answers 2xx if the target has seen the execution, 404 if not. Asked before "
-            "anything is sent again, where the guarantee is effect_once.",
+            help=(
+                "A URL that returns 2xx if the target has received the run, and 404 if not. "
+                "With the effect_once guarantee, it is checked before a request is sent "
+                "again."
+            ),
         )
         fault(draft, "webhook.status_url")
     event = st.text_area(
@@ -186,7 +199,7 @@ def _webhook(
         **draft.field("cloudevent"),
         placeholder="type: com.example.backup",
         height=80,
-        help=f"{CLOUDEVENT} One a line.",
+        help=f"{CLOUDEVENT} Write one per line.",
     )
     fault(draft, "webhook.cloudevent")
     options = webhook_options(console, draft, webhook, namespace)
@@ -214,27 +227,29 @@ def _webhook(
 
 
 def _accepted(draft: Draft, stored: Mapping[str, Any] | None) -> dict[str, str] | None:
-    """What 202 means, and how long the target may work on."""
+    """Show the fields that treat HTTP 202 as "still working", and set its time limits."""
     works_on = st.checkbox(
         "202 means that the target is not done yet",
         stored is not None,
         **draft.field("accepted"),
-        help="It then reports its end by the token that it is given, or is asked at the address "
-        "that its answer names as Location.",
+        help=(
+            "The target then reports completion with the token that it receives, or Chronos "
+            "polls the URL in the response's Location header."
+        ),
     )
     if not works_on:
         return None
-    known, given = stored or {"timeout": "1h", "silence": "0s"}, {}
+    current, limits = stored or {"timeout": "1h", "silence": "0s"}, {}
     labels = {"timeout": "At most, in all", "silence": "At most, without a word (0s: any)"}
     for column, (name, label) in zip(st.columns(2), labels.items(), strict=True):
         with column:
-            given[name] = st.text_input(label, known[name], **draft.field(f"accepted_{name}"))
+            limits[name] = st.text_input(label, current[name], **draft.field(f"accepted_{name}"))
             fault(draft, f"webhook.accepted.{name}")
-    return given
+    return limits
 
 
 def _offer_echo(console: Console, draft: Draft) -> None:
-    """An address to try things on, for who has none at hand."""
+    """Offer the node's echo endpoint as a URL for users who only want to try things out."""
 
     def take() -> None:
         st.session_state[draft.field("url")["key"]] = f"{console.client.url}/echo"
@@ -249,7 +264,7 @@ def _offer_echo(console: Console, draft: Draft) -> None:
 
 
 def _credentials(kind: str, auth: Mapping[str, Any], draft: Draft) -> dict[str, Any] | None:
-    """The fields that the type of authentication needs; `***` keeps what is stored."""
+    """Show the credential fields for an authentication type. `***` keeps the stored value."""
     if kind == "none":
         return None
     fields = {
@@ -257,32 +272,32 @@ def _credentials(kind: str, auth: Mapping[str, Any], draft: Draft) -> dict[str, 
         "bearer": (("token", True),),
         "api_key": (("header", False), ("api_key", True)),
     }[kind]
-    given: dict[str, Any] = {"type": kind}
+    credentials: dict[str, Any] = {"type": kind}
     for column, (name, hidden) in zip(st.columns(len(fields)), fields, strict=True):
         default = "X-API-Key" if name == "header" else ""
-        given[name] = column.text_input(
+        credentials[name] = column.text_input(
             name.replace("_", " ").capitalize(),
             auth.get(name, default),
             **draft.field(name),
             type="password" if hidden else "default",
         )
-    return given
+    return credentials
 
 
 def fault(draft: Draft, field: str) -> None:
-    """What the server said of a field, beside it."""
+    """Show the server's validation errors for a field, beside the field."""
     for name, text in draft.faults:
         if belongs(name, field):
             st.markdown(f":red[:material/error: {plain(text)}]")
 
 
 def belongs(name: str, field: str) -> bool:
-    """Whether a problem of that name is one of this field, or of a part of it."""
+    """Return whether an error's field name refers to this field or to a part of it."""
     return name == field or name.startswith((field + ".", field + "["))
 
 
 def tags_text(tags: Mapping[str, str]) -> str:
-    """Tags on one line.
+    """Format tags as one comma-separated line.
 
     >>> tags_text({"team": "data", "tier": "1"})
     'team:data, tier:1'
@@ -291,16 +306,16 @@ def tags_text(tags: Mapping[str, str]) -> str:
 
 
 def tags_of(text: str, stored: Mapping[str, str]) -> dict[str, str]:
-    """Tags as people write them on one line.
+    """Parse a comma-separated line of tags.
 
-    Those that are stored stay what they are, whatever signs stand in them.
+    Tags that are already stored stay unchanged, even if they contain separator characters.
 
     >>> tags_of("team=web, aws:name:db", {"aws:name": "db"})
     {'team': 'web', 'aws:name': 'db'}
     """
     if text == tags_text(stored):
         return dict(stored)
-    known = {f"{key}:{value}": (key, value) for key, value in stored.items()}
+    stored_pairs = {f"{key}:{value}": (key, value) for key, value in stored.items()}
     parts = filter(None, map(str.strip, text.split(",")))
-    pairs = (known.get(part) or split_tag(part) for part in parts)
+    pairs = (stored_pairs.get(part) or split_tag(part) for part in parts)
     return {key: value or "" for key, value in pairs}

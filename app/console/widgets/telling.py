@@ -1,4 +1,4 @@
-"""Who is told when a job fails, as a part of its editor: a rule of its own behind it."""
+"""The job editor's section for failure notifications, stored as the job's own alert rule."""
 
 from __future__ import annotations
 
@@ -18,26 +18,35 @@ NAME_MAX: Final = 128
 
 
 def telling(console: Console, draft: Draft) -> list[str] | None:
-    """The card; returns the channels that were chosen, None where nothing can be."""
+    """Show the notification card, and return the selected channels, or None if unavailable."""
     try:
         channels, rules, rotas = map(console.client.resources, ("channels", "rules", "rotas"))
-    except ApiError:  # an older node
+    except ApiError:  # older nodes do not support alert rules
         return None
     with card("When it fails", "or does not run", key="telling"):
         if not channels:
-            st.caption("Nobody is told yet: Notifications, under Operate, has the channels.")
+            st.caption(
+                "There are no notification channels yet. Add one on the Notifications page, "
+                "under Operate."
+            )
             return None
-        known = _rule_of(rules, draft.base)
-        names = ["/".join((one["namespace"], one["name"])) for one in (*channels, *rotas)]
+        job_rule = _rule_of(rules, draft.base)
+        names = [
+            "/".join((recipient["namespace"], recipient["name"]))
+            for recipient in (*channels, *rotas)
+        ]
         names[len(channels) :] = [f"@{name}" for name in names[len(channels) :]]
         chosen: list[str] = st.multiselect(
             "Tell",
-            list(dict.fromkeys([*names, *(known or {}).get("channels", [])])),
-            (known or {}).get("channels", []),
+            list(dict.fromkeys([*names, *(job_rule or {}).get("channels", [])])),
+            (job_rule or {}).get("channels", []),
             **draft.field("tell"),
         )
-        if all((one["namespace"], one["name"]) != ("default", "default") for one in rules):
-            st.caption("Channels hear of all jobs, as no rule named default says otherwise.")
+        if all((rule["namespace"], rule["name"]) != ("default", "default") for rule in rules):
+            st.caption(
+                "Channels are notified about all jobs, because there is no alert rule named "
+                "default."
+            )
         elif chosen:
             st.caption("These channels replace those of the rule named default for this job.")
     return chosen
@@ -46,26 +55,29 @@ def telling(console: Console, draft: Draft) -> list[str] | None:
 def keep_telling(
     console: Console, before: Mapping[str, Any], job: Mapping[str, Any], chosen: list[str] | None
 ) -> None:
-    """Have the job's rule say what was chosen; `before` is the job as it was."""
+    """Create, update or delete a job's alert rule to match the selected channels.
+
+    `before` is the job as it was before the edit.
+    """
     if chosen is None:
         return
-    known = _rule_of(console.client.resources("rules"), before)
-    is_moved = known is not None and _place(before) != _place(job)
-    if known is not None and (is_moved or not chosen):
+    job_rule = _rule_of(console.client.resources("rules"), before)
+    is_moved = job_rule is not None and _place(before) != _place(job)
+    if job_rule is not None and (is_moved or not chosen):
         console.attempt(partial(console.client.delete_resource, "rules", "/".join(_place(before))))
-    if chosen and (known is None or is_moved or known["channels"] != chosen):
+    if chosen and (job_rule is None or is_moved or job_rule["channels"] != chosen):
         namespace, name = _place(job)
         about = {"jobs": [f"{job['namespace']}/{job['name']}"], "on": ON, "channels": chosen}
-        if known and known.get("remind_every"):
-            about["remind_every"] = known["remind_every"]
+        if job_rule and job_rule.get("remind_every"):
+            about["remind_every"] = job_rule["remind_every"]
         rule = {"namespace": namespace, "name": name, **about}
         console.attempt(partial(console.client.save_resource, "rules", rule))
 
 
 def _place(job: Mapping[str, Any]) -> tuple[str, str]:
-    """Namespace and name of the rule that a job has of its own."""
+    """Return the namespace and name of a job's own alert rule."""
     return job["namespace"], f"job.{job['name']}"[:NAME_MAX]
 
 
 def _rule_of(rules: list[dict[str, Any]], job: Mapping[str, Any]) -> dict[str, Any] | None:
-    return next((one for one in rules if (one["namespace"], one["name"]) == _place(job)), None)
+    return next((rule for rule in rules if (rule["namespace"], rule["name"]) == _place(job)), None)

@@ -1,8 +1,9 @@
-"""Time on a chart, on any clock. Pure: moments in, places and words out.
+"""Time axes for charts in any time zone: converts times to positions and labels.
 
-Vega knows the browser's zone and UTC, and a viewer may want a third one. So a chart is never given
-a time: it gets numbers to place its marks by, labels for its axis, and texts for its tooltips. In
-the hour that a zone repeats in autumn, what came later still stands further right.
+Vega supports only the browser's time zone and UTC, but a user may want a third. Charts therefore
+never receive times. They receive numbers for positions, labels for the axis and text for tooltips.
+In the hour that repeats when daylight saving time ends, later times are still drawn further to the
+right.
 """
 
 from __future__ import annotations
@@ -18,10 +19,10 @@ from zoneinfo import ZoneInfo
 from analytics.charts.clock import moment, zoned
 
 WHEN: Final = {"field": "when", "type": "nominal", "title": "at"}
-"""The line of a tooltip that says the moment of a `TimeAxis.point`."""
+"""Tooltip line that shows the time of a `TimeAxis.point`."""
 TICKS_MAX: Final = 11
 AIR: Final = 0.015
-"""Of the stretch that its moments span, so much stays free at both ends of an axis."""
+"""Padding at each end of a time axis, as a fraction of the time span of its data."""
 AIR_MIN: Final = timedelta(seconds=1)
 _MINUTE, _HOUR, _DAY = 60, 3_600, 86_400
 _STEPS: Final = (
@@ -31,16 +32,16 @@ _STEPS: Final = (
     *(180 * _DAY, 365 * _DAY, 1000 * _DAY),
 )
 _NAMED_DAYS: Final = 2 * _DAY
-"""Up to this step, a week's days stand on the axis, and are told by name."""
+"""Largest tick step, in seconds, at which day labels include the weekday."""
 _DATED_BY_YEAR: Final = 60 * _DAY
-"""From this step on, days of several years stand on one axis."""
+"""Smallest tick step at which labels include the year, as the axis spans several years."""
 
 Json = dict[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
 class TimeAxis:
-    """The stretch of time that a chart shows, and on whose clock."""
+    """The time range that a chart shows, and its time zone."""
 
     since: datetime
     until: datetime
@@ -48,24 +49,24 @@ class TimeAxis:
 
     @property
     def span_ms(self) -> float:
-        """Its length."""
+        """The length of the axis in milliseconds."""
         return (self.until - self.since) / timedelta(milliseconds=1)
 
     def x(self, text: str | None) -> float | None:
-        """Where an instant stands on the axis."""
-        at = moment(text)
-        return None if at is None else (at - self.since) / timedelta(milliseconds=1)
+        """Return a timestamp's position on the axis, in milliseconds from the start."""
+        instant = moment(text)
+        return None if instant is None else (instant - self.since) / timedelta(milliseconds=1)
 
     def at(self, x: float) -> datetime:
-        """The instant at a place of the axis."""
+        """Return the time at a position on the axis."""
         return self.since + timedelta(milliseconds=x)
 
     def point(self, text: str) -> Json:
-        """What a row of data says of its moment: `x`, its place, and `when`, its words."""
+        """Return a timestamp's chart fields: `x` for its position and `when` for its label."""
         return {"x": self.x(text), "when": zoned(text, self.zone)}
 
     def channel(self, field: str = "x") -> Json:
-        """The encoding of places: round times of the zone's clock under them."""
+        """Return the Vega-Lite encoding of the axis, with ticks at round local times."""
         marks = ticks(self)
         labels = json.dumps({str(round(x)): label for x, label in marks})
         return {
@@ -86,24 +87,24 @@ class TimeAxis:
 
 
 def axis_around(times: Iterable[str], zone: str) -> TimeAxis:
-    """The axis that shows all of some moments, with air around them."""
-    found = [at for at in map(moment, times) if at]
-    first, last = min(found), max(found)
-    air = max((last - first) * AIR, AIR_MIN)
-    return TimeAxis(first - air, last + air, zone)
+    """Return a time axis that covers all of the given timestamps, with some padding."""
+    instants = [instant for instant in map(moment, times) if instant]
+    first, last = min(instants), max(instants)
+    padding = max((last - first) * AIR, AIR_MIN)
+    return TimeAxis(first - padding, last + padding, zone)
 
 
 def ticks(axis: TimeAxis) -> list[tuple[float, str]]:
-    """Places on the axis and their labels: round times of the zone's own clock."""
+    """Return the positions and labels of an axis's ticks, at round times in its time zone."""
     seconds = axis.span_ms / 1000
     step = next((step for step in _STEPS if seconds / step <= TICKS_MAX), _STEPS[-1])
     zone = ZoneInfo(axis.zone)
-    found = []
-    for at in _days(axis, step // _DAY) if step >= _DAY else _instants(axis, step):
-        local = at.astimezone(zone)
-        x = (at - axis.since) / timedelta(milliseconds=1)
-        found.append((x, local.strftime(_form(local, step))))
-    return found
+    marks = []
+    for instant in _days(axis, step // _DAY) if step >= _DAY else _instants(axis, step):
+        local = instant.astimezone(zone)
+        x = (instant - axis.since) / timedelta(milliseconds=1)
+        marks.append((x, local.strftime(_form(local, step))))
+    return marks
 
 
 def _form(local: datetime, step: int) -> str:
@@ -117,25 +118,25 @@ def _form(local: datetime, step: int) -> str:
 
 
 def _instants(axis: TimeAxis, step: int) -> Iterator[datetime]:
-    """The instants at which the zone's clock shows a multiple of `step` seconds since midnight."""
+    """Yield the times at which the local clock is a multiple of `step` seconds past midnight."""
     zone = ZoneInfo(axis.zone)
-    stride = gcd(step, 15 * _MINUTE)  # zones differ by whole quarters of an hour
+    stride = gcd(step, 15 * _MINUTE)  # time zone offsets are multiples of 15 minutes
     first = -(-axis.since.timestamp() // stride) * stride
-    at = datetime.fromtimestamp(first, UTC)
-    while at <= axis.until:
-        local = at.astimezone(zone)
+    instant = datetime.fromtimestamp(first, UTC)
+    while instant <= axis.until:
+        local = instant.astimezone(zone)
         if (local.hour * _HOUR + local.minute * _MINUTE + local.second) % step == 0:
-            yield at
-        at += timedelta(seconds=stride)
+            yield instant
+        instant += timedelta(seconds=stride)
 
 
 def _days(axis: TimeAxis, every: int) -> Iterator[datetime]:
     zone = ZoneInfo(axis.zone)
     day = axis.since.astimezone(zone).date()
     while True:
-        at = datetime(day.year, day.month, day.day, tzinfo=zone).astimezone(UTC)
-        if at > axis.until:
+        midnight = datetime(day.year, day.month, day.day, tzinfo=zone).astimezone(UTC)
+        if midnight > axis.until:
             return
-        if at >= axis.since and day.toordinal() % every == 0:
-            yield at
+        if midnight >= axis.since and day.toordinal() % every == 0:
+            yield midnight
         day += timedelta(days=1)

@@ -1,4 +1,4 @@
-"""Lateness and failures over time while something was broken on purpose. Pure, as `charts`."""
+"""Builds the chart of run lateness and failures over time during a chaos experiment."""
 
 from __future__ import annotations
 
@@ -22,16 +22,16 @@ BARS: Final = {
 AXIS: Final = {"axisLabel": {"color": GREY}, "nameTextStyle": {"color": GREY}}
 
 
-def trial_chart(found: Json, zone: str) -> dict[str, Any]:
-    """ECharts options: a line of lateness, bars of unsuccessful runs, and the fault."""
-    since, until = _moment(found["since"]), _moment(found["until"])
-    step = timedelta(seconds=found["step_seconds"])
+def trial_chart(timeline: Json, zone: str) -> dict[str, Any]:
+    """Return ECharts options for run lateness, unsuccessful runs and the injected faults."""
+    since, until = _moment(timeline["since"]), _moment(timeline["until"])
+    step = timedelta(seconds=timeline["step_seconds"])
     count = int((until - since) / step) + 1
-    labels = [(since + step * place).astimezone(ZoneInfo(zone)) for place in range(count)]
-    points = {round((_moment(one["time"]) - since) / step): one for one in found["points"]}
+    labels = [(since + step * index).astimezone(ZoneInfo(zone)) for index in range(count)]
+    points = {round((_moment(point["time"]) - since) / step): point for point in timeline["points"]}
 
     def of(name: str) -> list[Any]:
-        return [points[place].get(name) if place in points else None for place in range(count)]
+        return [points[index].get(name) if index in points else None for index in range(count)]
 
     def place(text: str) -> int:
         return max(0, min(count - 1, round((_moment(text) - since) / step)))
@@ -60,8 +60,11 @@ def trial_chart(found: Json, zone: str) -> dict[str, Any]:
             "itemStyle": {"color": BAND},
             "label": {"color": GREY, "position": "insideTop"},
             "data": [
-                [{"name": "fault", "xAxis": place(one["since"])}, {"xAxis": place(one["until"])}]
-                for one in found["faults"]
+                [
+                    {"name": "fault", "xAxis": place(window["since"])},
+                    {"xAxis": place(window["until"])},
+                ]
+                for window in timeline["faults"]
             ],
         },
     }
@@ -71,7 +74,7 @@ def trial_chart(found: Json, zone: str) -> dict[str, Any]:
         "grid": {"left": 56, "right": 40, "top": 44, "bottom": 24},
         "legend": {"top": 0, "left": 0, "itemWidth": 12, "textStyle": {"color": GREY}},
         "tooltip": {"trigger": "axis"},
-        "xAxis": {"type": "category", "data": [f"{at:%H:%M:%S}" for at in labels], **AXIS},
+        "xAxis": {"type": "category", "data": [f"{label:%H:%M:%S}" for label in labels], **AXIS},
         "yAxis": [
             {"type": "value", "name": "ms", "splitLine": {"lineStyle": {"color": GRID}}, **AXIS},
             {"type": "value", "name": "runs", "minInterval": 1, "splitLine": {"show": False}}
@@ -81,12 +84,12 @@ def trial_chart(found: Json, zone: str) -> dict[str, Any]:
     }
 
 
-def in_words(found: Json) -> str:
-    """The same in a sentence."""
+def in_words(timeline: Json) -> str:
+    """Describe the chaos experiment chart in one sentence, for screen readers."""
     runs, failed, missed, skipped = (
-        sum(point.get(name, 0) for point in found["points"]) for name in ("runs", *BARS)
+        sum(point.get(name, 0) for point in timeline["points"]) for name in ("runs", *BARS)
     )
-    late = max((point["late_ms"] for point in found["points"]), default=0.0)
+    late = max((point["late_ms"] for point in timeline["points"]), default=0.0)
     return (
         f"{counted(runs, 'run')} before and during the experiment, {failed:,} failed, "
         f"{missed:,} missed, {skipped:,} skipped; the latest began {milliseconds(late)} late"
@@ -94,6 +97,6 @@ def in_words(found: Json) -> str:
 
 
 def _moment(text: str) -> datetime:
-    found = moment(text)
-    assert found is not None
-    return found
+    instant = moment(text)
+    assert instant is not None
+    return instant

@@ -1,4 +1,4 @@
-"""Files that people hand to a page: their text, and what is wrong with it."""
+"""Decodes the files that users upload to the console, and shows any problems with them."""
 
 from __future__ import annotations
 
@@ -30,15 +30,17 @@ ENCODINGS: Final = {
     "big5": "Big5, Chinese",
     "euc-kr": "EUC-KR, Korean",
 }
-"""Which of the legacy ones it is, nobody can tell but the person who has the file."""
+"""The text encodings that the user can choose. Legacy encodings cannot be detected."""
 
 
 def uploaded_text(file: UploadedFile, declared: str = "") -> str | None:
-    """The text of a file; None while it has none, which is said, and its encoding asked for.
+    """Return an uploaded file's text, or show why it cannot be read and return None.
+
+    If the file is not Unicode, the user is asked for its encoding.
 
     Args:
-        file: as it was uploaded.
-        declared: the encoding that the file's own format names.
+        file: the uploaded file.
+        declared: the encoding that the file's own format specifies.
     """
     try:
         text = decode(file.getvalue(), file.name, encoding_asked(file, declared))
@@ -53,29 +55,29 @@ def uploaded_text(file: UploadedFile, declared: str = "") -> str | None:
 
 
 def encoding_asked(file: UploadedFile, declared: str = "") -> str:
-    """The encoding that is declared, if it is right; else a person is asked for it."""
+    """Return the declared encoding if it decodes the file; otherwise ask the user for one."""
     try:
         decode(file.getvalue(), file.name, declared)
     except NotUnicode:
         return encoding_choice(f"encoding_{file.file_id}")
     except InvalidDocument:
-        pass  # whoever reads it says so
+        pass  # reported when the file is read
     return declared
 
 
 def encoding_choice(key: str) -> str:
-    """What a person says that a file is written in; "" for Unicode."""
+    """Show the text encoding selector, and return the choice, or "" for Unicode."""
     return st.selectbox(
         "Encoding",
         list(ENCODINGS),
         format_func=ENCODINGS.__getitem__,
         key=key,
-        help="Of files that are not Unicode. It is never guessed.",
+        help="The encoding of a file that is not Unicode. Chronos never guesses it.",
     )
 
 
 def show_faults(error: InvalidDocument) -> None:
-    """What is wrong with a file, and what would be right."""
+    """Show the problems with a file, each with a hint on how to fix it."""
     lines = [
         f"- **{plain(problem.field)}** {plain(problem.reason)}"
         + (f" ({plain(problem.hint)})" if problem.hint else "")

@@ -1,4 +1,4 @@
-"""A form drawn from a template's variables."""
+"""Form generated from a job template's variables."""
 
 from __future__ import annotations
 
@@ -12,21 +12,24 @@ from app.console.drafts import Draft
 from app.console.widgets.format import plain
 
 LONG: Final = 300
-"""From this length on, a text gets an area of several lines."""
+"""A text variable whose maximum length is at least this gets a multi-line field."""
 MUST: Final = " ∗"
-"""Behind what must be given; not the asterisk of Markdown."""
-TYPED: Final = "press Enter when it is typed"
-"""Tab moves from a secret to its eye, and Streamlit does not count that as leaving the field."""
+"""Label suffix for required fields. It is not the asterisk that Markdown interprets."""
+TYPED: Final = "press Enter after typing"
+"""Placeholder for secret fields, which tells the user to press Enter.
+
+Tab moves to the field's show/hide button, and Streamlit does not count that as leaving the field.
+"""
 _MARKUP: Final = re.compile(r"[\[\]<>`*_~$\\|]")
-"""Taken out of a title, not escaped: screen readers read a label as it is written."""
+"""Markup that is removed from labels, because screen readers would read escapes aloud."""
 _HELP: Final = {
-    "cron": "Cron with 5 or 6 fields, @daily, @every 90s",
-    "duration": "Such as 30s, 5m or 1h30m",
+    "cron": "A cron expression with 5 or 6 fields, @daily or @every 90s",
+    "duration": "A duration such as 30s, 5m or 1h30m",
 }
 
 
 class Form:
-    """Fields of variables, each with a place beneath it for what the server says of it."""
+    """Fields for a template's variables, each with space below it for a validation error."""
 
     def __init__(self, draft: Draft):
         self._draft = draft
@@ -34,7 +37,7 @@ class Form:
         self.values: dict[str, Any] = {}
 
     def ask(self, variables: Mapping[str, Mapping[str, Any]]) -> None:
-        """Draw a field for each variable and gather what they hold; empty ones are left out."""
+        """Show a field for each template variable, and collect the non-empty values."""
         for name, variable in variables.items():
             value = _field(name, variable, self._draft)
             self._places[f"values.{name}"] = st.empty()
@@ -42,36 +45,36 @@ class Form:
                 self.values[name] = value
 
     def place(self, field: str) -> None:
-        """A place for what is said of a field that is no variable."""
+        """Reserve space for the validation error of a field that is not a template variable."""
         self._places[field] = st.empty()
 
-    def say(self, faults: Mapping[str, str], *, missing: bool) -> dict[str, str]:
-        """Tell each fault beneath its field; return those that belong to no field.
+    def say(self, errors: Mapping[str, str], *, missing: bool) -> dict[str, str]:
+        """Show each validation error below its field, and return those that match no field.
 
         Args:
-            faults: what the server said, by field.
-            missing: whether to tell of fields that are still empty too.
+            errors: the server's errors, by field.
+            missing: whether to also show errors for fields that are still empty.
         """
-        rest = {}
-        for field, text in faults.items():
+        unmatched = {}
+        for field, text in errors.items():
             if field not in self._places:
-                rest[field] = text
+                unmatched[field] = text
             elif missing or field.removeprefix("values.") in self.values:
                 self._places[field].caption(f":red[:material/error: {plain(text)}]")
-        return rest
+        return unmatched
 
 
 def _field(name: str, variable: Mapping[str, Any], draft: Draft) -> Any:
     kind, default = variable["type"], variable.get("default")
     label = _MARKUP.sub("", variable["title"]) + (MUST if variable.get("required") else "")
     about = plain(variable.get("description") or "") or _HELP.get(kind)
-    kept = draft.field(f"value_{name}")
+    binding = draft.field(f"value_{name}")
     if kind == "boolean":
-        return st.toggle(label, bool(default), help=about, **kept)
+        return st.toggle(label, bool(default), help=about, **binding)
     if variable.get("choices"):
         choices = variable["choices"]
         index = choices.index(default) if default in choices else None
-        return st.selectbox(label, choices, index, help=about, **kept)
+        return st.selectbox(label, choices, index, help=about, **binding)
     if kind == "integer":
         return st.number_input(
             label,
@@ -81,13 +84,13 @@ def _field(name: str, variable: Mapping[str, Any], draft: Draft) -> Any:
             1,
             placeholder=_example(variable),
             help=about,
-            **kept,
+            **binding,
         )
     text = "" if default is None else str(default)
     most = variable.get("max")
     if kind == "string" and ("\n" in text or (isinstance(most, int) and most >= LONG)):
         return st.text_area(
-            label, text, height=100, placeholder=_example(variable), help=about, **kept
+            label, text, height=100, placeholder=_example(variable), help=about, **binding
         )
     return st.text_input(
         label,
@@ -96,7 +99,7 @@ def _field(name: str, variable: Mapping[str, Any], draft: Draft) -> Any:
         autocomplete="new-password" if kind == "secret" else "off",
         placeholder=TYPED if kind == "secret" else _example(variable),
         help=about,
-        **kept,
+        **binding,
     )
 
 

@@ -1,4 +1,4 @@
-"""What something was before: an earlier version compared with the newest, and back to it."""
+"""Compares an earlier version of a job or resource with the newest, and offers a rollback."""
 
 from __future__ import annotations
 
@@ -21,30 +21,33 @@ def earlier_version(
     zone: str,
     language: str = "json",
 ) -> int:
-    """Have one version chosen and compared; its number, if it is to be the newest again, else 0.
+    """Compare a selected version with the newest; return its number on rollback, else 0.
 
     Args:
         versions: newest first, each with `config`, `created_at`, `created_by` and `comment`.
-        lines: a version's document as it is compared.
-        key: begins the keys of the fields, also in the address.
-        zone: of the times.
-        language: of the documents.
+        lines: converts a version's document to the lines that are compared.
+        key: the prefix of the fields' keys, which are also used in the URL.
+        zone: the time zone for displayed times.
+        language: the language of the documents, for syntax highlighting.
     """
     if len(versions) < 2:
-        st.caption("One version so far; each edit adds one, and each can be restored.")
+        st.caption(
+            "There is only one version so far. Each edit adds a version, and you can restore "
+            "any of them."
+        )
         return 0
-    known = {one["version"]: one for one in versions}
-    newest, *numbers = known
+    by_number = {version["version"]: version for version in versions}
+    newest, *numbers = by_number
     chosen = st.selectbox(
         "Compare with version",
         numbers,
         key=f"{key}_version",
-        format_func=lambda number: _titled(known[number], zone),
+        format_func=lambda number: _titled(by_number[number], zone),
     )
-    earlier = known[chosen]
-    told = f"{clock(earlier['created_at'], zone)} by {plain(earlier['created_by'])}"
-    with card(f"Version {chosen}", f"{told} {plain(earlier['comment'])}", key="version"):
-        shown = st.segmented_control(
+    earlier = by_number[chosen]
+    authorship = f"{clock(earlier['created_at'], zone)} by {plain(earlier['created_by'])}"
+    with card(f"Version {chosen}", f"{authorship} {plain(earlier['comment'])}", key="version"):
+        view = st.segmented_control(
             "View",
             ["Differences", "Side by side"],
             default="Differences",
@@ -54,8 +57,8 @@ def earlier_version(
             required=True,
         )
         names = (f"version {chosen}", f"version {newest}")
-        texts = (lines(earlier["config"]), lines(known[newest]["config"]))
-        if shown == "Side by side":
+        texts = (lines(earlier["config"]), lines(by_number[newest]["config"]))
+        if view == "Side by side":
             for column, name, text in zip(st.columns(2), names, texts, strict=True):
                 column.caption(name)
                 column.code("\n".join(text), language=language)
@@ -63,7 +66,12 @@ def earlier_version(
             diff = difflib.unified_diff(*texts, *names, lineterm="")
             st.code("\n".join(diff) or "no difference", language="diff")
         if lost := _lost(earlier, versions):
-            st.caption(plain(f"{', '.join(lost)}: another secret then, which is not kept."))
+            st.caption(
+                plain(
+                    f"{', '.join(lost)}: this version had a different secret, which is no longer "
+                    "stored."
+                )
+            )
         is_asked = st.button(
             f"Roll back to version {chosen}",
             icon=":material/undo:",
@@ -74,14 +82,14 @@ def earlier_version(
 
 
 def _lost(earlier: Mapping[str, Any], versions: Sequence[Mapping[str, Any]]) -> list[str]:
-    """The secrets that were changed since a version."""
-    later = [one for one in versions if one["version"] > earlier["version"]]
-    changed = {name for one in later for name in one.get("fields", ())}
+    """Return the names of the secret fields that have changed since a version."""
+    later = [version for version in versions if version["version"] > earlier["version"]]
+    changed = {name for version in later for name in version.get("fields", ())}
     return sorted(name for name in changed if earlier["config"].get(name) == HIDDEN)
 
 
 def _titled(version: Mapping[str, Any], zone: str) -> str:
-    """Its number, when and by whom it was made, and what it changed, where that is known."""
-    what = version["comment"] or ", ".join(version.get("fields", ()))
-    made = f"{version['version']} · {clock(version['created_at'], zone)} · {version['created_by']}"
-    return f"{made} · {what}" if what else made
+    """Return a version's label: its number, time, author and, if known, what it changed."""
+    summary = version["comment"] or ", ".join(version.get("fields", ()))
+    label = f"{version['version']} · {clock(version['created_at'], zone)} · {version['created_by']}"
+    return f"{label} · {summary}" if summary else label

@@ -1,4 +1,4 @@
-"""The browser's way back: from a page to the one before, with its filters, in one step."""
+"""Makes the browser's Back button return to the previous page and its filters in one step."""
 
 from __future__ import annotations
 
@@ -17,5 +17,5 @@ _way_back = st.components.v2.component(
 
 
 def keep_way_back() -> None:
-    """Once for each tab; drawn again it does nothing."""
+    """Install the Back button handler. It takes effect once per tab; later calls do nothing."""
     _way_back(key="way_back")

@@ -1,4 +1,4 @@
-"""What a webhook says beside its request, as a part of the editor of a job."""
+"""Job editor fields for a webhook's connection, retry codes, redirects and signing keys."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ REDIRECTS: Final = {None: "as the node does", True: "follow", False: "do not fol
 def webhook_options(
     console: Console, draft: Draft, webhook: Mapping[str, Any], namespace: str
 ) -> dict[str, Any]:
-    """The fields, and what they say; `namespace` is that of the job."""
+    """Show the webhook option fields, and return their values. `namespace` is the job's."""
     row = st.columns(4)
     stored = webhook.get("connection") or None
     names = named_things(console, namespace, has_scheme(SCHEMES))([CONNECTION])
@@ -30,14 +30,17 @@ def webhook_options(
         **draft.field("connection"),
         accept_new_options=True,
         placeholder="none",
-        help="Says where the server is and how to log in. The URL is then a path there: /run.",
+        help=(
+            "A connection holds the server's address and credentials. With one, the URL is a "
+            "path on that server, such as /run."
+        ),
     )
     codes = row[1].text_input(
         "Retry codes",
         ", ".join(map(str, webhook.get("retry_codes") or [])),
         **draft.field("retry_codes"),
-        placeholder="those that may pass",
-        help="Answers that are worth another try, such as 429, 500-599.",
+        placeholder="temporary errors",
+        help="The HTTP status codes that cause a retry, such as 429, 500-599.",
     )
     redirects = row[2].selectbox(
         "Redirects",
@@ -51,7 +54,10 @@ def webhook_options(
         ", ".join(webhook.get("signing_keys") or []),
         **draft.field("signing_keys"),
         placeholder="${secret:NAME}",
-        help="Secrets that sign each request as Standard Webhooks; two while you change one.",
+        help=(
+            "Secrets that sign each request in the Standard Webhooks format. List two while "
+            "you rotate one."
+        ),
     )
     return {
         "connection": (connection or "").strip(),
@@ -62,7 +68,7 @@ def webhook_options(
 
 
 def codes_of(text: str) -> list[int | str]:
-    """Status codes as people write them on one line.
+    """Parse a comma-separated line of HTTP status codes and ranges.
 
     >>> codes_of("429, 500-599")
     [429, '500-599']

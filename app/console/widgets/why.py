@@ -1,4 +1,4 @@
-"""Why a job ran at a moment, or did not: the question and its answer."""
+"""The job page's Why tab, which explains why a job did or did not run at a given time."""
 
 from __future__ import annotations
 
@@ -30,28 +30,28 @@ BADGES: Final = {
 
 
 def why(console: Console, job: dict[str, Any]) -> None:
-    """Ask about a moment; the latest fire time at first."""
+    """Let the user choose a time, by default the latest fire time, and explain what happened."""
     zone = console.zone_of(job)
     fires = console.client.job_next(job["id"], count=1, past=FIRES_OFFERED).get("past", [])
-    asked = moment_choice("Moment", zone, fires, key="why_at")
-    if asked is None:
+    selected_time = moment_choice("Moment", zone, fires, key="why_at")
+    if selected_time is None:
         return
-    found = console.client.job_why(job["id"], asked)
-    color, label = BADGES[found["verdict"]]
-    st.markdown(f"**{clock(found['at'], zone)}** :{color}-badge[{label}]")
-    st.markdown(plain(on_clock(found["words"], zone)))
-    if found["execution_id"] and found["verdict"] in ("ran", "open"):
-        console.link("Its execution", "execution", id=found["execution_id"])
-    link_reason(console, found["words"])
-    for fact in found["facts"]:
+    explanation = console.client.job_why(job["id"], selected_time)
+    color, label = BADGES[explanation["verdict"]]
+    st.markdown(f"**{clock(explanation['at'], zone)}** :{color}-badge[{label}]")
+    st.markdown(plain(on_clock(explanation["words"], zone)))
+    if explanation["execution_id"] and explanation["verdict"] in ("ran", "open"):
+        console.link("Its execution", "execution", id=explanation["execution_id"])
+    link_reason(console, explanation["words"])
+    for fact in explanation["facts"]:
         st.caption(f"{clock(fact['at'], zone)} · {plain(on_clock(fact['words'], zone))}")
     with st.container(horizontal=True):
         for label, side in (("Before", "before"), ("After", "after")):
-            if found[side]:
+            if explanation[side]:
                 console.link(
-                    f"{label}: {clock(found[side], zone)}",
+                    f"{label}: {clock(explanation[side], zone)}",
                     "job",
                     id=job["id"],
                     job_tab="Why",
-                    why_at=found[side],
+                    why_at=explanation[side],
                 )

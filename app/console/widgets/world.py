@@ -1,4 +1,4 @@
-"""A map of the world with regions on it, drawn without asking anybody for a map."""
+"""World map of the regions, drawn from bundled data without an external map service."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ TONES: Final = {
     "silent": "#E5484D",
     "new": "#3B82F6",
 }
-"""By the states of regions."""
+"""The map colour for each region state."""
 
 
 class Place(NamedTuple):
-    """A place that has a time zone, in degrees."""
+    """The country and coordinates, in degrees, of a city in the time zone database."""
 
     country: str
     latitude: float
@@ -35,29 +35,29 @@ class Place(NamedTuple):
 
 @cache
 def land() -> Spec:
-    """The outlines of all land, as GeoJSON."""
+    """Return the outlines of all land masses as GeoJSON."""
     outlines = yaml.safe_load(LAND.read_text(encoding="utf-8")).values()
-    rings = [[[*map(int, pair.split())] for pair in one.split(",")] for one in outlines]
+    rings = [[[*map(int, pair.split())] for pair in outline.split(",")] for outline in outlines]
     shape = {"type": "MultiPolygon", "coordinates": [[[*ring, ring[0]]] for ring in rings]}
     return {"type": "Feature", "geometry": shape, "properties": {}}
 
 
 @cache
 def places() -> tuple[Place, ...]:
-    """Some 400, the largest of each country first."""
+    """Return the roughly 400 cities of the time zone database, each country's largest first."""
     table = (files("tzdata") / "zoneinfo" / "zone.tab").read_text(encoding="utf-8")
     rows = (line.split("\t") for line in table.splitlines() if not line.startswith("#"))
-    return tuple(Place(country, *_degrees(at)) for country, at, *_ in rows)
+    return tuple(Place(country, *_degrees(coordinates)) for country, coordinates, *_ in rows)
 
 
-def _degrees(at: str) -> tuple[float, float]:
-    """Both angles of ISO 6709, such as +5230+01322.
+def _degrees(coordinates: str) -> tuple[float, float]:
+    """Parse ISO 6709 coordinates, such as +5230+01322, into latitude and longitude.
 
     >>> _degrees("+5230+01322")
     (52.5, 13.367)
     """
-    half = max(at.rfind("+"), at.rfind("-"))
-    return _angle(at[:half], 2), _angle(at[half:], 3)
+    half = max(coordinates.rfind("+"), coordinates.rfind("-"))
+    return _angle(coordinates[:half], 2), _angle(coordinates[half:], 3)
 
 
 def _angle(text: str, width: int) -> float:
@@ -68,36 +68,39 @@ def _angle(text: str, width: int) -> float:
 
 
 def place_of(region: Mapping[str, Any]) -> tuple[float, float] | None:
-    """Where a region is: as it says, else in the largest city of its country."""
+    """Return a region's configured coordinates, or else those of its country's largest city."""
     if region["latitude"] is not None:
         return region["latitude"], region["longitude"]
-    found = (one for one in places() if one.country == region["country"])
-    return next(((one.latitude, one.longitude) for one in found), None)
+    cities = (city for city in places() if city.country == region["country"])
+    return next(((city.latitude, city.longitude) for city in cities), None)
 
 
 def world(regions: Sequence[Mapping[str, Any]]) -> Spec | None:
-    """Regions with a line to each that runs their jobs, as Vega-Lite; None if none has a place."""
-    at = {one["region"]: place for one in regions if (place := place_of(one))}
-    if not at:
+    """Return a Vega-Lite map of the regions, or None if none of them has a location.
+
+    A line connects each region to the other regions that run its jobs.
+    """
+    locations = {region["region"]: location for region in regions if (location := place_of(region))}
+    if not locations:
         return None
     points = [
-        _point(at[one["region"]])
+        _point(locations[region["region"]])
         | {
-            "region": one["region"],
-            "state": one["state"],
-            "jobs": one["jobs"],
-            "label": f"{one['region']} · {one['jobs']:,}",
+            "region": region["region"],
+            "state": region["state"],
+            "jobs": region["jobs"],
+            "label": f"{region['region']} · {region['jobs']:,}",
         }
-        for one in regions
-        if one["region"] in at
+        for region in regions
+        if region["region"] in locations
     ]
     moves = [
-        _point(at[one["region"]])
-        | {"to_lat": at[name][0], "to_lon": at[name][1]}
-        | {"state": one["state"], "from": one["region"], "to": name, "jobs": jobs}
-        for one in regions
-        for name, jobs in one["elsewhere"].items()
-        if one["region"] in at and name in at
+        _point(locations[region["region"]])
+        | {"to_lat": locations[name][0], "to_lon": locations[name][1]}
+        | {"state": region["state"], "from": region["region"], "to": name, "jobs": jobs}
+        for region in regions
+        for name, jobs in region["elsewhere"].items()
+        if region["region"] in locations and name in locations
     ]
     color = {
         "field": "state",
@@ -141,13 +144,13 @@ def world(regions: Sequence[Mapping[str, Any]]) -> Spec | None:
     }
 
 
-def _point(at: tuple[float, float]) -> dict[str, Any]:
-    return {"lat": at[0], "lon": at[1]}
+def _point(location: tuple[float, float]) -> dict[str, Any]:
+    return {"lat": location[0], "lon": location[1]}
 
 
 def _layer(values: Iterable[Mapping[str, Any]], mark: Spec, **channels: Any) -> Spec:
-    where = {"longitude": {"field": "lon"}, "latitude": {"field": "lat"}}
-    return {"data": {"values": [*values]}, "mark": mark, "encoding": where | channels}
+    position = {"longitude": {"field": "lon"}, "latitude": {"field": "lat"}}
+    return {"data": {"values": [*values]}, "mark": mark, "encoding": position | channels}
 
 
 def _fields(*names: str) -> list[Spec]:

@@ -1,1 +1,1 @@
-"""Workflows in the console: written as a graph and as text, and their runs."""
+"""Console views for editing workflows as a graph and as YAML, and for following their runs."""

@@ -1,4 +1,4 @@
-"""A workflow that is written: the graph, its text beside it, and how a run of it will go."""
+"""The workflow editor: the graph, its YAML, and a forecast of how long a run will take."""
 
 from __future__ import annotations
 
@@ -41,23 +41,23 @@ edges: []
 
 
 def workflow_editor(console: Console, stored: Json | None) -> None:
-    """Draw a workflow that is there, or a new one."""
+    """Show the editor for an existing workflow, or for a new one if `stored` is None."""
     if stored:
         writing = writing_of(f"workflow {stored['id']}", text_of(stored), stored["version"])
         name, caption = f"{stored['namespace']}/{stored['name']}", f"version {stored['version']}"
     else:
         new = NEW.format(namespace=console.place_for("workflow:create"), zone=console.zone)
         writing = new_writing("new workflow", new)
-        name, caption = "New workflow", "steps that follow each other"
+        name, caption = "New workflow", "a graph of steps that run in order"
     with header(name, caption):
         if st.button("All workflows", icon=":material/arrow_back:"):
             console.go(PAGE)
-        place = stored["namespace"] if stored else ""
-        if stored and console.may("workflow:delete", place):
+        namespace = stored["namespace"] if stored else ""
+        if stored and console.may("workflow:delete", namespace):
             _deletion(console, stored)
-        if stored and console.may("job:trigger", place):
+        if stored and console.may("job:trigger", namespace):
             _run(console, stored, is_changed=writing.is_changed)
-        save = console.may(f"workflow:{'update' if stored else 'create'}", place) and st.button(
+        save = console.may(f"workflow:{'update' if stored else 'create'}", namespace) and st.button(
             "Save", type="primary", icon=":material/check:", shortcut="Ctrl+Enter"
         )
     if save:
@@ -68,14 +68,14 @@ def workflow_editor(console: Console, stored: Json | None) -> None:
 
 @st.fragment(key="workflow_drawing")
 def _draw(console: Console, drawing: Drawing, room: str) -> None:
-    """Graph and text; only this is drawn again while somebody edits."""
+    """Show the workflow's graph and YAML. Only this fragment reruns during editing."""
     writing, data = drawing.writing, drawing.data()
     left, right = st.columns([5, 4])
     with right:
-        form = st.container()  # it tells the faults of the text, which are known later
+        form = st.container()  # filled in later, once the errors in the text are known
         text_editor(writing, room=room, label="YAML", height=420)
-        by = st.text_input("Done by", key="by", bind="query-params", placeholder="06:00")
-    plan, faults = _plan(console, writing, by)
+        deadline = st.text_input("Done by", key="by", bind="query-params", placeholder="06:00")
+    plan, errors = _plan(console, writing, deadline)
     with left:
         chosen = canvas(
             _marked(data, plan),
@@ -85,53 +85,53 @@ def _draw(console: Console, drawing: Drawing, room: str) -> None:
             take=drawing.take,
         )
     with form:
-        step_form(console, drawing, chosen, writing.faults or faults)
+        step_form(console, drawing, chosen, writing.faults or errors)
     with right:
         _tell(plan, console.zone)
         if drawing.fault:
-            faults = [("", drawing.fault), *faults]
-        for field, text in writing.faults or faults:
+            errors = [("", drawing.fault), *errors]
+        for field, text in writing.faults or errors:
             st.error(plain(f"{field} {text}".strip()), icon=":material/error:")
 
 
-def _plan(console: Console, writing: Writing, by: str) -> tuple[Json, list[tuple[str, str]]]:
-    """How a run would go, and what is wrong with the text: saving it would say the same."""
+def _plan(console: Console, writing: Writing, deadline: str) -> tuple[Json, list[tuple[str, str]]]:
+    """Return the forecast for a workflow run, and the errors that saving would report."""
     document, unreadable = writing.read()
     if unreadable:
         return {}, [("", unreadable)]
     if not document.get("nodes"):
         return {}, []
     try:
-        return console.client.plan_workflow(document, by=by), []
+        return console.client.plan_workflow(document, by=deadline), []
     except ApiError as error:
-        told = [(one["field"], one["reason"]) for one in error.details]
-        return {}, told or [("", error.message)]
+        errors = [(detail["field"], detail["reason"]) for detail in error.details]
+        return {}, errors or [("", error.message)]
     except Unreachable as error:
-        return {}, [("", f"No answer from the node: {error.reason}")]
+        return {}, [("", f"No response from the node: {error.reason}")]
 
 
 def _marked(data: Json, plan: Json) -> Json:
-    """The graph with what each step takes, and with the path that decides."""
+    """Add each step's usual duration and the critical path to the workflow graph."""
     steps, critical = plan.get("steps", {}), _critical(plan)
     path = set(pairwise(critical))
     return {
         **data,
         "nodes": [
             {
-                **one,
-                "note": milliseconds(took) if (took := _usual(steps, one["id"])) else "",
-                "critical": one["id"] in critical,
+                **node,
+                "note": milliseconds(took) if (took := _usual(steps, node["id"])) else "",
+                "critical": node["id"] in critical,
             }
-            for one in data["nodes"]
+            for node in data["nodes"]
         ],
         "edges": [
-            {**one, "critical": (one["source"], one["target"]) in path} for one in data["edges"]
+            {**edge, "critical": (edge["source"], edge["target"]) in path} for edge in data["edges"]
         ],
     }
 
 
 def _critical(plan: Json) -> list[str]:
-    """The path that decides when a run is over; none does where no step takes time."""
+    """Return the plan's critical path, or an empty list if no step takes any time."""
     return plan["critical"] if plan and plan["begins"] != plan["ends"] else []
 
 
@@ -140,17 +140,20 @@ def _usual(steps: Json, name: str) -> float | None:
 
 
 def _tell(plan: Json, zone: str) -> None:
-    """When the next run will be over, and what it takes to be over in time."""
+    """Show when the next workflow run will finish, and how it could meet its deadline."""
     if not plan:
         return
-    with card("Dry run", "by how long its steps usually take", key="workflow_plan"):
+    with card("Dry run", "based on how long the steps usually take", key="workflow_plan"):
         st.markdown(f"{clock(plan['begins'], zone)} to **{clock(plan['ends'], zone)}**")
         if critical := _critical(plan):
-            st.caption(f"Decided by {plain(' → '.join(critical))}")
+            st.caption(f"Critical path: {plain(' → '.join(critical))}")
         if plan["unknown"]:
-            st.caption(f"Never run, and counted as nothing: {plain(', '.join(plan['unknown']))}")
-        if told := [plain(on_clock(one, zone)) for one in done_by(plan)]:
-            st.markdown("\n".join([told[0], "", *(f"- {one}" for one in told[1:])]))
+            st.caption(
+                "These steps have never run, and count as taking no time: "
+                f"{plain(', '.join(plan['unknown']))}"
+            )
+        if lines := [plain(on_clock(line, zone)) for line in done_by(plan)]:
+            st.markdown("\n".join([lines[0], "", *(f"- {line}" for line in lines[1:])]))
 
 
 def _save(console: Console, writing: Writing, stored: Json | None) -> None:
@@ -169,12 +172,12 @@ def _save(console: Console, writing: Writing, stored: Json | None) -> None:
         )
 
     intent = f"save_{writing.name}_{writing.version}_{hash(writing.text)}"
-    saved, heard = save_form(console, writing, intent, write)
+    saved, warnings = save_form(console, writing, intent, write)
     if stored:
         writing.is_saved(saved["version"])
     else:
         writing.discard()
-    console.flash_with(f"Saved as version {saved['version']}", heard)
+    console.flash_with(f"Saved as version {saved['version']}", warnings)
     console.go(PAGE, id=saved["id"])
 
 
@@ -203,5 +206,5 @@ def _deletion(console: Console, stored: Json) -> None:
         if done is not None:
             console.go(PAGE)
 
-    effect = "Its runs are cancelled; their history stays."
+    effect = "The workflow's active runs will be cancelled. Their history is kept."
     confirmed("Delete", "workflow", effect, delete, ":material/delete:")

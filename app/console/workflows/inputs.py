@@ -1,4 +1,4 @@
-"""A button that begins a run, and asks first for what that can be given."""
+"""Button that starts a workflow run, after asking for the run's inputs."""
 
 from __future__ import annotations
 
@@ -20,20 +20,20 @@ def begin_with(
     key: str,
     disabled: bool = False,
 ) -> Json | None:
-    """What shall be other than the usual values, once it is pressed; None until then."""
+    """Show a run button. Once it is pressed, return the changed inputs; until then, None."""
     if not usual:
         return {} if st.button(label, icon=icon, disabled=disabled) else None
     with st.popover(label, icon=icon, disabled=disabled):
-        given = changed_inputs(usual, key=key)
-        return given if st.button("Run now", type="primary") else None
+        changed = changed_inputs(usual, key=key)
+        return changed if st.button("Run now", type="primary") else None
 
 
 def changed_inputs(usual: Json, *, key: str) -> Json:
-    """Draw a field for each input, and return the values that the user has changed."""
-    given: Json = {}
+    """Show a field for each workflow input, and return the values that the user changed."""
+    changed: Json = {}
     for name, value in usual.items():
-        shown = value if isinstance(value, str) else json.dumps(value)
-        typed = st.text_input(name, shown, key=f"input_{key}_{name}")
-        if typed != shown:
-            given[name] = typed if isinstance(value, str) else read_yaml(typed)
-    return given
+        default_text = value if isinstance(value, str) else json.dumps(value)
+        typed = st.text_input(name, default_text, key=f"input_{key}_{name}")
+        if typed != default_text:
+            changed[name] = typed if isinstance(value, str) else read_yaml(typed)
+    return changed

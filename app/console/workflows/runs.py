@@ -1,4 +1,4 @@
-"""A run of a workflow: its graph with where each step stands, and what somebody can do there."""
+"""View of a workflow run: its graph with each step's status, and the available actions."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ _RESUME_AGAIN: Final = "This run was already resumed. Resuming it again sends th
 
 
 def workflow_run(console: Console, workflow: Json, identity: str) -> None:
-    """Draw a run; again and again while it is under way."""
+    """Show a workflow run, refreshing it every second while it is in progress."""
     run = console.client.workflow_run(workflow["id"], identity)
     if run["status"] in OPEN:
         _live(console, workflow, identity)
@@ -73,13 +73,16 @@ def _said(console: Console, workflow: Json, run: Json) -> None:
         label = f"Resumed as run {resume['id']}: {resume['status']}"
         console.link(label, PAGE, id=workflow["id"], run=resume["id"])
     if run["workflow_version"] != workflow["version"]:
-        st.caption(f"It ran as version {run['workflow_version']}; the graph is that of today.")
+        st.caption(
+            f"This run used version {run['workflow_version']}, but the graph shows the "
+            "current version."
+        )
 
 
 def _graph(workflow: Json, run: Json) -> Json:
     graph = graph_of(workflow)
     states = run["node_states"]
-    nodes = [{**one, **_state(states.get(one["id"]))} for one in graph["nodes"]]
+    nodes = [{**node, **_state(states.get(node["id"]))} for node in graph["nodes"]]
     return {**graph, "nodes": nodes, "of": run["id"], "taken": 0}
 
 
@@ -95,8 +98,8 @@ def _state(state: Json | None) -> Json:
 
 
 def _asking(workflow: Json, run: Json) -> str:
-    """The first step that waits for a person; empty where none does."""
-    waiting = (name for name, one in run["node_states"].items() if one["status"] == "waiting")
+    """Return the first step that is waiting for approval, or "" if there is none."""
+    waiting = (name for name, state in run["node_states"].items() if state["status"] == "waiting")
     return next((name for name in waiting if _asks(workflow, name)), "")
 
 
@@ -107,13 +110,13 @@ def _asks(workflow: Json, name: str) -> bool:
 def _step(console: Console, workflow: Json, run: Json, name: str) -> None:
     state = run["node_states"].get(name)
     if state is None:
-        st.caption("Choose a step to see what came of it.")
+        st.caption("Choose a step to see its result.")
         return
     with card(plain(name), key="workflow_step"):
         st.markdown(status_badge(state["status"]))
-        for label, at in (("Began", "started_at"), ("Ended", "ended_at"), ("Goes on", "due_at")):
-            if state.get(at):
-                st.caption(f"{label} {clock(state[at], console.zone)}")
+        for label, field in (("Began", "started_at"), ("Ended", "ended_at"), ("Goes on", "due_at")):
+            if state.get(field):
+                st.caption(f"{label} {clock(state[field], console.zone)}")
         if items := state.get("items"):
             st.caption(f"{counted(items['total'], 'entry')}, {items['failed']} failed")
         if state.get("error"):
@@ -129,18 +132,18 @@ def _step(console: Console, workflow: Json, run: Json, name: str) -> None:
 def _answer(console: Console, workflow: Json, run: Json, name: str) -> None:
     if not _asks(workflow, name) or not console.may("workflow:approve", run["namespace"]):
         return
-    asked = workflow["nodes"][name].get("config", {}).get("message")
-    st.markdown(plain(asked or "May it go on?"))
+    question = workflow["nodes"][name].get("config", {}).get("message")
+    st.markdown(plain(question or "Should the workflow continue?"))
     note = st.text_input("Note", key=f"note_{run['id']}_{name}")
     for label, is_approved in (("Approve", True), ("Reject", False)):
         if st.button(label, type="primary" if is_approved else "secondary"):
-            answer = partial(
+            decide = partial(
                 console.client.answer_step,
                 *(workflow["id"], run["id"], name),
                 is_approved=is_approved,
                 note=note,
             )
-            _do(console, f"{label}_{run['id']}_{name}", partial(_with_key, answer))
+            _do(console, f"{label}_{run['id']}_{name}", partial(_with_key, decide))
 
 
 def _with_key(action: Callable[..., Json], key: str) -> Json:
@@ -159,7 +162,7 @@ def _actions(console: Console, workflow: Json, run: Json) -> None:
             confirmed(
                 "Cancel",
                 identity,
-                f"Open steps are cancelled. {effect}.",
+                f"Unfinished steps are cancelled. {effect}.",
                 partial(_do, console, f"cancel_{identity}", partial(_with_key, cancel)),
                 ":material/stop_circle:",
             )

@@ -1,4 +1,4 @@
-"""A step of a workflow as a form: fields by the declaration of its type, which change the text."""
+"""Form for a workflow step, generated from its type's schema, that edits the workflow YAML."""
 
 from __future__ import annotations
 
@@ -24,16 +24,16 @@ Json = dict[str, Any]
 Faults = Sequence[tuple[str, str]]
 CONFIG: Final = "config"
 ON_CANVAS: Final = ("type", "name", "position", CONFIG)
-"""Fields of a step that its form does not show among those of all steps."""
+"""Step fields that the form leaves out of the settings common to all step types."""
 OPEN: Final = 4
-"""So many fields are shown at once, and those that are needed."""
+"""Number of step fields that are always visible, in addition to the required ones."""
 _NOT_BOTH: Final = {"job": "workflow", "sub_workflow": "job"}
-"""Two names for one field, of which each type has its own."""
+"""The field alias to hide for each step type, where one field has two names."""
 
 
 @dataclass(frozen=True, slots=True)
 class StepPart:
-    """What a form shows and changes of a step: an object in the text, its place, what it says."""
+    """The part of a workflow step that a form edits: its path in the YAML and its values."""
 
     drawing: Drawing
     place: Place
@@ -44,24 +44,24 @@ class StepPart:
 
     @property
     def identity(self) -> str:
-        """Part of the keys of its fields."""
+        """Prefix of the Streamlit keys of the form's fields."""
         return "_".join((self.drawing.writing.identity, *map(str, self.place)))
 
     def read(self) -> tuple[Json, str]:
-        """What stands there; the text could be read, or there would be no step."""
+        """Return this part's values and no error: the step exists only if the YAML was parsed."""
         return self.said, ""
 
     def put(self, name: str, value: Any) -> None:
-        """Have a field say something else; None takes it out."""
+        """Set a field of the step, or remove it if `value` is None."""
         self.drawing.put((*self.place, name), value)
 
     def put_secret(self, name: str, value: str, *, is_stored: bool) -> None:
-        """No step has a secret: it names those that are kept apart."""
+        """Always fail: workflow steps refer to secrets by name, and never contain them."""
         raise AssertionError(f"{name} is declared as a secret")
 
 
-def step_form(console: Console, drawing: Drawing, name: str, faults: Faults) -> None:
-    """Draw a step of the text, with what the node says of its fields; nothing without one."""
+def step_form(console: Console, drawing: Drawing, name: str, errors: Faults) -> None:
+    """Show the form for a workflow step with its errors, or nothing if there is no such step."""
     document, _ = drawing.writing.read()
     step = steps_of(document).get(name)
     if step is None:
@@ -72,13 +72,13 @@ def step_form(console: Console, drawing: Drawing, name: str, faults: Faults) -> 
     choices = named_things(console, namespace, has_scheme(schemes))
     with card(plain(str(step.get("name") or name)), plain(kind), key="step_form"):
         if schema is None:
-            st.caption("Nobody here knows this type: write it as text.")
+            st.caption("This node does not know this step type, so write it as text in the YAML.")
         elif schema["properties"]:
             config = step.get(CONFIG)
-            said = config if isinstance(config, dict) else {}
-            part = _part(drawing, (NODES, name, CONFIG), said, faults)
+            values = config if isinstance(config, dict) else {}
+            part = _part(drawing, (NODES, name, CONFIG), values, errors)
             _fields(part, schema, choices, _NOT_BOTH.get(kind, ""))
-        part = _part(drawing, (NODES, name), step, faults)
+        part = _part(drawing, (NODES, name), step, errors)
         without: tuple[str, ...] = (*ON_CANVAS, *(OF_JOBS if kind in CONFIGS else ()))
         if kind not in (SCRIPT, "command") and "every_worker" not in step:
             without = (*without, "every_worker")
@@ -86,37 +86,39 @@ def step_form(console: Console, drawing: Drawing, name: str, faults: Faults) -> 
             schema_form(part, Node.model_json_schema(), choices, without=without)
 
 
-def _part(drawing: Drawing, place: Place, said: Json, faults: Faults) -> StepPart:
-    """An object of the text, with the faults of its fields."""
-    begin = ".".join(map(str, place)) + "."
-    own = [(name.removeprefix(begin), text) for name, text in faults if name.startswith(begin)]
-    return StepPart(drawing, place, said, own)
+def _part(drawing: Drawing, path: Place, values: Json, errors: Faults) -> StepPart:
+    """Return the editable part of a step at a path, with the errors of its fields."""
+    begin = ".".join(map(str, path)) + "."
+    own_errors = [
+        (name.removeprefix(begin), text) for name, text in errors if name.startswith(begin)
+    ]
+    return StepPart(drawing, path, values, own_errors)
 
 
 def _declared(console: Console, kind: str) -> tuple[Json | None, Sequence[str]]:
-    """What a type wants to know, and the schemes of the connections that it takes."""
+    """Return a step type's configuration schema, and the connection schemes it accepts."""
     if kind in CONFIGS:
         return CONFIGS[kind].model_json_schema(), ()
     if kind == "http":
         return Webhook.model_json_schema(), ("http", "https")
-    wanted = "command" if kind == SCRIPT else kind
-    for one in console.client.protocols()["protocols"]:
-        if one["name"] == wanted:
-            return one["schema"], one["schemes"]
+    protocol_name = "command" if kind == SCRIPT else kind
+    for protocol in console.client.protocols()["protocols"]:
+        if protocol["name"] == protocol_name:
+            return protocol["schema"], protocol["schemes"]
     return None, ()
 
 
-def _fields(part: StepPart, schema: Json, choices: Choices, other: str) -> None:
-    """The fields that matter most, and the rest behind them; `other` only where it is said."""
-    names = [name for name in schema["properties"] if name != other or name in part.said]
+def _fields(part: StepPart, schema: Json, choices: Choices, hidden_alias: str) -> None:
+    """Show a step's main fields, with the rest under More. A hidden alias shows only if set."""
+    names = [name for name in schema["properties"] if name != hidden_alias or name in part.said]
     first = {*names[:OPEN], *schema.get("required", ())}
-    rest = [name for name in names if name not in first]
+    remaining = [name for name in names if name not in first]
     schema_form(part, schema, choices, without={*schema["properties"]} - first)
-    if rest:
-        with _more("More", part, rest):
-            schema_form(part, schema, choices, without={*schema["properties"]} - {*rest})
+    if remaining:
+        with _more("More", part, remaining):
+            schema_form(part, schema, choices, without={*schema["properties"]} - {*remaining})
 
 
 def _more(label: str, part: StepPart, names: Iterable[str]) -> Any:
-    """What is folded away while it says nothing."""
+    """Return an expander that stays collapsed unless one of its fields has a value."""
     return st.expander(label, expanded=any(name in part.said for name in names))

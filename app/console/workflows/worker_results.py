@@ -1,4 +1,4 @@
-"""Tables with the result on each worker of the steps with `every_worker`."""
+"""Tables of per-worker results for the workflow steps that set `every_worker`."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from app.console.widgets.rows import table_to_open
 
 
 def worker_results(console: Console, run: dict[str, Any]) -> None:
-    """Draw a table for each broadcast step of a run. A row opens the run on that worker."""
+    """Show a table for each step that ran on every worker. A row opens that worker's run."""
     for name, state in run["node_states"].items():
         results = state.get("workers")
         if not results:
