@@ -1,1 +1,1 @@
-"""Depots: the attempts of old runs go there from the nodes."""
+"""Cold storage (`depot` resources), to which nodes move the attempts of old runs."""

@@ -1,7 +1,8 @@
-"""One depot, as one node sees it: the leader writes days there, and each node lets them go.
+"""One node's access to a cold storage location.
 
-What counts is in the depot itself: a day is there when its list of files is, which is written last.
-So a leader that dies leaves files that do not count, and the next one writes the day again.
+The leader uploads the history day by day, and each node then deletes its local copy. The storage
+itself is the source of truth: a day is stored once its manifest exists, and the manifest is written
+last. If the leader dies midway, its files are ignored and the next leader writes the day again.
 """
 
 from __future__ import annotations
@@ -33,15 +34,17 @@ _OURS: Final = re.compile(r"(days|executions|attempts)/.*\.(json|parquet)\Z")
 
 
 class Depot:
-    """See the module; all of it blocks, so it is called in threads.
+    """Moves old attempts to one cold storage location, and maintains the data there.
+
+    All methods block, so call them in a thread.
 
     Args:
-        name: of the depot.
-        history: of this node.
-        leads: whether this node is the leader.
-        clock: the cluster's time.
-        settled: whether that can be trusted for what is deleted.
-        ended: the node stops.
+        name: the name of the `depot` resource.
+        history: this node's history.
+        leads: returns whether this node is the leader.
+        clock: the cluster's clock.
+        settled: checks whether that clock can be trusted for deleting data.
+        ended: set when the node stops.
     """
 
     storage: Storage
@@ -66,31 +69,36 @@ class Depot:
         self._tidied_us: int | None = None
 
     def learn(self, known_depots: set[str]) -> None:
-        """Read the lists of files that are new; those of a depot that is gone are this one's."""
+        """Read new day manifests from cold storage, taking over the days of deleted locations."""
         elsewhere = self._history.elsewhere
-        for name, _ in sorted(self.storage.files(DAYS), key=lambda one: _edition(one[0])):
+        for name, _ in sorted(self.storage.files(DAYS), key=lambda file: _edition(file[0])):
             day, edition = _edition(name)
-            known = elsewhere.days().get(day)
-            if known is None or known.depot not in known_depots or known.edition < edition:
+            known_day = elsewhere.days().get(day)
+            if (
+                known_day is None
+                or known_day.depot not in known_depots
+                or known_day.edition < edition
+            ):
                 with self.storage.local(name) as path:
-                    found = msgspec.json.decode(path.read_bytes(), type=Day)
-                elsewhere.learn(structs.replace(found, depot=self._name))
+                    manifest = msgspec.json.decode(path.read_bytes(), type=Day)
+                elsewhere.learn(structs.replace(manifest, depot=self._name))
 
     def move(self, until: Instant) -> None:
-        """Have the days before an instant there, and no longer here.
+        """Move the days before `until` to cold storage, and delete their local copies.
 
         Raises:
-            ChronosError: the storage refuses, or has other attempts than this node.
+            ChronosError: the storage rejects a request, or contains different attempts from this
+                node's.
         """
         history = self._history
         self._let_go()
         with history.cursor() as db:
-            wanted = due(db, until) if self._leads() else []
+            due_days = due(db, until) if self._leads() else []
         if self._leads() and all(
-            one.depot != self._name for one in history.elsewhere.days().values()
+            stored_day.depot != self._name for stored_day in history.elsewhere.days().values()
         ):
             self._try_out()
-        for day in wanted:
+        for day in due_days:
             if self._ended.is_set() or not self._leads():
                 return
             if day not in history.elsewhere.days():
@@ -99,32 +107,37 @@ class Depot:
                     self._put(folder, write_day(db, folder, day, self._name))
                 self._let_go()
                 took_us = self._clock.monotonic_us() - begun
-                self._ended.wait(took_us / SECOND_US)  # half of the time is for runs
+                self._ended.wait(took_us / SECOND_US)  # leave half of the time for running jobs
 
     def thin(self) -> None:
-        """Apply retention to the days in the depot.
+        """Apply the retention rules to the days in cold storage.
 
         Raises:
-            NotReady: legal holds cannot be evaluated, or the depot cannot be read.
+            NotReady: legal holds cannot be evaluated, or the cold storage cannot be read.
         """
         history, now = self._history, self._clock.now_us()
         if not (self._leads() and history.retention.is_on and self._settled.look(now)):
             return
-        held = history.held()
+        holds = history.held()
         for day in [*history.elsewhere.days().values()]:
-            wanted = judged(history.retention, held, now, day)
-            if day.depot == self._name and day.pieces and wanted and wanted != day.judged:
+            retention_hash = judged(history.retention, holds, now, day)
+            if (
+                day.depot == self._name
+                and day.pieces
+                and retention_hash
+                and retention_hash != day.judged
+            ):
                 with self._going() as folder:
-                    thinned = thin(history, day, held, now, folder)
-                    if history.held().entries != held.entries:
-                        return  # a hold changed meanwhile; the next look starts again
+                    thinned = thin(history, day, holds, now, folder)
+                    if history.held().entries != holds.entries:
+                        return  # a legal hold has changed; start again on the next pass
                     self._put(folder, thinned)
 
     def erase(self, names: Mapping[str, str]) -> None:
-        """Rewrite the days that mention erased people, whose names are given by pseudonym."""
+        """Rewrite the stored days that mention erased people. `names` is keyed by pseudonym."""
         if not names or not self._leads():
             return
-        from engine.history.cold_erasure import erase_day, erasers_of  # rare
+        from engine.history.cold_erasure import erase_day, erasers_of  # rarely needed
 
         erasers = erasers_of(self._history, names)
         for day in [*self._history.elsewhere.days().values()]:
@@ -134,31 +147,40 @@ class Depot:
                     self._put(folder, erase_day(self._history, day, pending, folder))
 
     def tidy(self) -> None:
-        """Delete what no list names, an hour after it was first seen: somebody may read it yet."""
+        """Delete the files that no manifest lists, an hour after they were first noticed.
+
+        The delay protects readers that may still be using them.
+        """
         now = self._clock.monotonic_us()
         is_early = self._tidied_us is not None and now - self._tidied_us < TIDY_US
         if is_early or not self._leads():
             return
-        days = [one for one in self._history.elsewhere.days().values() if one.depot == self._name]
-        known = {piece.name for day in days for piece in day.pieces} | {*map(_list_of, days)}
-        stray = {name for name, _ in self.storage.files() if _OURS.match(name)} - known
+        days = [
+            stored_day
+            for stored_day in self._history.elsewhere.days().values()
+            if stored_day.depot == self._name
+        ]
+        referenced = {piece.name for day in days for piece in day.pieces} | {*map(_list_of, days)}
+        stray = {name for name, _ in self.storage.files() if _OURS.match(name)} - referenced
         for name in stray & self._stray:
             self.storage.discard(name)
         self._stray, self._tidied_us = stray, now
 
     def fetch(self, name: str, path: Path) -> None:
-        """Copy a file from there.
+        """Download a file from cold storage.
 
         Raises:
-            NotReady: the storage does not give it.
+            NotReady: the storage does not return the file.
         """
         try:
             self.storage.get(name, path)
         except PlaceFault as error:
-            raise NotReady(f"the depot {self._name} does not give {name}: {error}") from error
+            raise NotReady(
+                f"cannot read {name} from the cold storage {self._name}: {error}"
+            ) from error
 
     def _try_out(self) -> None:
-        """Write and delete a file, so that a wrong place is known before the first day is due."""
+        """Write and delete a test file, to detect a wrong location before the first day is due."""
         with self._going() as folder:
             (folder / TRIAL).write_bytes(b"chronos")
             self.storage.put(folder / TRIAL, TRIAL)
@@ -167,24 +189,24 @@ class Depot:
     def _let_go(self) -> None:
         history = self._history
         with history.cursor() as db:
-            gone = moved(db)
-        lacking = [
+            moved_days = moved(db)
+        mismatched = [
             day.day
             for day in history.elsewhere.days().values()
-            if day.day not in gone
+            if day.day not in moved_days
             and day.depot == self._name
             and day.upto <= history.watermark
             and not let_go(history, day)
         ]
-        if lacking:
+        if mismatched:
             raise ChronosError(
-                f"it has other attempts of {', '.join(lacking[:3])} than this node: "
-                "has another cluster the same place?"
+                f"the cold storage has different attempts for {', '.join(mismatched[:3])} "
+                "than this node: is another cluster using the same location?"
             )
 
     @contextmanager
     def _going(self) -> Iterator[Path]:
-        """A folder for what goes there, where DuckDB may write."""
+        """Yield an empty staging folder for uploads, in a location where DuckDB may write."""
         folder = self._history.elsewhere.folder / "going"
         shutil.rmtree(folder, ignore_errors=True)
         folder.mkdir(parents=True)
@@ -194,9 +216,9 @@ class Depot:
             shutil.rmtree(folder, ignore_errors=True)
 
     def _put(self, folder: Path, day: Day) -> None:
-        """Have a day there; its list comes last, when its files were read back."""
+        """Upload a day's files, verify them by reading them back, and then upload its manifest."""
         for piece in day.pieces:
-            if (folder / piece.name).exists():  # the others are there
+            if (folder / piece.name).exists():  # the other files are already stored
                 self.storage.put(folder / piece.name, piece.name)
                 self._check(piece)
         listed = folder / "list.json"
@@ -207,7 +229,7 @@ class Depot:
     def _check(self, piece: Piece) -> None:
         with self.storage.local(piece.name) as path:
             if sha256_of(path) != piece.sha256:
-                raise NotReady(f"{piece.name} is not as it was written")
+                raise NotReady(f"{piece.name} does not match its checksum after the upload")
 
 
 def _list_of(day: Day) -> str:
@@ -215,6 +237,6 @@ def _list_of(day: Day) -> str:
 
 
 def _edition(name: str) -> tuple[str, int]:
-    """The day and the edition that a list of files is of, by its name."""
+    """Return the day and edition from the file name of a day's manifest."""
     day, number, _ = Path(name).name.split(".")
     return day, int(number)

@@ -1,4 +1,4 @@
-"""Looks after the depots, on each node: now and then, and when somebody edits one."""
+"""Task on each node that maintains cold storage, periodically and after a change to it."""
 
 from __future__ import annotations
 
@@ -33,15 +33,15 @@ AGAIN_US: Final = 300 * SECOND_US
 
 
 class Depots:
-    """See the module.
+    """Moves old history to every cold storage location, and maintains the data there.
 
     Args:
-        node: this node's id.
-        leads: whether this node is the leader.
-        clock: the cluster's time.
-        egress: opens the connections that depots name.
-        folder: where this node keeps what is on its way.
-        allowed: folders of this machine in which depots may be, and nowhere else.
+        node: this node's ID.
+        leads: returns whether this node is the leader.
+        clock: the cluster's clock.
+        egress: opens the connections that `depot` resources refer to.
+        folder: where this node stores files in transit.
+        allowed: the only local folders in which cold storage may be located.
     """
 
     def __init__(
@@ -68,50 +68,55 @@ class Depots:
         history.elsewhere.fetch = self._fetch
 
     async def run(self) -> None:
-        """Look until cancelled."""
-        seen: tuple[object, ...] = ()
+        """Maintain the cold storage locations until the task is cancelled."""
+        last_config: tuple[object, ...] = ()
         looked_us = 0
         self._ended.clear()
         try:
             while True:
-                found = self._view.resources(DEPOT)
-                known = (self._leads(), *((one, self._connection(one)) for one in found))
+                resources = self._view.resources(DEPOT)
+                config = (
+                    self._leads(),
+                    *((resource, self._connection(resource)) for resource in resources),
+                )
                 now = self._clock.monotonic_us()
-                if known != seen or (found and now - looked_us >= AGAIN_US):
-                    seen, looked_us = known, now
+                if config != last_config or (resources and now - looked_us >= AGAIN_US):
+                    last_config, looked_us = config, now
                     await self.look()
                 await asyncio.sleep(LOOK_S)
         finally:
             self._ended.set()
 
-    def _connection(self, one: Resource) -> Resource | None:
-        return self._view.resource(f"{CONNECTION}/{one.body.get('connection', '')}")
+    def _connection(self, resource: Resource) -> Resource | None:
+        return self._view.resource(f"{CONNECTION}/{resource.body.get('connection', '')}")
 
     async def look(self) -> None:
-        """Move what is due."""
-        found, faults = self._view.resources(DEPOT), self._history.elsewhere.faults
-        for name in self._depots.keys() - {one.name for one in found}:
+        """Move the history that is due to each cold storage location, and record any errors."""
+        resources, errors = self._view.resources(DEPOT), self._history.elsewhere.faults
+        for name in self._depots.keys() - {resource.name for resource in resources}:
             del self._depots[name]
-            faults.pop(name, None)
-        for one in found:
+            errors.pop(name, None)
+        for resource in resources:
             try:
-                await self._tend(one)
-                faults.pop(one.name, None)
-                report_item_success("cold storage", one.name)
+                await self._tend(resource)
+                errors.pop(resource.name, None)
+                report_item_success("cold storage", resource.name)
             except (ChronosError, OSError, duckdb.Error, msgspec.MsgspecError) as error:
-                log.warning("attempts do not move", depot=one.name, error=str(error))
-                faults[one.name] = str(error) or type(error).__name__
+                log.warning(
+                    "moving attempts to cold storage failed", depot=resource.name, error=str(error)
+                )
+                errors[resource.name] = str(error) or type(error).__name__
             except Exception as error:
-                report_item_failure("cold storage", one.name, error)
-                faults[one.name] = describe_error(error)
+                report_item_failure("cold storage", resource.name, error)
+                errors[resource.name] = describe_error(error)
 
-    async def _tend(self, one: Resource) -> None:
-        spec = DepotSpec.model_construct(None, **one.body)
-        place = await self._places.find(spec)
+    async def _tend(self, resource: Resource) -> None:
+        spec = DepotSpec.model_construct(None, **resource.body)
+        location = await self._places.find(spec)
         self._folder.mkdir(parents=True, exist_ok=True)
-        storage = await asyncio.to_thread(Storage, place, self._folder)
-        depot = self._depots.get(one.name) or Depot(
-            one.name,
+        storage = await asyncio.to_thread(Storage, location, self._folder)
+        depot = self._depots.get(resource.name) or Depot(
+            resource.name,
             self._history,
             leads=self._leads,
             clock=self._clock,
@@ -119,8 +124,8 @@ class Depots:
             ended=self._ended,
         )
         depot.storage = storage
-        self._depots[one.name] = depot
-        await asyncio.to_thread(depot.learn, {one.name for one in self._view.resources(DEPOT)})
+        self._depots[resource.name] = depot
+        await asyncio.to_thread(depot.learn, {entry.name for entry in self._view.resources(DEPOT)})
         if spec.enabled:
             now = self._clock.now_us()
             await asyncio.to_thread(depot.move, now - now % DAY_US - parse_duration(spec.after))
@@ -129,7 +134,7 @@ class Depots:
             await asyncio.to_thread(depot.tidy)
 
     def _fetch(self, depot: str, name: str, path: Path) -> None:
-        """Copy a file of a depot; called in any thread."""
-        if (found := self._depots.get(depot)) is None:
-            raise NotReady(f"{name} is in the depot {depot}, which this node does not reach")
-        found.fetch(name, path)
+        """Download a file from a cold storage location. Safe to call from any thread."""
+        if (storage := self._depots.get(depot)) is None:
+            raise NotReady(f"{name} is in the cold storage {depot}, which this node cannot reach")
+        storage.fetch(name, path)
