@@ -1,4 +1,4 @@
-"""Calls of HTTP as `curl` makes them."""
+"""Converts a job's HTTP request to a `curl` command line."""
 
 from __future__ import annotations
 
@@ -9,34 +9,34 @@ from engine.model.target_document import webhook_document
 
 
 def curl_of(job: Job, servers: Servers) -> tuple[list[str], tuple[str, ...]]:
-    """The arguments of `curl`, and what is to be added to them.
+    """Return the `curl` arguments for a job, and notes on what the user must still add.
 
     Raises:
-        Unwritable: the job calls no URL.
+        Unwritable: the job does not call a URL.
     """
     spec = job.spec
     if not spec.calls_a_url:
-        raise Unwritable(f"{spec.protocol} is not known there")
+        raise Unwritable(f"the {spec.protocol} protocol is not supported by the export format")
     webhook = webhook_document(spec.webhook, spec.namespace)
     url, notes = webhook["url"], []
     if spec.webhook.connection:
         server = servers(spec.webhook.connection)
         url = server.at(url)
         if server.username or server.auth not in ("", "password"):
-            notes.append(f"log in as the connection {spec.webhook.connection} does")
+            notes.append(f"add the credentials of the connection {spec.webhook.connection}")
     seconds = max(1, spec.timeout_us // 1_000_000)
-    words = ["-fsS", "-m", str(seconds), "-X", webhook["method"]]
+    arguments = ["-fsS", "-m", str(seconds), "-X", webhook["method"]]
     for name, value in webhook["headers"].items():
-        words += ["-H", f"{name}: {value}"]
+        arguments += ["-H", f"{name}: {value}"]
     if webhook["body"]:
-        words += ["--data-raw", webhook["body"]]
+        arguments += ["--data-raw", webhook["body"]]
     if (auth := webhook["auth"]) and auth["type"] == "basic":
-        words += ["-u", f"{auth['username']}:{auth['password']}"]
+        arguments += ["-u", f"{auth['username']}:{auth['password']}"]
     elif auth and auth["type"] == "bearer":
-        words += ["-H", f"Authorization: Bearer {auth['token']}"]
+        arguments += ["-H", f"Authorization: Bearer {auth['token']}"]
     elif auth:
-        words += ["-H", f"{auth['header']}: {auth['api_key']}"]
-    words.append(url)
-    if any(HIDDEN in word or "${secret:" in word for word in words):
-        notes.append("write its secrets in their places")
-    return words, tuple(notes)
+        arguments += ["-H", f"{auth['header']}: {auth['api_key']}"]
+    arguments.append(url)
+    if any(HIDDEN in argument or "${secret:" in argument for argument in arguments):
+        notes.append("replace the secret placeholders with their values")
+    return arguments, tuple(notes)

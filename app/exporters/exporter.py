@@ -1,4 +1,4 @@
-"""What an exporter is: a form that other schedulers read, and a writer of it."""
+"""The exporter interface: a file format that other schedulers read, and its writer."""
 
 from __future__ import annotations
 
@@ -11,22 +11,23 @@ from engine.model.connection import Connection
 from engine.model.job import Job
 
 Servers: TypeAlias = Callable[[str], Connection]
-"""The server of a connection by `namespace/name`, without its secrets."""
+"""Function that returns a connection by `namespace/name`, without its secrets."""
 
 
 class Unwritable(ValueError):
-    """Something of a job that the form cannot say."""
+    """Raised when a job uses a feature that the export format cannot express."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Exporter:
-    """A form that jobs are taken out in.
+    """A format in which jobs can be exported.
 
     Attributes:
-        title: its name.
-        file_name: under which people save it.
-        media_type: of the text.
-        write: all of some jobs; what cannot be said stands there as a comment.
+        title: the format's display name.
+        file_name: the suggested name of the exported file.
+        media_type: the media type of the exported text.
+        write: returns the text for the given jobs. Anything that the format cannot express is noted
+            in a comment.
     """
 
     title: str
@@ -38,4 +39,4 @@ class Exporter:
 exporters: Final = Registry[Exporter](
     "form", package="app.exporters.forms", group="chronos.exporters", has=Exporter.__slots__
 )
-"""All of them by the name that people type."""
+"""Registry of all exporters, by the format name that users type."""

@@ -1,4 +1,4 @@
-"""Schedules as five fields of cron, whoever reads them."""
+"""Converts job schedules to five-field cron expressions for other schedulers."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _CALLED: Final = re.compile(r"cron\((.*)\)")
 
 
 class Times(NamedTuple):
-    """When a job starts, in the words of cron; and how that differs from what the job does."""
+    """A job's schedule as a cron expression, with notes on how the two behave differently."""
 
     cron: str
     timezone: str
@@ -35,39 +35,41 @@ class Times(NamedTuple):
 
 
 def times_of(job: Job, dialect: Dialect, dst: DstPolicy, now: Instant) -> Times:
-    """When a job starts, for a scheduler of this dialect.
+    """Convert a job's schedule to a cron expression for a scheduler of the given dialect.
 
     Raises:
-        Unwritable: five fields cannot express its schedule, or it queues its runs.
+        Unwritable: five fields cannot express the schedule, or the job queues its runs.
     """
     spec = job.spec
     if spec.concurrency is Concurrency.QUEUE:
-        raise Unwritable("concurrency: queue has no equivalent there")
+        raise Unwritable("concurrency: queue has no equivalent in the export format")
     if is_reboot(spec.schedule):
         if dialect is not Dialect.DEBIAN:
-            raise Unwritable(f"{REBOOT} has no equivalent there")
+            raise Unwritable(f"{REBOOT} has no equivalent in the export format")
         differs = ("runs when the machine boots, not when Chronos starts", *_unsupported(job))
         return Times(REBOOT, spec.timezone, differs)
     schedule = schedule_of(spec.timing, job.id)
     inner = schedule.schedule if isinstance(schedule, Within) else schedule
     if isinstance(inner, CronUnion):
-        raise Unwritable("it has several schedules, and only one can be written there")
+        raise Unwritable("it has several schedules, but the export format allows only one")
     if isinstance(inner, Every):
         cron, timezone = _by_period(inner), "UTC"
     else:
         if isinstance(inner, Once | Never):
-            raise Unwritable(f"{spec.schedule} does not come again")
+            raise Unwritable(f"{spec.schedule} is not a recurring schedule")
         cron, timezone = _by_fields(job), spec.timezone
     try:
-        there = schedule_of(Timing(text=cron, timezone=timezone, dialect=dialect, dst=dst))
+        exported = schedule_of(Timing(text=cron, timezone=timezone, dialect=dialect, dst=dst))
     except InvalidDocument as error:
         raise Unwritable(f"{spec.schedule}: {error.problems[0].reason}") from None
-    how = compared(schedule, fires_of(there), spec.timezone, now).how
-    return Times(cron, timezone, (*([f"the job {how}"] if how else []), *_unsupported(job)))
+    difference = compared(schedule, fires_of(exported), spec.timezone, now).how
+    return Times(
+        cron, timezone, (*([f"the job {difference}"] if difference else []), *_unsupported(job))
+    )
 
 
 def _unsupported(job: Job) -> list[str]:
-    """A note for each field of the job that cron does not have."""
+    """Return a note for each job field that is set but has no equivalent in cron."""
     spec = job.spec
     beside = {
         "window": spec.window_us,
@@ -76,32 +78,34 @@ def _unsupported(job: Job) -> list[str]:
         "semaphores": spec.semaphores,
         "region_config": spec.region_config,
     }
-    return [f"{name} is not known there" for name, value in beside.items() if value]
+    return [
+        f"{name} is not supported by the export format" for name, value in beside.items() if value
+    ]
 
 
 def _by_fields(job: Job) -> str:
-    """An expression of any dialect in Debian's grammar, with what is drawn for the job."""
+    """Convert a job's cron expression to Debian's syntax, resolving its hashed values."""
     text = job.spec.schedule.strip()
     text = _CALLED.sub(r"\1", DESCRIPTORS.get(text.lower(), text))
     fields = canonical(job.spec.dialect, text, job.id).split()
     if len(fields) > _FIVE:
         second, *fields = fields
         if second != "0" or len(fields) > _FIVE:
-            raise Unwritable(f"{text} has seconds or years, which cron does not know")
+            raise Unwritable(f"{text} has a seconds or years field, which cron does not support")
     cron = " ".join(fields)
     if _SPECIAL.search(_NAME.sub("", cron)):
-        raise Unwritable(f"{text} has L, W or #, which cron does not know")
+        raise Unwritable(f"{text} uses L, W or #, which cron does not support")
     return cron
 
 
 def _by_period(every: Every) -> str:
-    """A period that divides an hour or a day, on the clock of UTC."""
-    period, rest = divmod(every.period_us, 60 * SECOND_US)
+    """Convert an interval that evenly divides an hour or a day to a cron expression in UTC."""
+    period, remainder = divmod(every.period_us, 60 * SECOND_US)
     start = every.phase_us // SECOND_US // 60
-    if not rest and _HOUR % period == 0:
+    if not remainder and _HOUR % period == 0:
         return f"{start}-59/{period} * * * *" if period > 1 else "* * * * *"
-    if not rest and _DAY % period == 0 and period % _HOUR == 0:
+    if not remainder and _DAY % period == 0 and period % _HOUR == 0:
         hour, minute = divmod(start, _HOUR)
         hours = f"{hour}-23/{period // _HOUR}" if period < _DAY else hour
         return f"{minute} {hours} * * *"
-    raise Unwritable("its period divides no hour and no day")
+    raise Unwritable("its interval does not evenly divide an hour or a day")

@@ -1,1 +1,1 @@
-"""One module for each form that jobs are taken out in."""
+"""The formats in which jobs can be exported, one per module."""

@@ -1,4 +1,4 @@
-"""Jobs as a crontab of a system, for /etc/cron.d."""
+"""Exports jobs as a system crontab, for /etc/cron.d."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def _write(jobs: Iterable[Job], servers: Servers) -> str:
         except Unwritable as error:
             lines.append(f"#   is left out: {error}\n")
             continue
-        lines += [f"#   {one}" for one in (*times.differs, *notes)]
+        lines += [f"#   {note}" for note in (*times.differs, *notes)]
         if times.timezone != zone:
             zone = times.timezone
             lines.append(f"CRON_TZ={zone}")
@@ -47,14 +47,18 @@ def _write(jobs: Iterable[Job], servers: Servers) -> str:
 
 
 def _command(job: Job, servers: Servers) -> tuple[str, str, tuple[str, ...]]:
-    """Who runs what, and what is to be added."""
+    """Return a job's crontab user and command, and notes on what the user must still add."""
     target = job.spec.target
     if target is None or target.protocol not in ("command", "ssh", "container"):
-        words, notes = curl_of(job, servers)
-        return "root", _escaped(shlex.join(["curl", *words]) + " >/dev/null"), notes
+        arguments, notes = curl_of(job, servers)
+        return "root", _escaped(shlex.join(["curl", *arguments]) + " >/dev/null"), notes
     options = options_document(target)
     env = options["env"]
-    notes = tuple(f"set {name}: it is {value}" for name, value in env.items() if "${" in str(value))
+    notes = tuple(
+        f"set {name} yourself: its value is {value}"
+        for name, value in env.items()
+        if "${" in str(value)
+    )
     plain = {name: value for name, value in env.items() if "${" not in str(value)}
     if target.protocol == "container":
         return "root", _escaped(_docker(options, plain)), notes
@@ -70,7 +74,7 @@ def _command(job: Job, servers: Servers) -> tuple[str, str, tuple[str, ...]]:
 
 
 def _shell(options: dict[str, Any], env: dict[str, str]) -> str:
-    """A line of a shell with its folder, environment and input; several lines as one."""
+    """Return a one-line shell command that includes the directory, environment and input."""
     run = str(options["run"])
     if "\n" in run.strip():
         text = b64encode(run.encode()).decode()
@@ -80,28 +84,28 @@ def _shell(options: dict[str, Any], env: dict[str, str]) -> str:
     if options["directory"]:
         run = f"cd {shlex.quote(options['directory'])} && {run}"
     if env:
-        said = " ".join(f"{name}={shlex.quote(value)}" for name, value in env.items())
-        run = f"export {said}; {run}"
+        assignments = " ".join(f"{name}={shlex.quote(value)}" for name, value in env.items())
+        run = f"export {assignments}; {run}"
     if options["input"]:
         run = f"printf %s {shlex.quote(options['input'])} | ({run})"
     return run
 
 
 def _docker(options: dict[str, Any], env: dict[str, str]) -> str:
-    words = ["docker", "run", "--rm"]
+    arguments = ["docker", "run", "--rm"]
     for name, flag in _OF_DOCKER:
-        words += [flag, options[name]] if options[name] else []
+        arguments += [flag, options[name]] if options[name] else []
     for name, value in env.items():
-        words += ["-e", f"{name}={value}"]
+        arguments += ["-e", f"{name}={value}"]
     for volume in options["volumes"]:
-        words += ["-v", volume]
+        arguments += ["-v", volume]
     entry = arguments_of(options["entrypoint"])
-    words += ["--entrypoint", entry[0]] if entry else []
-    return shlex.join([*words, options["image"], *entry[1:], *arguments_of(options["command"])])
+    arguments += ["--entrypoint", entry[0]] if entry else []
+    return shlex.join([*arguments, options["image"], *entry[1:], *arguments_of(options["command"])])
 
 
 def _escaped(command: str) -> str:
-    """A command as cron reads it: on one line, and without a % of its own."""
+    """Escape a command for cron, which needs a single line and treats % specially."""
     return " ".join(command.splitlines()).replace("%", r"\%")
 
 

@@ -1,4 +1,4 @@
-"""Jobs as CronJobs of Kubernetes."""
+"""Exports jobs as Kubernetes CronJobs."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from engine.timing.dialects import Dialect
 
 _CURL: Final = "curlimages/curl"
 _NAME_MAX: Final = 52
-"""Of a CronJob: its Jobs add eleven signs."""
+"""Maximum length of a CronJob's name, to which its Jobs append eleven characters."""
 _SECRET: Final = re.compile(r"\$\{secret:(?:[^/}]+/)?([^}]+)\}")
 _POLICIES: Final = {
     Concurrency.ALLOW: "Allow",
@@ -42,9 +42,12 @@ def _write(jobs: Iterable[Job], servers: Servers) -> str:
             parts.append(f"{head}#   is left out: {error}\n")
             continue
         if job.spec.target is not None:
-            own = (one.rpartition("/")[2] for one in job.spec.secrets)
-            notes = (*notes, *(f"needs the Secret {one}, with the key value" for one in own))
-        head += "".join(f"#   {one}\n" for one in (*times.differs, *notes))
+            secret_names = (ref.rpartition("/")[2] for ref in job.spec.secrets)
+            notes = (
+                *notes,
+                *(f"needs the Secret {secret} with a key named value" for secret in secret_names),
+            )
+        head += "".join(f"#   {note}\n" for note in (*times.differs, *notes))
         cronjob: Document = {
             "apiVersion": "batch/v1",
             "kind": "CronJob",
@@ -63,7 +66,7 @@ def _write(jobs: Iterable[Job], servers: Servers) -> str:
 
 
 def _deadline(job: Job) -> Document:
-    """How late a run may begin: one that was missed is not made up for where nobody wants it."""
+    """Return a CronJob's `startingDeadlineSeconds`, based on the job's missed-run policy."""
     if job.spec.missed_run_policy is MissedRunPolicy.IGNORE:
         return {"startingDeadlineSeconds": 60}
     if job.spec.catch_up_us is not None:
@@ -72,14 +75,16 @@ def _deadline(job: Job) -> Document:
 
 
 def _job(job: Job, servers: Servers) -> tuple[Document, Document, tuple[str, ...]]:
-    """Metadata and Job of a CronJob, and what is to be added."""
+    """Return a CronJob's metadata and Job spec, and notes on what the user must still add."""
     target, notes = job.spec.target, tuple[str, ...]()
     name = re.sub(r"[^a-z0-9-]+", "-", job.name.lower())[:_NAME_MAX].strip("-")
     about: Document = {"name": name}
     options = options_document(target) if target is not None else {}
     if target is not None and target.protocol == "kubernetes":
         if options["cronjob"]:
-            raise Unwritable(f"it runs the CronJob {options['cronjob']}, which is there")
+            raise Unwritable(
+                f"it runs the CronJob {options['cronjob']}, which already exists in Kubernetes"
+            )
         if options["manifest"]:
             template = deepcopy(template_in(options["manifest"]))
             space = (template.get("metadata") or {}).get("namespace")
@@ -90,18 +95,21 @@ def _job(job: Job, servers: Servers) -> tuple[Document, Document, tuple[str, ...
         about |= {"namespace": options["namespace"] or "default"}
         container = {name: options[name] for name in ("image", "command", "args", "resources")}
     elif target is not None and target.protocol == "container":
-        entry, command = (arguments_of(options[one]) for one in ("entrypoint", "command"))
+        entry, command = (arguments_of(options[option]) for option in ("entrypoint", "command"))
         container = {"image": options["image"], "command": entry, "args": command}
     elif target is not None:
-        raise Unwritable(f"{target.protocol} is not known there: it needs an image")
+        raise Unwritable(
+            f"the {target.protocol} protocol cannot be exported, because a CronJob needs a "
+            "container image"
+        )
     else:
-        words, notes = curl_of(job, servers)
-        container = {"image": _CURL, "args": words}
-    given = [{"name": name, "value": value} for name, value in options.get("env", {}).items()]
-    container = {"name": "job", **container, "env": [*map(_entry, given)]}
+        arguments, notes = curl_of(job, servers)
+        container = {"image": _CURL, "args": arguments}
+    variables = [{"name": name, "value": value} for name, value in options.get("env", {}).items()]
+    container = {"name": "job", **container, "env": [*map(_entry, variables)]}
     pod = {
         "restartPolicy": "Never",
-        "containers": [{name: one for name, one in container.items() if one}],
+        "containers": [{name: value for name, value in container.items() if value}],
     }
     spec = {
         "backoffLimit": job.spec.retry_policy.max_attempts - 1,
@@ -112,11 +120,11 @@ def _job(job: Job, servers: Servers) -> tuple[Document, Document, tuple[str, ...
 
 
 def _entry(entry: dict[str, Any]) -> dict[str, Any]:
-    """A variable of a container; what a job names as a secret is one of the cluster."""
-    found = _SECRET.fullmatch(str(entry.get("value") or ""))
-    if found is None:
+    """Convert a secret reference in a container's variable to a Kubernetes `secretKeyRef`."""
+    match = _SECRET.fullmatch(str(entry.get("value") or ""))
+    if match is None:
         return entry
-    reference = {"secretKeyRef": {"name": found[1], "key": "value"}}
+    reference = {"secretKeyRef": {"name": match[1], "key": "value"}}
     return {"name": entry["name"], "valueFrom": reference}
 
 
