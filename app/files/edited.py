@@ -1,4 +1,4 @@
-"""A field of an object in YAML set anew, while all else stays as somebody wrote it."""
+"""Sets a top-level field in a YAML text, preserving the rest exactly as it was written."""
 
 from __future__ import annotations
 
@@ -11,43 +11,45 @@ from engine.core.errors import InvalidDocument, Problem
 
 
 def with_field(text: str, name: str, value: Any) -> str:
-    r"""The text with a field that says something else; None takes it out.
+    r"""Return a YAML text with one field set to a new value, or removed if it is None.
 
-    Order, comments and quotes of the others stay. What cannot be edited in place, such as JSON, is
-    written anew as a whole.
-
-    Raises:
-        InvalidDocument: the text is not one object in YAML.
+    The order, comments and quotes of the other fields are preserved. A text that cannot be edited
+    in place, such as JSON, is rewritten as a whole.
 
     >>> with_field("name: a  # mine\nturn: 7d # a week\n", "turn", "1d")
     'name: a  # mine\nturn: 1d # a week\n'
+
+    Raises:
+        InvalidDocument: the text is not a single YAML object.
     """
-    wanted = read_object(text)
+    expected = read_object(text)
     if value is None:
-        wanted.pop(name, None)
+        expected.pop(name, None)
     else:
-        wanted[name] = value
+        expected[name] = value
     edited = _in_place(text, name, value)
     try:
-        if edited is not None and read_object(edited) == wanted:
+        if edited is not None and read_object(edited) == expected:
             return edited
     except InvalidDocument:
-        pass  # it leaned on something that is gone, such as an anchor
-    return write_yaml(wanted)
+        pass  # the text depended on something that was removed, such as an anchor
+    return write_yaml(expected)
 
 
 def read_object(text: str) -> dict[str, Any]:
-    """The one object of a text; an empty one where nothing is written.
+    """Parse a YAML text that contains a single object. An empty text gives an empty object.
 
     Raises:
-        InvalidDocument: it is something else.
+        InvalidDocument: the text contains anything else.
     """
-    found = parse(text, "line")
-    if not found:
+    documents = parse(text, "line")
+    if not documents:
         return {}
-    if len(found) > 1 or not isinstance(found[0], dict):
-        raise InvalidDocument([Problem("line", "is not one object", "key: value, one a line")])
-    return found[0]
+    if len(documents) > 1 or not isinstance(documents[0], dict):
+        raise InvalidDocument(
+            [Problem("line", "is not a single object", "write one key: value per line")]
+        )
+    return documents[0]
 
 
 def _in_place(text: str, name: str, value: Any) -> str | None:
@@ -59,10 +61,10 @@ def _in_place(text: str, name: str, value: Any) -> str | None:
         return None
     written = "" if value is None else write_yaml({name: value})
     pairs = root.value if root is not None else []
-    place = next(((key, old) for key, old in pairs if key.value == name), None)
-    if place is None:
+    existing = next(((key, old) for key, old in pairs if key.value == name), None)
+    if existing is None:
         return text + ("\n" if text and not text.endswith("\n") else "") + written
-    start, end = place[0].start_mark.index, place[1].end_mark.index
+    start, end = existing[0].start_mark.index, existing[1].end_mark.index
     before, old, after = text[:start], _without_trail(text[start:end]), text[start:]
     after = after[len(old) :]
     if old.endswith("\n"):
@@ -75,7 +77,7 @@ def _in_place(text: str, name: str, value: Any) -> str | None:
 
 
 def _without_trail(block: str) -> str:
-    """A value without what stands between it and the next key, which YAML counts as its part."""
+    """Strip the trailing blank lines and comments that YAML counts as part of a value."""
     lines = block.splitlines(keepends=True)
     while len(lines) > 1 and (not lines[-1].strip() or lines[-1].startswith("#")):
         lines.pop()

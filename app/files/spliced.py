@@ -1,7 +1,8 @@
-"""Values anywhere in a YAML text set, added and taken out; all else stays as somebody wrote it.
+"""Sets, adds and removes values anywhere in a YAML text, preserving everything else.
 
-A place is the way to a value: names in objects, numbers in lists. Only the characters of the value
-change. What comes out is read again and compared, so that a text is edited rightly or not at all.
+A path leads to a value through keys of objects and indexes of lists. Only the characters of that
+value change. The result is parsed again and compared, so a text is either edited correctly or not
+at all.
 """
 
 from __future__ import annotations
@@ -26,119 +27,124 @@ Place = tuple[str | int, ...]
 _LOADER: Final[Any] = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 _GONE: Final = object()
 _REFUSED: Final = Problem(
-    "text", "hides this place, as an alias does, or has none", "edit it as text"
+    "text",
+    "cannot be edited at this path, which does not exist or is behind an alias",
+    "edit the YAML text directly",
 )
 
 
 @lru_cache(maxsize=8)
 def read_once(text: str) -> Mapping[str, Any]:
-    """The same as `read_object`, to look at only: what is edited is read again and again."""
+    """Parse a YAML object like `read_object`, with caching. Do not modify the result.
+
+    Editing parses the same text many times.
+    """
     return read_object(text)
 
 
 def with_values(text: str, values: Mapping[Place, Any]) -> str:
-    r"""The text with these values at their places, where others stood or nothing did.
+    r"""Return a YAML text with the given values set or added at their paths.
 
-    One after the last of a list makes it longer; what is missing on the way is made.
-
-    Raises:
-        InvalidDocument: the text cannot be read, or be edited there.
+    An index just past the end of a list appends to it. Missing parents are created.
 
     >>> with_values("a: {x: 1} # mine\nb:\n  - 1\n", {("a", "y"): 2, ("b", 1): 3})
     'a: {x: 1, y: 2} # mine\nb:\n  - 1\n  - 3\n'
-    """
-    wanted = copy.deepcopy(read_once(text))  # aliases are one value until then
-    with _refusing():
-        draft = _Draft(text)
-        for place, value in values.items():
-            _put(wanted, place, value)
-            draft.put(place, value)
-        return _checked(draft.written(), wanted)
-
-
-def without(text: str, places: Iterable[Place]) -> str:
-    r"""The text without the values at these places.
-
-    A comment above one stays, one behind it goes.
 
     Raises:
-        InvalidDocument: as `with_values`.
+        InvalidDocument: the text cannot be parsed, or cannot be edited at a path.
+    """
+    expected = copy.deepcopy(read_once(text))  # aliased values stay shared in the copy
+    with _refusing():
+        draft = _Draft(text)
+        for path, value in values.items():
+            _put(expected, path, value)
+            draft.put(path, value)
+        return _checked(draft.written(), expected)
+
+
+def without(text: str, paths: Iterable[Place]) -> str:
+    r"""Return a YAML text with the values at the given paths removed.
+
+    A comment above a removed value is kept. A comment on the same line is removed.
 
     >>> without("a: 1\n# why\nb: 2 # two\nc: [1, 2, 3]\n", [("b",), ("c", 1)])
     'a: 1\n# why\nc: [1, 3]\n'
+
+    Raises:
+        InvalidDocument: the text cannot be parsed, or cannot be edited at a path.
     """
-    wanted = copy.deepcopy(read_once(text))
-    gone: dict[Place, set[str | int]] = defaultdict(set)
-    for place in places:
-        gone[place[:-1]].add(place[-1])
+    expected = copy.deepcopy(read_once(text))
+    keys_by_parent: dict[Place, set[str | int]] = defaultdict(set)
+    for path in paths:
+        keys_by_parent[path[:-1]].add(path[-1])
     with _refusing():
         draft = _Draft(text)
-        for parent, keys in gone.items():
-            inner = _at(wanted, parent)
+        for parent, keys in keys_by_parent.items():
+            inner = _at(expected, parent)
             for key in sorted(keys, reverse=True) if isinstance(inner, list) else keys:
                 del inner[key]
             draft.take_out(parent, keys)
-        return _checked(draft.written(), wanted)
+        return _checked(draft.written(), expected)
 
 
-def brought(text: str, said: Mapping[str, Any], now: Mapping[str, Any]) -> str:
-    r"""The text with all that differs between what it says and what is so now.
-
-    Raises:
-        InvalidDocument: as `with_values`.
+def brought(text: str, parsed: Mapping[str, Any], now: Mapping[str, Any]) -> str:
+    r"""Update a YAML text with every difference between its parsed content and `now`.
 
     >>> brought("a: 1 # why\nb: {c: 2}\n", {"a": 1, "b": {"c": 2}}, {"a": 3, "b": {}})
     'a: 3 # why\nb: {}\n'
+
+    Raises:
+        InvalidDocument: the text cannot be parsed, or cannot be edited at a path.
     """
-    changed = dict(_differences(said, now))
-    gone = [place for place, value in changed.items() if value is _GONE]
-    values = {place: value for place, value in changed.items() if value is not _GONE}
-    text = without(text, gone) if gone else text
+    changed = dict(_differences(parsed, now))
+    removed = [path for path, value in changed.items() if value is _GONE]
+    values = {path: value for path, value in changed.items() if value is not _GONE}
+    text = without(text, removed) if removed else text
     return with_values(text, values) if values else text
 
 
 def _differences(
-    said: Mapping[str, Any], now: Mapping[str, Any], at: Place = ()
+    parsed: Mapping[str, Any], now: Mapping[str, Any], prefix: Place = ()
 ) -> Iterator[tuple[Place, Any]]:
-    """The places at which something else stands now, as deep as both have objects."""
-    for name in dict.fromkeys([*said, *now]):
-        before, after = said.get(name, _GONE), now.get(name, _GONE)
+    """Yield the path and new value of each difference, recursing into nested objects."""
+    for name in dict.fromkeys([*parsed, *now]):
+        before, after = parsed.get(name, _GONE), now.get(name, _GONE)
         if isinstance(before, dict) and isinstance(after, dict):
-            yield from _differences(before, after, (*at, name))
+            yield from _differences(before, after, (*prefix, name))
         elif before != after:
-            yield (*at, name), after
+            yield (*prefix, name), after
 
 
 @contextmanager
 def _refusing() -> Iterator[None]:
-    """The way to a place ends early, or the text leaned on something that is gone."""
+    """Report a missing path or a broken reference in the YAML text as `InvalidDocument`."""
     try:
         yield
     except (LookupError, TypeError, ValueError, InvalidDocument, yaml.YAMLError):
         raise InvalidDocument([_REFUSED]) from None
 
 
-def _checked(text: str, wanted: Any) -> str:
-    if read_once(text) != wanted:
+def _checked(text: str, expected: Any) -> str:
+    if read_once(text) != expected:
         raise InvalidDocument([_REFUSED])
     return text
 
 
-def _at(value: Any, place: Place) -> Any:
-    for key in place:
+def _at(value: Any, path: Place) -> Any:
+    for key in path:
         value = value[key]
     return value
 
 
-def _put(value: Any, place: Place, new: Any) -> None:
-    for key, after in pairwise(place):
+def _put(value: Any, path: Place, new: Any) -> None:
+    for key, after in pairwise(path):
         if isinstance(value, dict) and value.get(key) is None:
             value[key] = [] if isinstance(after, int) else {}
         value = value[key]
-    if isinstance(value, list) and place[-1] == len(value):
+    if isinstance(value, list) and path[-1] == len(value):
         value.append(new)
     else:
-        value[place[-1]] = new
+        value[path[-1]] = new
 
 
 # ---- the text and its parts ---------------------------------------------------------------------
@@ -146,7 +152,7 @@ def _put(value: Any, place: Place, new: Any) -> None:
 
 @dataclass(slots=True)
 class _Part:
-    """A value in the text: from where to where, and what it holds, by key."""
+    """The start and end offsets of a value in the YAML text, and its children by key."""
 
     start: int
     end: int
@@ -156,7 +162,7 @@ class _Part:
 
 @dataclass(slots=True)
 class _Entry:
-    """A value with its key, or with its dash: where it begins, and where its value may stand."""
+    """A mapping or list entry: its start offset, the offset after its key, and its value."""
 
     start: int
     after: int
@@ -177,18 +183,19 @@ def _part(event: Any, events: Iterator[Any]) -> _Part:
         return part
     part.is_flow, part.inner = bool(event.flow_style), {}
     is_list = isinstance(event, yaml.events.SequenceStartEvent)
-    for one in events:
-        if isinstance(one, yaml.events.CollectionEndEvent):
+    for child_event in events:
+        if isinstance(child_event, yaml.events.CollectionEndEvent):
             if part.is_flow:
-                end: Any = one.end_mark
+                end: Any = child_event.end_mark
                 part.end = end.index
             break
         if is_list:
-            value = _part(one, events)
+            value = _part(child_event, events)
             part.inner[len(part.inner)] = _Entry(value.start, value.start, value)
         else:
-            key = _part(one, events)
-            name = getattr(one, "value", f"\0{key.start}")  # what is no text has no way to it
+            key = _part(child_event, events)
+            # a key that is not a scalar cannot be addressed by a path
+            name = getattr(child_event, "value", f"\0{key.start}")
             part.inner[name] = _Entry(key.start, key.end, _part(next(events), events))
         part.end = value.end if is_list else part.inner[name].part.end
     return part
@@ -196,7 +203,7 @@ def _part(event: Any, events: Iterator[Any]) -> _Part:
 
 @dataclass(slots=True)
 class _Draft:
-    """A text with changes that are not written yet: from, to, and what stands there then."""
+    """A YAML text with pending changes, each as (start, end, replacement)."""
 
     text: str
     changes: list[tuple[int, int, str]] = field(default_factory=list)
@@ -207,16 +214,16 @@ class _Draft:
         self.root = _parts(self.text)
 
     def written(self) -> str:
-        """The text with all changes, those at one place in their order."""
-        parts, at = [], 0
-        for start, end, new in sorted(self.changes, key=lambda one: one[0]):
-            parts += [self.text[at:start], new]
-            at = max(at, end)
-        return "".join([*parts, self.text[at:]])
+        """Return the text with all changes applied. Changes at one offset keep their order."""
+        parts, offset = [], 0
+        for start, end, new in sorted(self.changes, key=lambda change: change[0]):
+            parts += [self.text[offset:start], new]
+            offset = max(offset, end)
+        return "".join([*parts, self.text[offset:]])
 
     def put(self, place: Place, value: Any) -> None:
-        """Have a value stand at a place."""
-        if self.is_stale:  # it may belong into what the one before has made
+        """Set the value at a path in the YAML text."""
+        if self.is_stale:  # the path may lead into a value that the previous change added
             self.text, self.changes = self.written(), []
             self.root = _parts(self.text)
         holder, entry, part = None, None, self.root
@@ -231,7 +238,7 @@ class _Draft:
             value = [value] if isinstance(key, int) else {key: value}
         if missing and part.inner:
             self._add(part, missing[0], value)
-        elif entry is None:  # nothing is written yet
+        elif entry is None:  # the text is empty
             self._change(len(self.text), len(self.text), "\n".join([*_lines(value), ""]))
         else:
             is_flow = holder is not None and (holder.is_flow or 0 in (holder.inner or ()))
@@ -241,13 +248,13 @@ class _Draft:
     def _add(self, holder: _Part, key: str | int, value: Any) -> None:
         entries = list((holder.inner or {}).values())
         first, last = entries[0], entries[-1].part
-        one = [value] if isinstance(key, int) else {key: value}
+        addition = [value] if isinstance(key, int) else {key: value}
         if holder.is_flow:
-            self._change(last.end, last.end, f", {_in_line(one)[1:-1]}")
+            self._change(last.end, last.end, f", {_in_line(addition)[1:-1]}")
             return
         begin = self.text.rindex("-", 0, first.start) if isinstance(key, int) else first.start
         indent = " " * (begin - self._line(begin))
-        new = "\n".join(indent + line for line in _lines(one))
+        new = "\n".join(indent + line for line in _lines(addition))
         end = self._line_end(self._break(last))
         self._change(end, end, f"\n{new}")
 
@@ -265,48 +272,50 @@ class _Draft:
             end = self._line_end(end)
             self._change(end, end, "".join(f"\n{indent}{line}" for line in rest))
 
-    def take_out(self, place: Place, keys: set[str | int]) -> None:
-        """Have values of one object or list no more."""
+    def take_out(self, path: Place, keys: set[str | int]) -> None:
+        """Remove the given keys or indexes from the object or list at a path."""
         holder, entry = self.root, None
-        for key in place:
+        for key in path:
             entry = (holder.inner or {})[key]
             holder = entry.part
         inner = holder.inner or {}
         entries = list(inner.values())
-        gone = [at for at, key in enumerate(inner) if key in keys]
-        if len(gone) != len(keys):
+        removed = [index for index, key in enumerate(inner) if key in keys]
+        if len(removed) != len(keys):
             raise KeyError(keys)
-        if len(gone) == len(entries):
+        if len(removed) == len(entries):
             empty = "[]" if 0 in inner else "{}"
-            if holder.is_flow or (place and isinstance(place[-1], int)):
+            if holder.is_flow or (path and isinstance(path[-1], int)):
                 self._change(holder.start, self._break(holder), empty)
                 return
             if entry:
                 colon = self.text.index(":", entry.after) + 1
                 self._change(colon, colon, f" {empty}")
         if holder.is_flow:
-            self._take_from_line(entries, gone)
+            self._take_from_line(entries, removed)
         else:
-            self._take_lines(entries, gone)
+            self._take_lines(entries, removed)
 
-    def _take_lines(self, entries: Sequence[_Entry], gone: Sequence[int]) -> None:
-        kept = [at for at in range(len(entries)) if at not in set(gone)]
-        for at in gone:
-            one = entries[at]
-            is_item = one.start == one.after
-            begin = self.text.rindex("-", 0, one.start) if is_item else one.start
+    def _take_lines(self, entries: Sequence[_Entry], removed: Sequence[int]) -> None:
+        remaining = [index for index in range(len(entries)) if index not in set(removed)]
+        for index in removed:
+            entry = entries[index]
+            is_item = entry.start == entry.after
+            begin = self.text.rindex("-", 0, entry.start) if is_item else entry.start
             line = self._line(begin)
             if not self.text[line:begin].strip():
-                self._change(line, self._line_end(self._break(one.part)) + 1, "")
-            elif kept:  # it shares its line with the dash of what holds it, which the next one gets
-                self._change(one.start, entries[kept[0]].start, "")
+                self._change(line, self._line_end(self._break(entry.part)) + 1, "")
+            elif (
+                remaining
+            ):  # it shares a line with its parent's dash, which the next entry takes over
+                self._change(entry.start, entries[remaining[0]].start, "")
 
-    def _take_from_line(self, entries: Sequence[_Entry], gone: Sequence[int]) -> None:
-        """Take values out of a list or object in brackets, each with one comma."""
-        last = max(set(range(len(entries))) - set(gone))
-        for at in gone:
-            if at < last:
-                self._change(entries[at].start, entries[at + 1].start, "")
+    def _take_from_line(self, entries: Sequence[_Entry], removed: Sequence[int]) -> None:
+        """Remove entries from a flow-style list or object, each with one comma."""
+        last = max(set(range(len(entries))) - set(removed))
+        for index in removed:
+            if index < last:
+                self._change(entries[index].start, entries[index + 1].start, "")
         if last + 1 < len(entries):
             start, after = entries[last].part.end, entries[last + 1].start
             is_same_line = "\n" not in self.text[start:after]
@@ -315,29 +324,29 @@ class _Draft:
     def _change(self, start: int, end: int, new: str) -> None:
         self.changes.append((start, end, new))
 
-    def _line(self, at: int) -> int:
-        """Where the line begins that a place is in."""
-        return self.text.rfind("\n", 0, at) + 1
+    def _line(self, offset: int) -> int:
+        """Return the offset at which the line containing an offset starts."""
+        return self.text.rfind("\n", 0, offset) + 1
 
-    def _line_end(self, at: int) -> int:
-        """Where that line ends, before its break."""
-        found = self.text.find("\n", at)
-        return len(self.text) if found < 0 else found
+    def _line_end(self, offset: int) -> int:
+        """Return the offset of the end of the line containing an offset, before the newline."""
+        newline = self.text.find("\n", offset)
+        return len(self.text) if newline < 0 else newline
 
     def _break(self, part: _Part) -> int:
-        """Where a value ends, without the break that a block of text has behind it."""
+        """Return the offset at which a value ends, excluding a block's trailing newline."""
         is_after = part.end > part.start and self.text[part.end - 1] == "\n"
         return part.end - is_after
 
 
 def _in_line(value: Any) -> str:
-    """A value as it stands among others on one line."""
+    """Format a value as flow-style YAML, for use inside a line."""
     return write_yaml([value], flow=True, width=math.inf)[1:-2]
 
 
 def _lines(value: Any) -> list[str]:
-    """An object or list on lines of its own, with what holds only plain values on one each."""
+    """Format an object or list as YAML lines, with nested flat collections on one line each."""
     inner = value.values() if isinstance(value, dict) else value
-    is_deep = any(isinstance(one, dict | list) and one for one in inner)
+    is_deep = any(isinstance(child, dict | list) and child for child in inner)
     lines = write_yaml(value, flow=None if is_deep else False, width=math.inf).splitlines()
-    return lines[:-1] if lines[-1] == "..." else lines  # stands behind text that ends in breaks
+    return lines[:-1] if lines[-1] == "..." else lines  # follows text that ends in newlines

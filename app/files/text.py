@@ -1,8 +1,8 @@
-"""Text in files and uploads: decoded by what the bytes say of themselves, and by nothing else.
+"""Decodes files and uploads to text, using only the encoding that their bytes identify.
 
-UTF-8, and UTF-16 and UTF-32 by their byte-order marks or their zero bytes, are told apart with
-certainty. Legacy code pages are not: any of them reads any bytes. So one is used where the format
-or a person names it, and is otherwise suggested, never guessed.
+UTF-8, UTF-16 and UTF-32 can be identified reliably by their byte-order marks or zero bytes. Legacy
+code pages cannot, because each of them accepts any bytes. A code page is therefore used only if the
+file format or the user names it. Otherwise it is suggested, but never guessed.
 """
 
 from __future__ import annotations
@@ -32,9 +32,12 @@ _ZEROS: Final = (
     (b"\x00.\x00.", "utf-16-be"),
     (b".\x00.\x00", "utf-16-le"),
 )
-"""Where the first two characters are ASCII, as they are in all that Chronos reads."""
+"""Zero-byte patterns that identify UTF-16 and UTF-32 without a byte-order mark.
 
-_AS_TEXT: Final = "save it as text: CSV UTF-8, for a table"
+They assume that the first two characters are ASCII, as in everything that Chronos reads.
+"""
+
+_AS_TEXT: Final = "save it as text, or as CSV UTF-8 if it is a table"
 _OFFICE: Final = re.compile(
     rb"PK\x03\x04.{26}(?:\[Content_Types\]\.xml|_rels/|docProps/|xl/|mimetype)", re.S
 )
@@ -45,8 +48,8 @@ _BINARY: Final = (
     (b"\x28\xb5\x2f\xfd", "is compressed with Zstandard", "unpack it first"),
     (b"7z\xbc\xaf", "is a 7z archive", "unpack it first"),
     (b"PK\x03\x04", "is a ZIP archive", "unpack it first"),
-    (b"\xd0\xcf\x11\xe0", "is a document of an old Excel or Word", _AS_TEXT),
-    (b"PAR1", "is a Parquet file", "only import history reads it"),
+    (b"\xd0\xcf\x11\xe0", "is a legacy Excel or Word document", _AS_TEXT),
+    (b"PAR1", "is a Parquet file", "Parquet is supported only for importing history"),
     (b"%PDF", "is a PDF", "save it as text"),
 )
 _SHOWN: Final = 40
@@ -54,11 +57,11 @@ _LINE_END: Final = re.compile(r"\r\n|\r|\n")
 
 
 class NotUnicode(InvalidDocument):
-    """Text in an encoding that its bytes do not tell; ask for it, or say how to save it."""
+    """Raised when a text's encoding cannot be detected, so that the user must specify it."""
 
 
 def encoding_of(head: bytes) -> str:
-    r"""The encoding that the first bytes of a text tell; UTF-8 where they tell none.
+    r"""Detect a text's encoding from its first bytes, defaulting to UTF-8.
 
     >>> encoding_of(b"\xff\xfea\x00"), encoding_of(b"a\x00b\x00"), encoding_of(b"ab")
     ('utf-16', 'utf-16-le', 'utf-8')
@@ -71,35 +74,38 @@ def encoding_of(head: bytes) -> str:
 
 
 def known_encoding(name: str) -> str:
-    """The encoding that a person named, as Python calls it.
+    """Return Python's canonical name for an encoding that the user specified.
 
     Raises:
-        InvalidDocument: there is none of this name that makes text of bytes.
+        InvalidDocument: no text encoding has this name.
     """
     try:
         info = codecs.lookup(name)
         "".encode(info.name)
     except (LookupError, ValueError, UnicodeError):
-        hint = "such as cp1252, latin-1, cp850 or shift_jis"
-        raise InvalidDocument([Problem("encoding", f"{name[:60]!r} is not known", hint)]) from None
+        hint = "use an encoding such as cp1252, latin-1, cp850 or shift_jis"
+        raise InvalidDocument(
+            [Problem("encoding", f"{name[:60]!r} is not known as a text encoding", hint)]
+        ) from None
     return info.name
 
 
 def decode(data: bytes, name: str, encoding: str = "", *, is_secret: bool = False) -> str:
-    """The text of a file, without its byte-order mark; line ends stay as they are.
+    """Decode a file to text, removing its byte-order mark and keeping its line endings.
 
     Args:
-        data: all of its bytes.
-        name: of the file, for what is said of it.
-        encoding: that the format or a person names; counts where the bytes tell none.
-        is_secret: nothing of it is quoted in what is said.
+        data: the file's entire content.
+        name: the file name to use in error messages.
+        encoding: the encoding that the format or the user specifies. It is used only if the bytes
+            do not identify one.
+        is_secret: whether error messages must not quote any of the content.
 
     Raises:
-        InvalidDocument: it is no text, or in an encoding that it does not tell.
+        InvalidDocument: the file is not text, or its encoding cannot be detected.
     """
     refuse_binary(data, name)
-    told = encoding_of(data)
-    chosen = known_encoding(encoding) if told == "utf-8" and encoding else told
+    detected = encoding_of(data)
+    chosen = known_encoding(encoding) if detected == "utf-8" and encoding else detected
     try:
         text = data.decode(chosen)
     except UnicodeDecodeError as error:
@@ -110,68 +116,80 @@ def decode(data: bytes, name: str, encoding: str = "", *, is_secret: bool = Fals
         raise (InvalidDocument if is_slip else NotUnicode)([problem]) from None
     if "\x00" in text:
         line = len(_LINE_END.findall(text, 0, text.index("\x00"))) + 1
-        raise InvalidDocument([Problem(f"{name}:{line}", "holds a zero byte", "a file of text")])
+        raise InvalidDocument(
+            [Problem(f"{name}:{line}", "contains a zero byte", "provide a text file")]
+        )
     return text
 
 
 def refuse_binary(data: bytes, name: str) -> None:
-    """Refuse what begins as no text does, by the name of what it is.
+    """Reject data that starts like a known binary format, naming the format in the error.
 
     Raises:
-        InvalidDocument: it does.
+        InvalidDocument: the data is in a known binary format.
     """
     if _OFFICE.match(data):
-        raise InvalidDocument([Problem(name, "is a spreadsheet or another document", _AS_TEXT)])
+        raise InvalidDocument(
+            [Problem(name, "is a spreadsheet or another office document", _AS_TEXT)]
+        )
     for magic, reason, hint in _BINARY:
         if data.startswith(magic):
             raise InvalidDocument([Problem(name, reason, hint)])
 
 
-def _undecodable(data: bytes, name: str, encoding: str, at: int) -> Problem:
+def _undecodable(data: bytes, name: str, encoding: str, offset: int) -> Problem:
     if encoding not in ("utf-8", "utf-8-sig"):
         hint = "save it as UTF-8, or name its encoding"
-        return Problem(name, f"is not {encoding} from byte {at} on", hint)
-    line = len(re.findall(rb"\r\n|\r|\n", data[:at])) + 1
-    return Problem(f"{name}:{line}", *legacy(data, at))
+        return Problem(name, f"is not valid {encoding}, starting at byte {offset}", hint)
+    line = len(re.findall(rb"\r\n|\r|\n", data[:offset])) + 1
+    return Problem(f"{name}:{line}", *legacy(data, offset))
 
 
-def legacy(data: bytes, at: int) -> tuple[str, str]:
-    r"""What to say of bytes that are not UTF-8 from a place on: the reason, and the remedy.
+def legacy(data: bytes, offset: int) -> tuple[str, str]:
+    r"""Return the reason and the hint for data that is invalid UTF-8 at a given offset.
 
     >>> legacy(b"Umzug nach K\xf6ln", 12)[0]
     "is not UTF-8; in Windows-1252 it would read 'Umzug nach Köln'"
     """
     if not _is_legacy(data):
-        reason = f"has the byte 0x{data[at]:02X} among text in UTF-8"
-        return reason, "remove it, or type the character anew"
-    begin = max(data.rfind(b"\n", 0, at), data.rfind(b"\r", 0, at), at - _SHOWN) + 1
-    word = re.split(rb"[\r\n]", data[begin : at + _SHOWN])[0].decode("cp1252", "replace").strip()
-    reason = f"is not UTF-8; in Windows-1252 it would read {word!r}"
+        reason = f"contains the byte 0x{data[offset]:02X}, which is invalid in UTF-8"
+        return reason, "remove the byte, or retype the character"
+    begin = max(data.rfind(b"\n", 0, offset), data.rfind(b"\r", 0, offset), offset - _SHOWN) + 1
+    excerpt = (
+        re.split(rb"[\r\n]", data[begin : offset + _SHOWN])[0].decode("cp1252", "replace").strip()
+    )
+    reason = f"is not UTF-8; in Windows-1252 it would read {excerpt!r}"
     return reason, "save it as UTF-8, or name its encoding"
 
 
 def _is_legacy(data: bytes) -> bool:
-    """Whether text is in a code page, few of whose pairs are UTF-8 by chance; or has a slip."""
+    """Return whether invalid UTF-8 is in a legacy code page, rather than slightly corrupt.
+
+    In a code page, few byte pairs are valid UTF-8 by chance.
+    """
     text = data.decode("utf-8", "replace")
     beyond_ascii = len(text) - len(text.encode("ascii", "ignore"))
     return 2 * text.count("\ufffd") > beyond_ascii
 
 
 def undecoded(line: str) -> tuple[str, str]:
-    """The same of a line of `stream_lines` that is not `is_text`."""
-    at = next(place for place, sign in enumerate(line) if "\ud800" <= sign <= "\udfff")
+    """Return the reason and the hint for a line from `stream_lines` that fails `is_text`."""
+    offset = next(index for index, sign in enumerate(line) if "\ud800" <= sign <= "\udfff")
     try:
         data = line.encode("utf-8", "surrogateescape")
     except UnicodeEncodeError:
-        return "has half a character of UTF-16", "remove it, or type the character anew"
-    return legacy(data, len(line[:at].encode("utf-8", "surrogateescape")))
+        return (
+            "contains an unpaired UTF-16 surrogate (half a character)",
+            "remove it, or retype the character",
+        )
+    return legacy(data, len(line[:offset].encode("utf-8", "surrogateescape")))
 
 
 def read_bytes(path: Path, bytes_max: int = BYTES_MAX) -> bytes:
-    """The bytes of a file; `-` is standard input.
+    """Read a file's bytes. The path `-` means standard input.
 
     Raises:
-        InvalidDocument: it cannot be read, or is longer than the bound.
+        InvalidDocument: the file cannot be read, or is larger than the limit.
     """
     name = name_of(path)
     try:
@@ -182,7 +200,7 @@ def read_bytes(path: Path, bytes_max: int = BYTES_MAX) -> bytes:
                 data = file.read(bytes_max + 1)
     except (OSError, ValueError) as error:
         reason = f"cannot be read: {getattr(error, 'strerror', None) or error}"
-        hint = "name a readable file, or - for standard input"
+        hint = "specify a readable file, or - for standard input"
         raise InvalidDocument([Problem(name, reason, hint)]) from None
     if len(data) > bytes_max:
         raise InvalidDocument([Problem(name, f"is longer than {size(bytes_max)}", "divide it")])
@@ -190,7 +208,7 @@ def read_bytes(path: Path, bytes_max: int = BYTES_MAX) -> bytes:
 
 
 def size(count: int) -> str:
-    """A number of bytes as a bound is told.
+    """Format a size limit in bytes as kB or MB.
 
     >>> size(64 << 20), size(32 << 10)
     ('64 MB', '32 kB')
@@ -199,12 +217,12 @@ def size(count: int) -> str:
 
 
 def name_of(path: Path) -> str:
-    """How messages call a file."""
+    """Return the name by which error messages refer to a file."""
     return "standard input" if path == STDIN else str(path)
 
 
 def lines(text: str) -> list[str]:
-    r"""The lines of a text without their ends: those of Unix, of Windows and of old Macs.
+    r"""Split a text into lines at Unix, Windows and classic Mac line endings.
 
     >>> lines("a\rb\r\nc\n")
     ['a', 'b', 'c', '']
@@ -213,16 +231,17 @@ def lines(text: str) -> list[str]:
 
 
 def stream_lines(file: BinaryIO, encoding: str, length_max: int) -> Iterator[str]:
-    """The lines of a large file with their ends, one by one; bytes that are no text are kept.
+    """Yield a large file's lines with their endings, preserving undecodable bytes.
 
-    Such bytes come as lone surrogates (see `is_text`), so that one bad line spoils no other.
+    Such bytes become lone surrogates (see `is_text`), so that one bad line does not affect the
+    others.
 
     Raises:
         ValueError: a line is longer than `length_max` characters.
     """
     file.seek(0)
     errors = "surrogatepass" if encoding.startswith(("utf-16", "utf-32")) else "surrogateescape"
-    # newline="" ends lines at CR, LF and CRLF, and leaves them in the text.
+    # newline="" splits lines at CR, LF and CRLF, and keeps the line endings.
     wrapper = io.TextIOWrapper(file, encoding, errors, newline="")
     try:
         while line := wrapper.readline(length_max + 1):
@@ -230,11 +249,11 @@ def stream_lines(file: BinaryIO, encoding: str, length_max: int) -> Iterator[str
                 raise ValueError(f"is longer than {length_max} characters")
             yield line
     finally:
-        wrapper.detach()  # or it would close the file
+        wrapper.detach()  # otherwise the wrapper would close the file
 
 
 def is_text(text: str) -> bool:
-    """Whether all bytes of a line of `stream_lines` could be decoded."""
+    """Return whether all bytes of a line from `stream_lines` were decoded successfully."""
     try:
         text.encode()
     except UnicodeEncodeError:
@@ -243,10 +262,10 @@ def is_text(text: str) -> bool:
 
 
 def declared_charset(ics: bytes) -> str:
-    r"""The encoding that vCalendar 1.0 names beside its texts; "" where none is.
+    r"""Return the encoding that a vCalendar 1.0 file declares in CHARSET, or "" if none.
 
     >>> declared_charset(b"SUMMARY;CHARSET=ISO-8859-1:Caf\xe9")
     'ISO-8859-1'
     """
-    found = re.search(rb"^[A-Z-]+(?:;[^:\r\n]*)?;CHARSET=\"?([A-Za-z0-9_-]+)", ics, re.I | re.M)
-    return found[1].decode() if found else ""
+    match = re.search(rb"^[A-Z-]+(?:;[^:\r\n]*)?;CHARSET=\"?([A-Za-z0-9_-]+)", ics, re.I | re.M)
+    return match[1].decode() if match else ""

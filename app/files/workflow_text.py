@@ -1,4 +1,4 @@
-"""The text of a workflow: as somebody wrote it, comments and all, if it still says what is kept."""
+"""Preserves a workflow's YAML as written, with comments, in sync with the stored workflow."""
 
 from __future__ import annotations
 
@@ -23,40 +23,45 @@ _BETWEEN: Final = re.compile(r"^---[ \t]*(?:#.*)?\r?\n", re.MULTILINE)
 
 
 def text_of(stored: Json) -> str:
-    """The text of a stored workflow.
+    """Return the YAML text of a stored workflow.
 
-    What was changed elsewhere since, as by a program, is changed in it.
+    Changes that were made by other means since it was written, such as through the API, are applied
+    to the text.
     """
     text = str(stored.get(SOURCE) or "")
     try:
         now = _written(stored)
-    except InvalidDocument:  # a newer node knows more
+    except InvalidDocument:  # a newer node may have stored unknown fields
         return text or write_yaml({name: stored[name] for name in (*_ALWAYS, _EDGES)}, flow=None)
-    now[_EDGES] = [_arrow(one) for one in now.get(_EDGES, ())]
+    now[_EDGES] = [_arrow(edge) for edge in now.get(_EDGES, ())]
     if text:
         try:
             text = _brought(text, now)
         except InvalidDocument:
             text = ""
-    rest = {name: one for name, one in now.items() if name != _EDGES}
-    return text or write_yaml(rest, flow=None) + write_yaml({_EDGES: now[_EDGES]})
+    fields = {name: value for name, value in now.items() if name != _EDGES}
+    return text or write_yaml(fields, flow=None) + write_yaml({_EDGES: now[_EDGES]})
 
 
 def document_of(text: str) -> Json:
-    """What is saved of a text: what it says, and itself.
+    """Return the workflow document to save for a YAML text, with the text as its `source`.
 
     Raises:
-        InvalidDocument: it is no document.
+        InvalidDocument: the text is not a valid document.
     """
     return {**read_object(text), SOURCE: text}
 
 
 def keep_texts(text: str, documents: Iterable[Json]) -> None:
-    """Have the workflows among the documents of a file in YAML carry their parts of its text."""
-    workflows = [one for one in documents if one.get("kind") == KIND and SOURCE not in one]
+    """Attach to each workflow in a multi-document YAML file its own part of the file's text."""
+    workflows = [
+        document
+        for document in documents
+        if document.get("kind") == KIND and SOURCE not in document
+    ]
     for part in _BETWEEN.split(text) if workflows else ():
         if part.lstrip().startswith("{") or len(part) > SOURCE_MAX:
-            continue  # JSON has nothing that its values do not say
+            continue  # JSON has no comments or formatting worth preserving
         try:
             written = read_object(part)
         except InvalidDocument:
@@ -66,34 +71,37 @@ def keep_texts(text: str, documents: Iterable[Json]) -> None:
 
 
 def _brought(text: str, now: Json) -> str:
-    """The text, saying what is kept now; empty where it cannot be made to.
+    """Update a workflow's text to match the stored workflow, or return "" if that fails.
 
     Raises:
-        InvalidDocument: likewise.
+        InvalidDocument: the text cannot be parsed or edited.
     """
-    said = _with_arrows(text)
-    text = brought(text, said, now)
-    is_so = said == now or _with_arrows(text) == now  # a field may have another name there
+    parsed = _with_arrows(text)
+    text = brought(text, parsed, now)
+    is_so = parsed == now or _with_arrows(text) == now  # the text may use an alias for a field
     return text if is_so else ""
 
 
 def _with_arrows(text: str) -> Json:
-    said = _written(read_object(text))
-    return said | {_EDGES: [_arrow(one) for one in said.get(_EDGES, ())]}
+    parsed = _written(read_object(text))
+    return parsed | {_EDGES: [_arrow(edge) for edge in parsed.get(_EDGES, ())]}
 
 
 def _arrow(edge: Mapping[str, str]) -> str:
-    when = edge["condition"]
-    return f"{edge['source_node']} -> {edge['target_node']}" + f": {when}" * (when != "success")
+    condition = edge["condition"]
+    return f"{edge['source_node']} -> {edge['target_node']}" + f": {condition}" * (
+        condition != "success"
+    )
 
 
 def _written(document: Json) -> Json:
-    """What somebody said, and not what any workflow says by default."""
+    """Return a workflow's fields, without those that have their default value."""
     usual = _said({"name": "any", "nodes": {"one": {"type": "join"}}})
     return {
-        name: one
-        for name, one in _said(document).items()
-        if name in _ALWAYS or (name != SOURCE and one != usual.get(name) and one not in ({}, []))
+        name: value
+        for name, value in _said(document).items()
+        if name in _ALWAYS
+        or (name != SOURCE and value != usual.get(name) and value not in ({}, []))
     }
 
 
