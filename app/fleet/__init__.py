@@ -1,1 +1,1 @@
-"""Other clusters that this one looks after."""
+"""The fleet: other clusters that this cluster monitors and manages."""

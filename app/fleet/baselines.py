@@ -1,4 +1,4 @@
-"""Compares a member with a push of a baseline, and changes it, through the member's REST API."""
+"""Compares a fleet member with a pushed baseline and updates it, through its REST API."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ APPLY_S: Final = 60.0
 
 
 class Plan(NamedTuple):
-    """How a member differs from a push.
+    """The differences between a fleet member and a pushed baseline.
 
     Attributes:
         differing: `created` or `updated`, by the key of each document that must be applied.
-        obsolete: the keys of what earlier pushes applied and this one no longer has.
+        obsolete: the keys of resources that earlier pushes applied and this one no longer contains.
     """
 
     differing: dict[str, str]
@@ -39,16 +39,18 @@ class _Applied(msgspec.Struct):
 
 
 async def plan(calls: Calls, view: View, cluster: Resource, push: Push) -> Plan:
-    """Ask a member what a push would change. Nothing is written.
+    """Query a fleet member for what a baseline push would change, without writing anything.
 
     Raises:
-        Unread: the member does not respond or rejects a document, or another baseline manages
-            one of the documents there.
+        Unread: the member does not respond or rejects a document, or another baseline manages one
+            of the documents on that member.
     """
     keys, owners = push.things, _other_owners(view, cluster, push)
-    if taken := [f"{key} belongs to the baseline {owners[key]}" for key in keys if key in owners]:
-        raise Unread(f"{'; '.join(taken)} (keep each document in one baseline)", 409)
-    # A node that is cut off from its leader would otherwise answer from outdated state.
+    if conflicts := [
+        f"{key} belongs to the baseline {owners[key]}" for key in keys if key in owners
+    ]:
+        raise Unread(f"{'; '.join(conflicts)} (keep each document in one baseline)", 409)
+    # A node that is cut off from its leader would otherwise respond with outdated state.
     results = await _post(calls, push, {"dry_run": "true", "consistency": "linearizable"})
     return Plan(
         {key: result for key, result in zip(keys, results, strict=True) if result != "unchanged"},
@@ -57,18 +59,21 @@ async def plan(calls: Calls, view: View, cluster: Resource, push: Push) -> Plan:
 
 
 def _other_owners(view: View, cluster: Resource, push: Push) -> dict[str, str]:
-    """The other baseline that manages each resource on a member. Two would undo each other."""
-    others = (enforced(view, cluster, name) for name in cluster.own.get(BROUGHT, {}))
+    """Map each resource that another baseline manages on a member to that baseline's name.
+
+    Two baselines that manage the same resource would undo each other's changes.
+    """
+    pushes = (enforced(view, cluster, name) for name in cluster.own.get(BROUGHT, {}))
     return {
-        key: other.baseline
-        for other in others
-        if other and other.baseline != push.baseline
-        for key in delivery_of(cluster, other).things
+        key: other_push.baseline
+        for other_push in pushes
+        if other_push and other_push.baseline != push.baseline
+        for key in delivery_of(cluster, other_push).things
     }
 
 
 async def apply(calls: Calls, push: Push) -> None:
-    """Create or update the documents of a push on a member.
+    """Create or update the documents of a baseline push on a fleet member.
 
     Raises:
         Unread: the member does not respond or rejects a document.
@@ -77,13 +82,13 @@ async def apply(calls: Calls, push: Push) -> None:
 
 
 async def _post(calls: Calls, push: Push, params: Mapping[str, str]) -> list[str]:
-    """The result of each document."""
+    """Send a push's documents to a member's apply API, and return the result for each."""
     body, key = {"documents": push.documents}, new_request_id()
-    answer = await calls.ask(
+    response = await calls.ask(
         "POST", "/api/v1/apply", body, params=params, key=key, silent_s=APPLY_S
     )
     try:
-        rows = msgspec.convert(answer, _Applied).documents
+        rows = msgspec.convert(response, _Applied).documents
     except msgspec.ValidationError as error:
         raise Unread(f"its response is not valid: {error}") from None
     if len(rows) != len(push.documents):
@@ -92,9 +97,9 @@ async def _post(calls: Calls, push: Push, params: Mapping[str, str]) -> list[str
 
 
 async def delete(calls: Calls, keys: list[str]) -> dict[str, Unread]:
-    """Delete resources on a member by key, and return the error for each that remains.
+    """Delete resources on a fleet member by key, and return the error for each that remains.
 
-    One may refer to another, so refused deletions are repeated while others succeed.
+    Resources may refer to each other, so rejected deletions are retried as long as others succeed.
     """
     errors = dict[str, Unread]()
     for key in keys:

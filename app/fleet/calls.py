@@ -1,4 +1,4 @@
-"""Calls of another cluster's REST API, at whichever of its nodes answers, within bounds."""
+"""Client for another cluster's REST API, with failover between nodes and size limits."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ from engine.model.targets.server import hosts_of
 
 ANSWER_MAX: Final = 8 << 20
 ANSWER_S: Final = 5.0
-"""So long a node may be silent before the next one is asked."""
+"""How long to wait for a node to respond before trying the next one."""
 
 
 class Unread(ChronosError):
-    """A cluster does not answer, or refuses; the message says why, and `status` how."""
+    """Raised when a cluster does not respond or rejects a request. `status` is the HTTP code."""
 
     def __init__(self, message: str, status: int = 0):
         super().__init__(message)
@@ -33,12 +33,12 @@ class Unread(ChronosError):
 
     @property
     def is_refusal(self) -> bool:
-        """Whether the request was rejected, so that repeating it would not help."""
+        """Whether the cluster rejected the request, so that retrying it would not help."""
         return 400 <= self.status < 500 and self.status not in (408, 429)
 
 
 class Detail(msgspec.Struct):
-    """One problem of a rejected request."""
+    """One problem in the error response to a rejected request."""
 
     field: str = ""
     reason: str = ""
@@ -46,39 +46,45 @@ class Detail(msgspec.Struct):
 
 
 class Failure(msgspec.Struct):
-    """The error of a response. Its message usually names only the first problem."""
+    """The error in an API response. Its message usually names only the first problem."""
 
     message: str = ""
     details: list[Detail] = []  # a struct copies its default
 
     def __str__(self) -> str:
-        problems = (str(Problem(one.field, one.reason, one.hint)) for one in self.details)
-        return "; ".join([self.message, *(one for one in problems if one not in self.message)])
+        problems = (
+            str(Problem(detail.field, detail.reason, detail.hint)) for detail in self.details
+        )
+        return "; ".join(
+            [self.message, *(problem for problem in problems if problem not in self.message)]
+        )
 
 
 class Answer(msgspec.Struct):
-    """The envelope of every answer."""
+    """The envelope of every API response: its data or its error."""
 
     data: Any = None
     error: Failure | None = None
 
 
 class Calls:
-    """The API of one cluster; use it within `async with`.
+    """Client for the REST API of one fleet cluster. Use it with `async with`.
 
     Args:
-        server: where its nodes are, and how to log in there.
-        route: that of the connection.
+        server: the connection, with the addresses of the cluster's nodes and the credentials.
+        route: the connection's network route.
 
     Raises:
-        Unread: the connection is none for this.
+        Unread: the connection is not suitable for a cluster's API.
     """
 
     def __init__(self, server: Connection, route: Route):
         if not server.url.startswith(SCHEMES):
-            raise Unread(f"its connection leads to {server.url}, which is no web server")
+            raise Unread(
+                f"its connection points to {server.url}, which is not an HTTP or HTTPS URL"
+            )
         path = f"/{server.path}".rstrip("/")
-        self._nodes = [f"{server.scheme}://{place}{path}" for place in hosts_of(server)]
+        self._nodes = [f"{server.scheme}://{host}{path}" for host in hosts_of(server)]
         self._http = http_client(route, server, headers=_login(server), timeout=ANSWER_S)
 
     async def __aenter__(self) -> Self:
@@ -97,71 +103,79 @@ class Calls:
         key: str = "",
         silent_s: float = ANSWER_S,
     ) -> Any:
-        """The `data` of an answer; a write needs the `key` of its intention.
+        """Send a request and return the response's `data`. A write needs an idempotency `key`.
 
         Raises:
-            Unread: no node answers, or the one that does refuses.
+            Unread: no node responds, or the responding node rejects the request.
         """
         headers = {"Idempotency-Key": key} if key else {}
-        how = {"params": params, "headers": headers, "json": document, "timeout": silent_s}
-        faults = dict[str, str]()
-        for node in (*self._nodes, self._nodes[0]):  # a kept connection may just have ended
+        options = {"params": params, "headers": headers, "json": document, "timeout": silent_s}
+        errors = dict[str, str]()
+        for node in (*self._nodes, self._nodes[0]):  # a pooled connection may have just closed
             try:
-                return await self._answer(method, node, path, how)
+                return await self._answer(method, node, path, options)
             except (httpx.HTTPError, httpx.InvalidURL) as error:
                 is_late = isinstance(error, httpx.TimeoutException)
-                why = f"no answer within {silent_s:g} s" if is_late else str(error)
-                faults[node] = f"{node}: {why or type(error).__name__}"
+                reason = f"no response within {silent_s:g} s" if is_late else str(error)
+                errors[node] = f"{node}: {reason or type(error).__name__}"
                 self._nodes.append(self._nodes.pop(0))
-        raise Unread("; ".join(sorted(faults.values())))  # in one order, whichever was asked first
+        raise Unread("; ".join(sorted(errors.values())))  # sorted, so the message is stable
 
-    async def _answer(self, method: str, node: str, path: str, how: Mapping[str, Any]) -> Any:
+    async def _answer(self, method: str, node: str, path: str, options: Mapping[str, Any]) -> Any:
         content = bytearray()
-        async with self._http.stream(method, node + path, **how) as got:
-            async for part in got.aiter_bytes():
+        async with self._http.stream(method, node + path, **options) as response:
+            async for part in response.aiter_bytes():
                 content += part
                 if len(content) > ANSWER_MAX:
-                    raise Unread(f"{node}{path} answers more than {ANSWER_MAX >> 20} MiB")
+                    raise Unread(
+                        f"the response from {node}{path} is larger than {ANSWER_MAX >> 20} MiB"
+                    )
         try:
-            answer = msgspec.json.decode(content, type=Answer)
+            envelope = msgspec.json.decode(content, type=Answer)
         except (msgspec.DecodeError, UnicodeDecodeError):
-            said = f"{node} answers HTTP {got.status_code}, and not as Chronos does"
-            raise Unread(said, got.status_code) from None
-        if got.is_success:
-            return answer.data
-        said = str(answer.error or "") or got.reason_phrase
-        raise Unread(f"{node} answers HTTP {got.status_code}: {said}", got.status_code)
+            message = (
+                f"{node} answers HTTP {response.status_code} with a body that is not a Chronos "
+                "response"
+            )
+            raise Unread(message, response.status_code) from None
+        if response.is_success:
+            return envelope.data
+        message = str(envelope.error or "") or response.reason_phrase
+        raise Unread(f"{node} answers HTTP {response.status_code}: {message}", response.status_code)
 
 
 def _login(server: Connection) -> dict[str, str]:
-    """The header by which a connection logs in; a password without a name is an API key."""
+    """Return a connection's authentication header. A password without a user is an API key."""
     auth = auth_of(server)
     if server.auth == "password" and server.password and not server.username:
         auth = WebhookAuth(type="bearer", token=server.password)
     if auth is None:
         if server.auth != "password":
-            raise Unread(f"its connection logs in by {server.auth}; a cluster takes an API key")
+            raise Unread(
+                f"its connection authenticates with {server.auth}, but a cluster requires an "
+                "API key"
+            )
         return {}
     name, _, value = auth_header(auth).partition(": ")
     return {name: value}
 
 
 class Dialer:
-    """Opens the APIs of clusters.
+    """Creates API clients for the clusters of the fleet.
 
     Args:
-        egress: opens the connections that they name.
+        egress: opens the connections that the clusters refer to.
     """
 
     def __init__(self, egress: Egress):
         self._egress = egress
 
     async def calls(self, cluster: Resource) -> Calls:
-        """The API of a cluster, with the secrets of its connection as they are now.
+        """Return an API client for a cluster, using its connection's current secrets.
 
         Raises:
-            ChronosError: they are not to be had, or it is no connection for this.
-            ValueError: its certificate cannot be used.
+            ChronosError: the secrets are unavailable, or the connection is not suitable.
+            ValueError: the connection's certificate cannot be used.
         """
         server, route = await self._egress.open_for_cluster(cluster.body["connection"])
-        return await asyncio.to_thread(Calls, server, route)  # it may load the authorities
+        return await asyncio.to_thread(Calls, server, route)  # it may load CA certificates

@@ -1,4 +1,4 @@
-"""Enforces the last push of each baseline on its members."""
+"""Enforces the last push of each baseline on the fleet's member clusters."""
 
 from __future__ import annotations
 
@@ -29,16 +29,16 @@ from engine.state.view import View
 log = structlog.get_logger(__name__)
 
 AGAIN_US = 60 * SECOND_US
-"""How often a member is compared with a push."""
+"""How often a member cluster is compared with a pushed baseline."""
 
 
 class Keeper:
-    """Checks members against their pushes and corrects them. It runs on the leader.
+    """Checks member clusters against pushed baselines and corrects them. Runs on the leader.
 
     Args:
-        view: has the clusters and baselines.
-        gate: records what each member has received.
-        states: takes the result of each check.
+        view: the state that contains the clusters and baselines.
+        gate: the write service, which records what each member has received.
+        states: receives the result of each check.
         clock: decides when a check is due.
     """
 
@@ -49,7 +49,7 @@ class Keeper:
         self._clock = clock
 
     async def convert_old_pushes(self) -> None:
-        """Store the pushes of release 0.1.0 in full, so that later edits do not affect them."""
+        """Store baseline pushes from release 0.1.0 in full, so later edits do not affect them."""
         for baseline in self._view.resources(BASELINE):
             if LAST_PUSH in baseline.own or not baseline.own.get(PUSHED):
                 continue
@@ -63,15 +63,19 @@ class Keeper:
                     comment="converted the push of an earlier release",
                 )
             except ChronosError as error:
-                log.info("a push is not converted yet", baseline=baseline.name, error=str(error))
+                log.info(
+                    "converting an old baseline push failed; will retry",
+                    baseline=baseline.name,
+                    error=str(error),
+                )
 
     async def keep(self, key: str, dialed: str, calls: Calls) -> None:
-        """Check a member against each push that is due, and correct it.
+        """Check a member cluster against each baseline push that is due, and correct it.
 
         Args:
-            key: of the cluster.
-            dialed: its `fingerprint` when `calls` was opened.
-            calls: its API.
+            key: the cluster's resource key.
+            dialed: the cluster's `fingerprint` when `calls` was opened.
+            calls: the client for the cluster's API.
         """
         for baseline in self._view.resources(BASELINE):
             cluster = self._view.resource(key)
@@ -99,7 +103,7 @@ class Keeper:
         return Check(push.id, self._clock.now_us(), drifted)
 
     async def _enforce(self, cluster: Resource, push: Push, calls: Calls) -> list[str]:
-        """Make the changes that a push calls for, and return what differs afterwards."""
+        """Apply a baseline push to a member, and return the keys that still differ afterwards."""
         plan = await baselines.plan(calls, self._view, cluster, push)
         before = delivery_of(cluster, push)
         must_apply = bool(plan.differing) and (push.drift == "heal" or not before.is_of(push))
@@ -120,13 +124,13 @@ class Keeper:
         return list(plan.differing)
 
     def _require_enforced(self, cluster: Resource, push: Push) -> None:
-        """Raise `ChronosError` unless a push is still the one that is enforced on a member."""
+        """Raise `ChronosError` unless a baseline push is still the one enforced on a member."""
         latest = self._view.resource(cluster.key)
         if latest is None or enforced(self._view, latest, push.baseline) != push:
             raise ChronosError("the baseline or the cluster changed during the check")
 
     async def _record(self, cluster: Resource, push: Push, delivery: Delivery) -> None:
-        """Record a delivery even if the push was replaced meanwhile, since it took place."""
+        """Record that a member received a push, even if the push has since been replaced."""
         latest = self._view.resource(cluster.key)
         if latest is not None and latest.created_us == cluster.created_us:
             await self._gate.resources.keep(

@@ -1,4 +1,4 @@
-"""What a cluster says of itself, and whether it does well."""
+"""Fetches a fleet cluster's status, and determines whether the cluster is healthy."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 WINDOW: Final = "24h"
 SHOWN_MAX: Final = 5
-"""So many of its alarms and failing jobs are kept."""
+"""Maximum number of alarms and of failing jobs that are stored per cluster."""
 LENGTH_MAX: Final = 300
 
 
@@ -25,29 +25,29 @@ class _Node(msgspec.Struct):
 
 
 class _Status(msgspec.Struct, kw_only=True):
-    """Of `GET /api/v1/cluster/status` what is looked at; earlier releases say less."""
+    """The fields used from `GET /api/v1/cluster/status`. Older releases omit some of them."""
 
     version: str = ""
     leader: str | None = None
-    nodes: list[_Node] = []  # a struct's default, made anew for each
+    nodes: list[_Node] = []  # a struct copies its default
     jobs_total: int = 0
     running: int = 0
     healthy: bool = True
     held: bool = False
-    alarms: list[str] = []  # as above
+    alarms: list[str] = []  # a struct copies its default
     uptime_s: float = 0.0
 
 
 class _Overview(msgspec.Struct):
-    """The same of `GET /api/v1/overview`."""
+    """The fields used from `GET /api/v1/overview`."""
 
-    counts: dict[str, int] = {}  # as above
+    counts: dict[str, int] = {}  # a struct copies its default
     success_rate: float | None = None
-    attention: list[dict[str, Any]] = []  # as above
+    attention: list[dict[str, Any]] = []  # a struct copies its default
 
 
 class Look(msgspec.Struct, frozen=True, kw_only=True):
-    """A cluster at one moment; `troubles` are what is wrong there, `failing` jobs that fail."""
+    """Snapshot of a cluster's health. `troubles` lists problems, `failing` failing jobs."""
 
     version: str
     nodes: int
@@ -62,17 +62,17 @@ class Look(msgspec.Struct, frozen=True, kw_only=True):
 
 
 async def look(calls: Calls) -> Look:
-    """Ask a cluster how it does.
+    """Query a fleet cluster for its current health.
 
     Raises:
-        Unread: it does not answer, or not so.
+        Unread: the cluster does not respond, or its response is not valid.
     """
-    told = await calls.ask("GET", "/api/v1/cluster/status")
+    status_data = await calls.ask("GET", "/api/v1/cluster/status")
     runs = await calls.ask("GET", "/api/v1/overview", params={"window": WINDOW})
     try:
-        status, overview = msgspec.convert(told, _Status), msgspec.convert(runs, _Overview)
+        status, overview = msgspec.convert(status_data, _Status), msgspec.convert(runs, _Overview)
     except msgspec.ValidationError as error:
-        raise Unread(f"it answers as no release of Chronos does: {error}") from None
+        raise Unread(f"its response does not match any Chronos release: {error}") from None
     return Look(
         version=_oldest_version(status)[:LENGTH_MAX],
         nodes=len(status.nodes),
@@ -88,7 +88,7 @@ async def look(calls: Calls) -> Look:
 
 
 def parse_version(text: str | None) -> Version | None:
-    """A version that can be compared, or None if the text is not one.
+    """Parse a version for comparison, or return None if the text is not a version.
 
     >>> parse_version("v0.10") > parse_version("0.9.1"), parse_version("latest")
     (True, None)
@@ -102,7 +102,10 @@ def parse_version(text: str | None) -> Version | None:
 
 
 def _oldest_version(status: _Status) -> str:
-    """A cluster has a version only when all of its nodes do. Release 0.1.0 lists none."""
+    """Return the oldest version among a cluster's nodes, which counts as its version.
+
+    Release 0.1.0 does not report the versions of individual nodes.
+    """
     texts = [status.version, *(node.version for node in status.nodes if node.version)]
     parsed = {text: version for text in texts if (version := parse_version(text))}
     unparsed = [text for text in texts if text not in parsed]
@@ -110,13 +113,13 @@ def _oldest_version(status: _Status) -> str:
 
 
 def _troubles(status: _Status) -> list[str]:
-    """What somebody should look at, the worst first."""
+    """List a cluster's problems that need attention, most severe first."""
     away = [node.node_id for node in status.nodes if not node.connected]
     return [
         *(["it has no leader"] if status.leader is None else []),
-        *(["the node that answers cannot serve"] if not status.healthy else []),
-        *([f"not in touch with {', '.join(away)}"] if away else []),
-        *(["it is held, and runs no job"] if status.held else []),
+        *(["the responding node cannot serve requests"] if not status.healthy else []),
+        *([f"no connection to {', '.join(away)}"] if away else []),
+        *(["it is in standby and runs no jobs"] if status.held else []),
         *status.alarms,
     ]
 

@@ -1,6 +1,6 @@
-"""Looks at the clusters of the fleet, while this node leads.
+"""Leader task that polls the clusters of the fleet.
 
-Each has a task of its own, so that none that is slow or dead delays another.
+Each cluster has its own task, so that a slow or dead cluster does not delay the others.
 """
 
 from __future__ import annotations
@@ -28,32 +28,33 @@ from engine.state.messages.callers import NoteUses
 log = structlog.get_logger(__name__)
 
 TEND_S: Final = 1.0
-"""So often it looks whether clusters or connections have changed."""
+"""Interval between checks for changed clusters or connections."""
 PACE_S: Final = 15.0
-"""So often it looks at a cluster."""
+"""Interval between health checks of a cluster."""
 LOOK_S: Final = 15.0
-"""So long that may take."""
+"""Timeout for one health check of a cluster."""
 KEEP_S: Final = 120.0
-"""So long it may take what it lacks of its baselines."""
+"""Timeout for enforcing the baselines on one cluster."""
 AGAIN_S: Final = 4.0
-"""The first wait after a failure; each further one is twice as long, up to `AGAIN_S_MAX`."""
+"""Delay after the first failed health check. It doubles each time, up to `AGAIN_S_MAX`."""
 AGAIN_S_MAX: Final = 60.0
 AT_ONCE: Final = 100
 SEEN_US: Final = 300 * SECOND_US
-"""So often the log is told when clusters answered last."""
+"""How often the time of each cluster's last response is recorded in the Raft log."""
 UNHEALTHY_US: Final = 60 * SECOND_US
-"""How often the log is told that a cluster is still not healthy."""
+"""How often the Raft log records that a cluster is still unhealthy."""
 
 
 class Observer:
-    """See the module.
+    """Polls the health of every fleet cluster, and enforces baselines on it.
 
     Args:
-        node: this node's id, the actor of its notes.
-        store: the log, which knows the clusters, and keeps since when each does how.
-        states: what it finds.
-        dialer: opens their APIs.
-        keeper: gives them what they lack.
+        node: this node's ID, which is the actor of its log entries.
+        store: the Raft log and state, which lists the clusters and records since when each has been
+            healthy.
+        states: receives the results of the health checks.
+        dialer: opens the clusters' APIs.
+        keeper: enforces the baselines.
     """
 
     def __init__(
@@ -73,13 +74,15 @@ class Observer:
         self._watched = Tended("fleet-poller", store.view, self._watch)
 
     async def run(self) -> None:
-        """Look until cancelled."""
+        """Poll the fleet's clusters until the task is cancelled."""
         try:
             while True:
                 await self._keeper.convert_old_pushes()
                 clusters = self._store.view.resources(CLUSTER)
-                if await self._watched.follow((one, one.body["connection"]) for one in clusters):
-                    self._states.keep({one.name for one in clusters})
+                if await self._watched.follow(
+                    (cluster, cluster.body["connection"]) for cluster in clusters
+                ):
+                    self._states.keep({cluster.name for cluster in clusters})
                 await self._note(clusters)
                 await asyncio.sleep(TEND_S)
         finally:
@@ -87,57 +90,58 @@ class Observer:
             self._states.forget()
 
     async def _note(self, clusters: Iterable[Resource]) -> None:
-        """Record for the next leader when each cluster last responded, and when its proof began.
+        """Record for the next leader when each cluster last responded and became healthy.
 
-        While a cluster is not healthy, the earliest start of its proof moves on with the time.
+        While a cluster is unhealthy, the earliest possible start of its healthy period keeps moving
+        forward.
         """
         view, used, now = self._store.view, dict[str, Instant](), self._states.clock.now_us()
-        for one in clusters:
-            state = self._states.known.get(one.name)
+        for cluster in clusters:
+            state = self._states.known.get(cluster.name)
             if state is None:
                 continue
-            server = f"{CONNECTION}/{one.body['connection']}"
+            server = f"{CONNECTION}/{cluster.body['connection']}"
             seen_us = state.seen_us - (view.last_use(server) or 0)
             if seen_us > (0 if state.state == UNREACHABLE else SEEN_US):
                 used[server] = state.seen_us
-            noted_us = view.last_use(one.key) or 0
+            noted_us = view.last_use(cluster.key) or 0
             if state.well_us > noted_us:
-                used[one.key] = state.well_us
+                used[cluster.key] = state.well_us
             elif state.state in (AILING, UNREACHABLE) and now - noted_us > UNHEALTHY_US:
-                used[one.key] = now
+                used[cluster.key] = now
         if used:
             try:
                 await self._store.propose(NoteUses(used=used), actor=self._node)
             except ChronosError as error:
-                log.info("the state of the fleet is not noted yet", reason=str(error))
+                log.info("recording the fleet's state failed; will retry", reason=str(error))
 
-    async def _watch(self, one: Resource) -> None:
-        """Look at a cluster again and again."""
+    async def _watch(self, cluster: Resource) -> None:
+        """Poll one cluster repeatedly, backing off after failures."""
         view, failures = self._store.view, 0
-        seen_us = view.last_use(f"{CONNECTION}/{one.body['connection']}") or 0
-        known = ClusterState(seen_us, view.last_use(one.key) or 0)
-        self._states.known.setdefault(one.name, known)
+        seen_us = view.last_use(f"{CONNECTION}/{cluster.body['connection']}") or 0
+        initial_state = ClusterState(seen_us, view.last_use(cluster.key) or 0)
+        self._states.known.setdefault(cluster.name, initial_state)
         while True:
             try:
-                dialed = fingerprint(view, one)
-                async with await self._dialer.calls(one) as calls:
+                dialed = fingerprint(view, cluster)
+                async with await self._dialer.calls(cluster) as calls:
                     while True:
                         async with self._at_once, asyncio.timeout(LOOK_S):
-                            found = await look(calls)
-                        self._states.answered(one.name, found)
+                            health = await look(calls)
+                        self._states.answered(cluster.name, health)
                         failures = 0
                         async with asyncio.timeout(KEEP_S):
-                            await self._keeper.keep(one.key, dialed, calls)
+                            await self._keeper.keep(cluster.key, dialed, calls)
                         await asyncio.sleep(_about(PACE_S))
             except TimeoutError:
-                fault = f"no answer within {LOOK_S:g} s"
-            except Exception as error:  # whatever it answered, the others go on
-                fault = str(error) or type(error).__name__
-            self._states.failed(one.name, fault)
+                reason = f"no response within {LOOK_S:g} s"
+            except Exception as error:  # a bad response from one cluster must not stop the others
+                reason = str(error) or type(error).__name__
+            self._states.failed(cluster.name, reason)
             await asyncio.sleep(_about(min(AGAIN_S * 2.0**failures, AGAIN_S_MAX)))
             failures += 1
 
 
 def _about(seconds: float) -> float:
-    """A little less, so that clusters are not all asked at once."""
-    return seconds * random.uniform(0.8, 1.0)  # noqa: S311  # no secret
+    """Shorten a delay by a random 0 to 20%, so that clusters are not all polled at once."""
+    return seconds * random.uniform(0.8, 1.0)  # noqa: S311  # not used for security

@@ -1,4 +1,4 @@
-"""In which order clusters are upgraded: a wave begins once the one before has proven itself."""
+"""The order in which clusters are upgraded: a wave starts once the previous one is stable."""
 
 from __future__ import annotations
 
@@ -25,42 +25,42 @@ NAMED_MAX: Final = 5
 
 
 def order_of(clusters: Iterable[Document], version: Version, now: Instant) -> list[Document]:
-    """Each cluster by its wave, with its part in the upgrade to a version, and why.
+    """List the clusters by wave, each with its state in the upgrade to a version and why.
 
     Args:
-        clusters: as `fleet_of` shows them.
-        version: the target. A cluster with a later version counts as upgraded.
-        now: the time.
+        clusters: the cluster documents, as `fleet_of` returns them.
+        version: the target version. A cluster with a later version counts as upgraded.
+        now: the current time.
     """
-    found, before = list[Document](), list[str]()
+    ordered, before = list[Document](), list[str]()
     for _, wave in groupby(sorted(clusters, key=itemgetter("wave", "cluster")), itemgetter("wave")):
-        parts = [_part(one, version, now, before) for one in wave]
-        before = before or [one["cluster"] for one in parts if one["state"] != DONE]
-        found += parts
-    return found
+        parts = [_part(cluster, version, now, before) for cluster in wave]
+        before = before or [part["cluster"] for part in parts if part["state"] != DONE]
+        ordered += parts
+    return ordered
 
 
-def _part(one: Document, version: Version, now: Instant, before: Sequence[str]) -> Document:
-    """The state of one cluster. `before` has the unfinished clusters of an earlier wave."""
-    current = parse_version(one["version"])
-    is_well, has_it = one["state"] == HEALTHY, current is not None and current >= version
-    left_us = parse_duration(one["proof"] or "0s")
-    if one["well_since"]:
-        left_us -= now - from_datetime(datetime.fromisoformat(one["well_since"]))
+def _part(cluster: Document, version: Version, now: Instant, before: Sequence[str]) -> Document:
+    """Return one cluster's upgrade state. `before` lists an earlier wave's unfinished ones."""
+    current = parse_version(cluster["version"])
+    is_well, has_it = cluster["state"] == HEALTHY, current is not None and current >= version
+    left_us = parse_duration(cluster["proof"] or "0s")
+    if cluster["well_since"]:
+        left_us -= now - from_datetime(datetime.fromisoformat(cluster["well_since"]))
     if current is None:
-        reported = f": it reports {one['version']!r}" if one["version"] else ""
-        state, why = WAITS, f"its version is unknown{reported}"
+        reported = f": it reports {cluster['version']!r}" if cluster["version"] else ""
+        state, reason = WAITS, f"its version is unknown{reported}"
     elif has_it and is_well and left_us <= 0:
-        state, why = DONE, ""
+        state, reason = DONE, ""
     elif has_it:
-        left = format_duration(max(left_us, SECOND_US) // SECOND_US * SECOND_US)
-        state, why = PROVING, f"has to do well for {left} more"
+        remaining = format_duration(max(left_us, SECOND_US) // SECOND_US * SECOND_US)
+        state, reason = PROVING, f"must stay healthy for another {remaining}"
     elif before:
-        more = [f"{len(before) - NAMED_MAX} more"] if len(before) > NAMED_MAX else []
-        state, why = WAITS, f"for {', '.join([*before[:NAMED_MAX], *more])}"
+        overflow = [f"{len(before) - NAMED_MAX} more"] if len(before) > NAMED_MAX else []
+        state, reason = WAITS, f"for {', '.join([*before[:NAMED_MAX], *overflow])}"
     else:
-        state, why = NEXT if is_well else WAITS, ""
+        state, reason = NEXT if is_well else WAITS, ""
     if not is_well:
-        why = "; ".join(filter(None, [f"it is {one['state']}", *one["why"], why]))
-    shown = {name: one[name] for name in ("cluster", "wave", "version")}
-    return shown | {"state": state, "why": why}
+        reason = "; ".join(filter(None, [f"it is {cluster['state']}", *cluster["why"], reason]))
+    summary = {name: cluster[name] for name in ("cluster", "wave", "version")}
+    return summary | {"state": state, "why": reason}

@@ -1,6 +1,7 @@
-"""Pushes: the version of a baseline that is enforced, and the members that it is enforced on.
+"""Baseline pushes: the enforced version of a baseline, and the clusters it is enforced on.
 
-A push is a snapshot, stored with its baseline. Editing the baseline or the fleet never extends it.
+A push is a snapshot that is stored with its baseline. Editing the baseline or the fleet never
+extends it.
 """
 
 from __future__ import annotations
@@ -17,24 +18,25 @@ from engine.model.things import key_in
 from engine.state.view import View
 
 LAST_PUSH: Final = "last_push"
-"""The key of the `Push` in a baseline's `own`."""
+"""Key of the last `Push` in a baseline's internal `own` data."""
 PUSHED: Final = "pushed"
-"""The key of the documents' digest in a baseline's `own`. Release 0.1.0 stores nothing else."""
+"""Key of the documents' digest in a baseline's `own`. Release 0.1.0 stores only this."""
 BROUGHT: Final = "brought"
-"""The key of the `Delivery` of each baseline, by name, in a cluster's `own`."""
+"""Key in a cluster's `own` data that holds the `Delivery` of each baseline, by name."""
 
 
 class Push(msgspec.Struct, frozen=True, kw_only=True):
-    """Everything about a baseline that has an effect on members.
+    """Snapshot of everything in a baseline that affects its member clusters.
 
     Attributes:
-        baseline: its name.
-        created_us: when it was created, which distinguishes it from a deleted one of that name.
+        baseline: the baseline's name.
+        created_us: when the baseline was created, which distinguishes it from a deleted one of the
+            same name.
         version: the version that was pushed.
-        documents: what members must have.
-        digest: of the documents.
+        documents: the jobs and resources that members must have.
+        digest: the hash of the documents.
         selector: the labels that members must have.
-        drift: `heal` or `report`.
+        drift: `heal` to undo changes made on a member, or `report` to only report them.
         members: the `fingerprint` of each cluster that the selector matched, by name.
     """
 
@@ -49,26 +51,26 @@ class Push(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def id(self) -> str:
-        """Unique among the pushes of a baseline's name."""
+        """An ID that is unique among all pushes of baselines with this name."""
         return f"{self.created_us}-{self.version}"
 
     @property
     def things(self) -> list[str]:
-        """The keys of the documents."""
+        """The resource keys of the pushed documents."""
         return [key_in(document) for document in self.documents]
 
     @property
     def settings(self) -> tuple[object, ...]:
-        """The part that changes when the baseline is edited."""
+        """The parts of the push that change when the baseline is edited."""
         return self.digest, self.selector, self.drift
 
     @property
     def plan_id(self) -> str:
-        """Equal for two pushes of a baseline that have the same effect."""
+        """A hash that is equal for two pushes of a baseline that have the same effect."""
         return _digest([self.created_us, self.settings, self.members])
 
     def exclusion(self, view: View, cluster: Resource) -> str:
-        """Why this push is not enforced on a cluster; empty if it is."""
+        """Return why this baseline push is not enforced on a cluster, or "" if it is."""
         if cluster.name not in self.members:
             return "the last push did not include it"
         if self.members[cluster.name] != fingerprint(view, cluster):
@@ -78,15 +80,15 @@ class Push(msgspec.Struct, frozen=True, kw_only=True):
         return ""
 
     def stored(self) -> dict[str, Any]:
-        """The baseline's `own`, with the digest that an older leader looks for."""
+        """Return the baseline's `own` data for this push, with the digest older leaders expect."""
         return {PUSHED: self.digest, LAST_PUSH: msgspec.to_builtins(self)}
 
 
 class Delivery(msgspec.Struct, frozen=True):
-    """What a baseline has applied to a member. Only these `things` are ever deleted there.
+    """Record of what a baseline has applied to a member. Only these `things` get deleted.
 
-    `digest`, `created_us` and `version` are those of the push. Release 0.1.0 stores no
-    `created_us` or `version`, so they may be 0.
+    `digest`, `created_us` and `version` are those of the push. Release 0.1.0 stores no `created_us`
+    or `version`, so they may be 0.
     """
 
     digest: str = ""
@@ -95,12 +97,12 @@ class Delivery(msgspec.Struct, frozen=True):
     version: int = 0
 
     def is_of(self, push: Push) -> bool:
-        """Whether the member has received this push."""
+        """Return whether the member cluster has received the given baseline push."""
         return self.digest == push.digest and self.version in (0, push.version)
 
 
 def next_push(view: View, baseline: Resource) -> Push:
-    """What pushing a baseline now would store."""
+    """Return the snapshot that pushing a baseline now would store."""
     selector = baseline.body.get("clusters", {})
     return Push(
         baseline=baseline.name,
@@ -119,7 +121,7 @@ def next_push(view: View, baseline: Resource) -> Push:
 
 
 def last_push(view: View, baseline: Resource) -> Push | None:
-    """The push that is in force, if any.
+    """Return the push of a baseline that is in force, or None if there is none.
 
     A push by release 0.1.0 is reconstructed if the documents still have its digest. It includes
     only the members that received them, since the selector may have been edited afterwards.
@@ -140,34 +142,37 @@ def last_push(view: View, baseline: Resource) -> Push | None:
 
 
 def enforced(view: View, cluster: Resource, name: str) -> Push | None:
-    """The push of a baseline that is enforced on a cluster. Nothing else may change a member."""
+    """Return the push of a baseline that is enforced on a cluster, or None.
+
+    Only an enforced push may change a member cluster.
+    """
     baseline = view.resource(key_of(BASELINE, "", name))
     push = last_push(view, baseline) if baseline else None
     return push if push and not push.exclusion(view, cluster) else None
 
 
 def fingerprint(view: View, cluster: Resource) -> str:
-    """Changes when a cluster's name may have come to stand for other machines."""
+    """Return a hash that changes when a cluster's name may refer to different machines."""
     connection = view.resource(f"{CONNECTION}/{cluster.body['connection']}")
     return _digest([cluster.created_us, connection.body.get("url") if connection else None])
 
 
 def delivery_of(cluster: Resource, push: Push) -> Delivery:
-    """What the baseline of a push has applied to a cluster, by this push or earlier ones."""
-    found = msgspec.convert(cluster.own.get(BROUGHT, {}).get(push.baseline, {}), Delivery)
-    return found if found.created_us in (0, push.created_us) else Delivery()
+    """Return what a push's baseline has applied to a cluster, in this or earlier pushes."""
+    delivery = msgspec.convert(cluster.own.get(BROUGHT, {}).get(push.baseline, {}), Delivery)
+    return delivery if delivery.created_us in (0, push.created_us) else Delivery()
 
 
 def with_delivery(
     view: View, cluster: Resource, baseline: str, delivery: Delivery
 ) -> dict[str, Any]:
-    """The cluster's `own` with a new delivery, and without those of deleted baselines."""
-    others = {
+    """Return a cluster's `own` data with a new delivery, dropping those of deleted baselines."""
+    existing = {
         name: stored
         for name, stored in cluster.own.get(BROUGHT, {}).items()
         if view.resource(key_of(BASELINE, "", name))
     }
-    return cluster.own | {BROUGHT: others | {baseline: msgspec.to_builtins(delivery)}}
+    return cluster.own | {BROUGHT: existing | {baseline: msgspec.to_builtins(delivery)}}
 
 
 def _matches(selector: dict[str, str], cluster: Resource) -> bool:

@@ -1,4 +1,4 @@
-"""The fleet as people see it: what each cluster is, and how it does."""
+"""Builds the API documents for the status of the fleet's clusters and baselines."""
 
 from __future__ import annotations
 
@@ -27,20 +27,22 @@ _SILENT: Final[dict[str, Any]] = {
 
 
 def fleet_of(view: View, states: Mapping[str, Mapping[str, Any]]) -> list[Document]:
-    """Each cluster with what is known of it, first what is wrong."""
-    found = list(_clusters(view, states))
-    return sorted(found, key=lambda one: (ORDER.index(one["state"]), -(one["failed"] or 0)))
+    """Return each fleet cluster with its known state, unhealthy clusters first."""
+    clusters = list(_clusters(view, states))
+    return sorted(
+        clusters, key=lambda cluster: (ORDER.index(cluster["state"]), -(cluster["failed"] or 0))
+    )
 
 
 def _clusters(view: View, states: Mapping[str, Mapping[str, Any]]) -> Iterator[Document]:
-    for one in view.resources(CLUSTER):
-        spec = ClusterSpec.model_construct(None, **one.body)
-        state = states.get(one.name, _UNKNOWN)
-        look = state["look"] or _SILENT
+    for cluster in view.resources(CLUSTER):
+        spec = ClusterSpec.model_construct(None, **cluster.body)
+        state = states.get(cluster.name, _UNKNOWN)
+        health = state["look"] or _SILENT
         yield {
-            "cluster": one.name,
+            "cluster": cluster.name,
             "state": state["state"],
-            "why": [state["fault"]] if state["fault"] else look["troubles"],
+            "why": [state["fault"]] if state["fault"] else health["troubles"],
             "since": state["since"],
             "seen_at": state["seen_at"],
             "well_since": state["well_since"],
@@ -48,7 +50,7 @@ def _clusters(view: View, states: Mapping[str, Mapping[str, Any]]) -> Iterator[D
             "wave": spec.wave,
             "proof": spec.proof,
             "console": spec.console,
-            **{name: look[name] for name in _SILENT if name != "troubles"},
+            **{name: health[name] for name in _SILENT if name != "troubles"},
         }
 
 
@@ -58,7 +60,7 @@ def baseline_status_of(
     clusters: Iterable[Resource],
     states: Mapping[str, Mapping[str, Any]],
 ) -> Document:
-    """The status of a baseline on those of `clusters` that its last or next push includes."""
+    """Return a baseline's status on those of `clusters` that its last or next push includes."""
     last, upcoming = last_push(view, baseline), next_push(view, baseline)
     rows = []
     for cluster in clusters:
@@ -72,8 +74,10 @@ def baseline_status_of(
         else:
             row = _observed(cluster, last, states.get(cluster.name, _UNKNOWN))
             if row["state"] == "synced" and last.settings != upcoming.settings:
-                why = f"it matches the pushed version {last.version}; later edits are not pushed"
-                row |= {"state": "unpushed", "why": why}
+                explanation = (
+                    f"it matches the pushed version {last.version}; later edits are not pushed"
+                )
+                row |= {"state": "unpushed", "why": explanation}
         rows.append({"cluster": cluster.name} | row)
     return {
         "baseline": baseline.name,
@@ -84,7 +88,7 @@ def baseline_status_of(
 
 
 def _observed(cluster: Resource, push: Push, state: Mapping[str, Any]) -> Document:
-    """What the current leader has observed of a member since a push."""
+    """Return a member's sync status, from what the current leader has seen since a push."""
     if state["state"] == UNREACHABLE:
         return _row("unknown", f"it is unreachable: {state['fault']}")
     check = state.get("baselines", {}).get(push.baseline, {})
@@ -100,5 +104,5 @@ def _observed(cluster: Resource, push: Push, state: Mapping[str, Any]) -> Docume
     return _row(name, check["fault"]) | observed
 
 
-def _row(state: str, why: str) -> Document:
-    return {"state": state, "why": why, "drifted": [], "checked_at": None}
+def _row(state: str, reason: str) -> Document:
+    return {"state": state, "why": reason, "drifted": [], "checked_at": None}

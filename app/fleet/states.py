@@ -1,4 +1,4 @@
-"""How the clusters of the fleet do: metrics and alarms, which the node that looks at them has."""
+"""In-memory state, metrics and alarms of the fleet's clusters, on the node that polls them."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.ids import Instant
 
 GRACE_US: Final = 60 * SECOND_US
-"""So long a cluster may be away before somebody should look."""
+"""How long a cluster may be unreachable before an alarm is raised."""
 HEALTHY: Final = "healthy"
 AILING: Final = "ailing"
 UNREACHABLE: Final = "unreachable"
@@ -24,14 +24,15 @@ NEW: Final = "new"
 
 @dataclass
 class Check:
-    """The result of comparing a member with a push.
+    """The result of comparing a member cluster with a baseline push.
 
     Attributes:
         push: the ID of the push.
         at_us: when the check ended.
         drifted: the keys of the documents that differ on the member.
         fault: why the check failed.
-        is_conclusive: false if it failed for another reason than a refusal by the member.
+        is_conclusive: false if the check failed for any reason other than a rejection by the
+            member.
     """
 
     push: str
@@ -43,15 +44,15 @@ class Check:
 
 @dataclass
 class ClusterState:
-    """One cluster.
+    """The observed state of one fleet cluster.
 
     Attributes:
-        seen_us: when it answered last; 0 if never.
-        well_us: since when it does well on its version; 0 while it does not.
-        state: it is healthy, ailing, unreachable, or new: not looked at yet.
-        since_us: when that began.
-        fault: why it is unreachable.
-        look: what it said last.
+        seen_us: when the cluster last responded, or 0 if it never has.
+        well_us: since when it has been healthy on its current version, or 0 while it is not.
+        state: healthy, ailing, unreachable, or new if it has not been polled yet.
+        since_us: when that state began.
+        fault: why the cluster is unreachable.
+        look: the health that it last reported.
         baselines: the last check of each baseline since the cluster was last unreachable.
     """
 
@@ -66,86 +67,86 @@ class ClusterState:
 
 @dataclass(eq=False)
 class FleetStates(Collector):
-    """By the names of the clusters.
+    """The observed state of every fleet cluster by name, exposed as metrics and alarms.
 
     Attributes:
-        clock: the cluster's time.
+        clock: the clock of this cluster.
     """
 
     clock: Clock
     known: dict[str, ClusterState] = field(default_factory=dict)
 
-    def answered(self, name: str, look: Look) -> None:
-        """Note what a cluster said."""
-        now, one = self.clock.now_us(), self.known[name]
-        if look.troubles:
-            one.well_us = 0
-        elif one.look is None and one.well_us:
-            # As an earlier leader knew it; a version is new since its nodes began, or earlier.
-            one.well_us = max(one.well_us, now - int(look.uptime_s * SECOND_US))
-        elif not one.well_us or one.look is None or one.look.version != look.version:
-            one.well_us = now
-        self._turn(one, AILING if look.troubles else HEALTHY, now)
-        one.seen_us, one.fault, one.look = now, "", look
+    def answered(self, name: str, health: Look) -> None:
+        """Record the health that a fleet cluster reported."""
+        now, cluster = self.clock.now_us(), self.known[name]
+        if health.troubles:
+            cluster.well_us = 0
+        elif cluster.look is None and cluster.well_us:
+            # Keep an earlier leader's value, but not from before the nodes last started.
+            cluster.well_us = max(cluster.well_us, now - int(health.uptime_s * SECOND_US))
+        elif not cluster.well_us or cluster.look is None or cluster.look.version != health.version:
+            cluster.well_us = now
+        self._turn(cluster, AILING if health.troubles else HEALTHY, now)
+        cluster.seen_us, cluster.fault, cluster.look = now, "", health
 
     def failed(self, name: str, fault: str) -> None:
-        """Note that a cluster does not answer, or refuses, and why."""
-        one = self.known[name]
-        one.well_us, one.fault = 0, fault
-        one.baselines.clear()
-        self._turn(one, UNREACHABLE, one.seen_us or self.clock.now_us())
+        """Record that a fleet cluster did not respond or rejected the request, and why."""
+        cluster = self.known[name]
+        cluster.well_us, cluster.fault = 0, fault
+        cluster.baselines.clear()
+        self._turn(cluster, UNREACHABLE, cluster.seen_us or self.clock.now_us())
 
-    def _turn(self, one: ClusterState, state: str, at: Instant) -> None:
-        if one.state != state:
-            one.state, one.since_us = state, at
+    def _turn(self, cluster: ClusterState, state: str, since_us: Instant) -> None:
+        if cluster.state != state:
+            cluster.state, cluster.since_us = state, since_us
 
     def keep(self, names: Collection[str]) -> None:
-        """Forget all others: they are no longer of the fleet."""
+        """Drop the state of all clusters except the named ones, as they have left the fleet."""
         for name in self.known.keys() - names:
             del self.known[name]
 
     def forget(self) -> None:
-        """Know nothing: another node looks at them."""
+        """Drop the state of all clusters, because another node now polls them."""
         self.known.clear()
 
     def told(self) -> dict[str, dict[str, Any]]:
-        """How each does."""
+        """Return the state of each fleet cluster as a plain document, by name."""
         return {
             name: {
-                "state": one.state,
-                "since": rfc3339(one.since_us or None),
-                "seen_at": rfc3339(one.seen_us or None),
-                "well_since": rfc3339(one.well_us or None),
-                "fault": one.fault,
-                "look": msgspec.to_builtins(one.look),
-                "baselines": msgspec.to_builtins(one.baselines.copy()),
+                "state": cluster.state,
+                "since": rfc3339(cluster.since_us or None),
+                "seen_at": rfc3339(cluster.seen_us or None),
+                "well_since": rfc3339(cluster.well_us or None),
+                "fault": cluster.fault,
+                "look": msgspec.to_builtins(cluster.look),
+                "baselines": msgspec.to_builtins(cluster.baselines.copy()),
             }
-            for name, one in self.known.copy().items()
+            for name, cluster in self.known.copy().items()
         }
 
     def alarms(self) -> Iterator[str]:
-        """What somebody should look at."""
+        """Yield an alarm for each cluster that has been unreachable beyond the grace period."""
         now = self.clock.now_us()
-        for name, one in sorted(self.known.copy().items()):
-            if one.state == UNREACHABLE and now - one.since_us >= GRACE_US:
-                yield f"the cluster {name} cannot be reached: {one.fault}"
+        for name, cluster in sorted(self.known.copy().items()):
+            if cluster.state == UNREACHABLE and now - cluster.since_us >= GRACE_US:
+                yield f"the cluster {name} cannot be reached: {cluster.fault}"
 
     def collect(self) -> Iterator[Metric]:
-        """A series for each."""
+        """Yield the Prometheus gauges for each fleet cluster's reachability and health."""
         reached = GaugeMetricFamily(
-            "chronos_fleet_up", "1 while a cluster of the fleet answers.", labels=("cluster",)
+            "chronos_fleet_up", "1 if the fleet cluster responds, otherwise 0.", labels=("cluster",)
         )
         healthy = GaugeMetricFamily(
             "chronos_fleet_healthy",
-            "1 while a cluster of the fleet answers that nothing is wrong.",
+            "1 if the fleet cluster responds and reports no problems, otherwise 0.",
             labels=("cluster",),
         )
-        for name, one in self.known.copy().items():
-            if one.state != NEW:
-                reached.add_metric((name,), float(one.state != UNREACHABLE))
-                healthy.add_metric((name,), float(one.state == HEALTHY))
+        for name, cluster in self.known.copy().items():
+            if cluster.state != NEW:
+                reached.add_metric((name,), float(cluster.state != UNREACHABLE))
+                healthy.add_metric((name,), float(cluster.state == HEALTHY))
         yield from (reached, healthy)
 
     def describe(self) -> Iterator[Metric]:
-        """Nothing, so that registering does not ask the node before it runs."""
+        """Describe no metrics, so that registration does not query the node before it runs."""
         return iter(())
