@@ -1,1 +1,1 @@
-"""The one way to write. `Gate` in `gate.py` holds one small class for each subject."""
+"""The write service, through which every change passes. `Gate` has one class per subject."""

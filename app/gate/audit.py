@@ -1,4 +1,4 @@
-"""Erases people from the audit log, and resolves its alarms."""
+"""Erases people from the audit log, and resolves audit log alarms."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from engine.state.messages.audit import ErasePerson, RedactedCopy, ResolveAuditA
 
 
 class Audit:
-    """The commands that concern the audit log."""
+    """Write operations on the audit log."""
 
     def __init__(self, proposer: Proposer):
         self._proposer = proposer
@@ -23,10 +23,10 @@ class Audit:
         actor: str,
         request_id: str,
     ) -> str:
-        """Erase a person's name and addresses, and return the pseudonym; see `ErasePerson`.
+        """Erase a person's name and addresses, and return their pseudonym; see `ErasePerson`.
 
         Raises:
-            Refused: something still grants them access, or a legal hold names them.
+            Refused: something still grants the person access, or a legal hold names them.
         """
         command = ErasePerson(
             name=name, people=people, records=records, copies=copies, previous=previous
@@ -45,10 +45,10 @@ class Audit:
         actor: str,
         request_id: str,
     ) -> None:
-        """Close all audit alarms; see `ResolveAuditAlarm`.
+        """Close all audit log alarms; see `ResolveAuditAlarm`.
 
         Raises:
-            Refused: there are none, or some nodes are not upgraded yet.
+            Refused: there are no alarms, or some nodes are not upgraded yet.
         """
         command = ResolveAuditAlarm(
             reason=reason, restart_signing=restart_signing, accepted=accepted

@@ -1,4 +1,4 @@
-"""Backfills: started as they were planned, and stopped."""
+"""Starts and cancels backfills, which run a job for past fire times."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from engine.state.view import View
 
 
 class Backfills:
-    """What people write of backfills."""
+    """Write operations on backfills."""
 
     def __init__(self, proposer: Proposer, view: View, level: ClusterLevel, policies: Policies):
         self._proposer = proposer
@@ -23,11 +23,11 @@ class Backfills:
     async def start(
         self, backfill: Backfill, *, generation: int, actor: str, request_id: str
     ) -> None:
-        """Run past fire times of a job, as planned by its schedule of a generation.
+        """Start a backfill that was planned with the given generation of the job's schedule.
 
         Raises:
-            Refused: the job is gone or was edited, too many backfills are running, or a policy
-                denies runs of the job now.
+            Refused: the job was deleted or edited, too many backfills are running, or a policy
+                currently denies runs of the job.
         """
         command = StartBackfill(backfill=backfill, generation=self._level.stated(generation))
         if self._proposer.accepted(request_id) is None:
@@ -36,9 +36,9 @@ class Backfills:
         await self._proposer.propose(command, actor, request_id)
 
     async def cancel(self, identity: str, *, actor: str, request_id: str) -> None:
-        """Begin no more of a backfill.
+        """Cancel a backfill, so that it starts no more runs.
 
         Raises:
-            Refused: there is no such backfill.
+            Refused: the backfill does not exist.
         """
         await self._proposer.propose(CancelBackfill(id=identity), actor, request_id)

@@ -1,4 +1,4 @@
-"""Backups: made when somebody asks."""
+"""Starts backups on request."""
 
 from __future__ import annotations
 
@@ -7,15 +7,15 @@ from engine.state.messages.backups import AskBackup
 
 
 class Backups:
-    """What people ask of backups beside their documents."""
+    """Write operations on backups, other than editing their configuration."""
 
     def __init__(self, proposer: Proposer):
         self._proposer = proposer
 
     async def ask(self, backup: str, *, actor: str, request_id: str) -> None:
-        """Have the leader copy the state now.
+        """Request that the leader back up the cluster's state now.
 
         Raises:
-            Refused: there is no such backup.
+            Refused: the backup does not exist.
         """
         await self._proposer.propose(AskBackup(backup=backup), actor, request_id)

@@ -1,4 +1,4 @@
-"""Calendars: kept with what they do to the jobs that observe them, and forgotten."""
+"""Saves and deletes business calendars, updating the fire times of the jobs that use them."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from engine.state.view import View
 
 
 class Calendars:
-    """What people write of calendars."""
+    """Write operations on business calendars."""
 
     def __init__(self, proposer: Proposer, view: View, fires: FireTimes, level: ClusterLevel):
         self._proposer = proposer
@@ -22,10 +22,10 @@ class Calendars:
     async def save(
         self, calendar: Calendar, *, if_version: int | None, actor: str, request_id: str
     ) -> None:
-        """Keep a resolved calendar; the jobs that observe it fire by it from now on.
+        """Save a resolved calendar. The jobs that observe it follow it from now on.
 
         Raises:
-            Refused: another version than the wanted one is there, or there are too many.
+            Refused: the stored version is not the expected one, or there are too many calendars.
         """
 
         def save() -> SaveCalendar:
@@ -43,9 +43,9 @@ class Calendars:
         await self._proposer.decide(save, actor, request_id)
 
     async def delete(self, name: str, *, actor: str, request_id: str) -> None:
-        """Forget a calendar.
+        """Delete a business calendar.
 
         Raises:
-            Refused: there is none, or jobs observe it.
+            Refused: the calendar does not exist, or jobs observe it.
         """
         await self._proposer.propose(DeleteCalendar(name=name), actor, request_id)

@@ -1,4 +1,4 @@
-"""Canaries: a new version takes a larger share of a job's runs, all, or none."""
+"""Advances, promotes and rolls back canary rollouts of new job versions."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from engine.state.view import View
 
 
 class Canaries:
-    """What people write of canaries; one begins with an edit, in `Jobs`."""
+    """Write operations on canary rollouts. A rollout starts with a job edit in `Jobs`."""
 
     def __init__(self, proposer: Proposer, view: View):
         self._proposer = proposer
@@ -22,10 +22,10 @@ class Canaries:
     async def end(
         self, ref: str, *, is_promoted: bool, reason: str, actor: str, request_id: str
     ) -> Job:
-        """Give all runs to the new version, or to the one before again.
+        """End a canary rollout by promoting the new version or rolling back to the previous one.
 
         Raises:
-            Refused: there is no such job, or it tries none.
+            Refused: the job does not exist, or has no canary rollout.
         """
 
         def end(job: Job, canary: Canary) -> EndCanary:
@@ -36,10 +36,11 @@ class Canaries:
         return await self._propose(ref, end, actor, request_id)
 
     async def go_on(self, ref: str, *, reason: str, actor: str, request_id: str) -> Job:
-        """Give the new version its next share.
+        """Advance a canary rollout, giving the new version its next share of the runs.
 
         Raises:
-            Refused: there is no such job, it tries none, or all runs come next.
+            Refused: the job does not exist or has no canary rollout, or the next step would be all
+                runs.
         """
 
         def go_on(job: Job, canary: Canary) -> RaiseCanary:
@@ -59,6 +60,6 @@ class Canaries:
         if self._proposer.accepted(request_id) is None:
             canary = self._view.canary(job.id)
             if canary is None:
-                raise Refused("CONFLICT", f"{job.name} tries no version")
+                raise Refused("CONFLICT", f"{job.name} has no canary rollout in progress")
             await self._proposer.propose(command(job, canary), actor, request_id)
         return self._view.job(job.id) or job

@@ -1,4 +1,4 @@
-"""Conflicts of regions: decided by people."""
+"""Resolves conflicts between edits that were made in different regions."""
 
 from __future__ import annotations
 
@@ -7,15 +7,15 @@ from engine.state.messages.replicas import DecideConflict
 
 
 class Conflicts:
-    """What people say to edits that were overruled."""
+    """Write operations on conflicts, where one region's edit was overruled by another's."""
 
     def __init__(self, proposer: Proposer):
         self._proposer = proposer
 
     async def decide(self, conflict: str, *, actor: str, request_id: str) -> None:
-        """The document is as it should be.
+        """Mark a conflict between regions as resolved, accepting the current document.
 
         Raises:
-            Refused: there is no such conflict.
+            Refused: the conflict does not exist.
         """
         await self._proposer.propose(DecideConflict(conflict=conflict), actor, request_id)

@@ -1,7 +1,7 @@
-"""Where jobs would go: refused where their namespace may not call it, or a secret is not for it.
+"""Rejects jobs that would call a host that their namespace or their secrets do not allow.
 
-The node that sends looks again: at what a secret has put into the host, where a name leads, and
-where answers point.
+The sending node checks again, covering hosts that come from a secret, the addresses that a name
+resolves to, and the locations that responses point to.
 """
 
 from __future__ import annotations
@@ -28,17 +28,20 @@ from engine.state.messages.jobs import CreateJobs, UpdateJob
 from engine.state.view import View
 
 _NAMED_HOST: Final = re.compile(r"[^/?#]*//[^/?#]*\$\{")
-"""A URL whose host is not known before it is sent."""
-_HOSTS: Final = "call a host of the secret, or let it go there: chronosctl secret set --host"
+"""Matches a URL whose host is not known until the request is sent."""
+_HOSTS: Final = (
+    "call a host that the secret allows, or allow this one with chronosctl secret set --host"
+)
 
 
 def check_destinations(view: View, command: Command) -> None:
-    """Let pass what goes where it may, as far as its URLs say it.
+    """Check that the jobs in a command call only allowed hosts, as far as their URLs show.
 
     Raises:
-        Refused: its namespace may not call that host, or it names a secret which is not for it.
+        Refused: a job's namespace may not call the host, or the job uses a secret that may not be
+            sent to it.
     """
-    for spec in (part for one in _specs(view, command) for part in one.parts):
+    for spec in (part for job_spec in _specs(view, command) for part in job_spec.parts):
         bounds = _bounds(view, spec)
         reach = reach_through(view.reach, spec.namespace, spec.connection)
         if not bounds and reach is None and not spec.webhook.connection:
@@ -50,36 +53,43 @@ def check_destinations(view: View, command: Command) -> None:
             if _NAMED_HOST.match(url):
                 continue
             if reach is not None and (reason := reach.refusal_of(url)):
-                raise _refused(spec, field, reason, "allowed_hosts and denied_hosts say so")
+                raise _refused(
+                    spec, field, reason, "check the namespace's allowed_hosts and denied_hosts"
+                )
             if reason := withheld(bounds, url, named):
                 raise _refused(spec, field, reason, _HOSTS)
 
 
 def _refused(spec: JobSpec, field: str, reason: str, hint: str) -> Refused:
     problem = Problem(field, reason, hint)
-    return Refused("CONFLICT", f"{spec.name} cannot call this: {reason}", (problem,))
+    return Refused("CONFLICT", f"{spec.name} cannot call this host: {reason}", (problem,))
 
 
 def _urls(view: View, spec: JobSpec) -> Iterator[tuple[str, str]]:
-    """What a job calls, each under its field; a connection that is not there leads nowhere.
+    """Yield (field, URL) for each address that a job calls, skipping missing connections.
 
     Raises:
-        Refused: its webhook has a connection of another kind.
+        Refused: the job's webhook uses a connection that is not HTTP.
     """
-    known = view.resource(f"{CONNECTION}/{spec.connection}") if spec.connection else None
-    server = Connection(str(known.body["url"])) if known else None
+    connection = view.resource(f"{CONNECTION}/{spec.connection}") if spec.connection else None
+    server = Connection(str(connection.body["url"])) if connection else None
     if spec.target is not None:
         options = options_of(spec.target)
         if isinstance(options, Server) and (server or options.url):
             field = f"dispatch.{spec.protocol}.{'url' if options.url else 'connection'}"
-            for place in hosts_of(server or connection_of(options.url)):
-                yield field, f"http://{place}/"
+            for host in hosts_of(server or connection_of(options.url)):
+                yield field, f"http://{host}/"
         return
     webhook = spec.webhook
     if server is not None:
         if not server.url.startswith("http"):
-            reason = f"leads to {server.url}, which is no web server"
-            raise _refused(spec, "webhook.connection", reason, "one whose URL begins with https://")
+            reason = f"points to {server.url}, which is not an HTTP or HTTPS URL"
+            raise _refused(
+                spec,
+                "webhook.connection",
+                reason,
+                "use a connection whose URL starts with https://",
+            )
         yield "webhook.connection", server.at(webhook.url)
     elif webhook.url and not webhook.connection:
         yield "webhook.url", webhook.url
@@ -87,7 +97,10 @@ def _urls(view: View, spec: JobSpec) -> Iterator[tuple[str, str]]:
 
 
 def _specs(view: View, command: Command) -> Iterator[JobSpec]:
-    """The jobs that a command writes or runs otherwise; what one called before is its own."""
+    """Yield the job specs whose destinations a command creates or changes.
+
+    Destinations that a job already had are not checked again.
+    """
     if isinstance(command, CreateJobs):
         yield from (new.spec for new in command.jobs)
     elif isinstance(command, UpdateJob):
@@ -104,13 +117,17 @@ def _specs(view: View, command: Command) -> Iterator[JobSpec]:
 
 
 def _bounds(view: View, spec: JobSpec) -> list[Bound]:
-    """Those of its secrets that are for some hosts only."""
-    found = ((name, view.resource(_keeper(name))) for name in spec.secrets)
-    bounds = (Bound(name, tuple(one.body.get("hosts", ()))) for name, one in found if one)
+    """Return the host restrictions of those of a job's secrets that have any."""
+    resources = ((name, view.resource(_keeper(name))) for name in spec.secrets)
+    bounds = (
+        Bound(name, tuple(resource.body.get("hosts", ())))
+        for name, resource in resources
+        if resource
+    )
     return [bound for bound in bounds if bound.hosts]
 
 
 def _keeper(name: str) -> str:
-    """The key of what says where a secret may go: itself, or its vault."""
-    found = in_vault(name)
-    return key_of(VAULT, "", found.vault) if found else f"{SECRET}/{name}"
+    """Return the key of the resource that limits a secret's hosts: itself or its vault."""
+    reference = in_vault(name)
+    return key_of(VAULT, "", reference.vault) if reference else f"{SECRET}/{name}"

@@ -1,7 +1,7 @@
-"""Comments: what people say of a job, a run or a finding, and whom that calls.
+"""Adds and removes comments on jobs, runs and anomalies, and resolves their @mentions.
 
-All comments on one thing are one resource: no document says them, so that nobody writes under the
-name of somebody else.
+All comments on one subject form one resource. They cannot be set through a document, so that no one
+can write under another user's name.
 """
 
 from __future__ import annotations
@@ -23,20 +23,20 @@ from engine.state.view import View
 DISCUSSION: Final = "discussion"
 COMMENTS: Final = "comments"
 WAITING: Final = "waiting"
-"""In a comment: the keys of the channels and rotas that are to hear of it."""
+"""Comment field with the keys of the channels and on-call schedules still to notify."""
 TEXT_MAX: Final = 4_000
 COMMENTS_MAX: Final = 200
-"""On one thing; each comment has them written to the log together."""
+"""Maximum comments on one subject. Each new comment writes all of them to the Raft log."""
 CHARACTERS_MAX: Final = 100_000
 A_MINUTE: Final = 10
-"""So many comments of one person on one thing."""
+"""Maximum number of comments per minute by one user on one subject."""
 CALLED_MAX: Final = 20
 _MENTION: Final = re.compile(r"(?<![\w@/.])@([A-Za-z0-9](?:[\w.-]*\w)?)")
 _EVERYBODYS: Final = "default"
 
 
 class About(NamedTuple):
-    """What is talked about: `job/ID`, `run/ID` or `finding/ID`, in the namespace of its job."""
+    """The subject of a comment: `job/ID`, `run/ID` or `finding/ID`, in its job's namespace."""
 
     name: str
     namespace: str
@@ -44,12 +44,12 @@ class About(NamedTuple):
 
     @property
     def key(self) -> str:
-        """Of its discussion."""
+        """The key of the resource that holds the subject's comments."""
         return key_of(DISCUSSION, self.namespace, self.name.replace("/", "-"))
 
 
 class Discussions:
-    """What people write of comments."""
+    """Write operations on comments."""
 
     def __init__(self, resources: Resources, view: View, clock: Clock):
         self._resources = resources
@@ -57,18 +57,18 @@ class Discussions:
         self._clock = clock
 
     async def say(self, about: About, text: str, *, actor: str, request_id: str, id: str) -> None:
-        """Add a comment, under an id that is the same when the request is repeated.
+        """Add a comment. Its `id` must be the same when the request is repeated.
 
         Raises:
-            InvalidDocument: it says nothing, or too much.
-            Refused: whoever acts may not, or says too much at once.
+            InvalidDocument: the text is empty or too long.
+            Refused: the caller lacks permission, or has exceeded a limit on comments.
         """
         if not text.strip() or len(text) > TEXT_MAX:
             reason = f"has {len(text):,} characters" if text.strip() else "says nothing"
-            raise InvalidDocument([Problem("text", reason, f"1 to {TEXT_MAX:,} characters")])
+            raise InvalidDocument([Problem("text", reason, f"write 1 to {TEXT_MAX:,} characters")])
         stored = self._view.resource(about.key)
         comments = comments_of(stored)
-        if any(one["id"] == id for one in comments):
+        if any(existing["id"] == id for existing in comments):
             return
         now = self._clock.now_us()
         _bound(comments, str(actor), text, now)
@@ -77,21 +77,23 @@ class Discussions:
         await self._keep(stored, about, [*comments, comment], actor, request_id)
 
     async def take_back(self, about: About, id: str, *, actor: str, request_id: str) -> None:
-        """Remove a comment: one's own, or any where one may delete discussions.
+        """Remove a comment. Removing another user's requires permission to delete discussions.
 
         Raises:
-            Refused: there is none, or it is somebody else's.
+            Refused: the comment does not exist, or belongs to another user.
         """
         stored = self._view.resource(about.key)
         comments = comments_of(stored)
-        found = next((one for one in comments if one["id"] == id), None)
-        if found is None:
+        comment = next((candidate for candidate in comments if candidate["id"] == id), None)
+        if comment is None:
             raise Refused("NOT_FOUND", f"there is no comment {id[:60]!r} on {about.name}")
-        is_keeper = about.namespace in access_of(actor).where(f"{DISCUSSION}:delete")
-        if found["by"] != actor and not is_keeper:
-            raise Refused("FORBIDDEN", f"this is a comment of {found['by']}")
-        left = [one for one in comments if one is not found]
-        await self._keep(stored, about, left, actor, request_id)
+        may_delete_any = about.namespace in access_of(actor).where(f"{DISCUSSION}:delete")
+        if comment["by"] != actor and not may_delete_any:
+            raise Refused(
+                "FORBIDDEN", f"this comment belongs to {comment['by']}, so you cannot remove it"
+            )
+        remaining = [other for other in comments if other is not comment]
+        await self._keep(stored, about, remaining, actor, request_id)
 
     async def _keep(
         self,
@@ -101,41 +103,54 @@ class Discussions:
         actor: str,
         request_id: str,
     ) -> None:
-        own = {COMMENTS: comments}
+        data = {COMMENTS: comments}
         if stored is not None:
-            how: dict[str, Any] = {"actor": actor, "request_id": request_id, "comment": ""}
-            await self._resources.keep(stored, own, **how)
+            options: dict[str, Any] = {"actor": actor, "request_id": request_id, "comment": ""}
+            await self._resources.keep(stored, data, **options)
             return
         _, namespace, name = about.key.split("/")
         document = {"name": name, "namespace": namespace, "about": about.name, "job": about.job}
         kind = KINDS[DISCUSSION]
         await self._resources.save(
-            kind, document, if_version=0, actor=actor, request_id=request_id, own=own
+            kind, document, if_version=0, actor=actor, request_id=request_id, own=data
         )
 
     def nobody(self, text: str, namespace: str) -> list[str]:
-        """Who is mentioned in a text, and has no channel."""
+        """Return the names mentioned in a text that match no channel or on-call schedule."""
         return [name for name, key in self._called(text, namespace) if not key]
 
     def _called(self, text: str, namespace: str) -> Iterator[tuple[str, str]]:
-        """Who is mentioned, each with the key of the nearest channel or rota of that name."""
+        """Yield each mentioned name with the key of its channel or on-call schedule, or "".
+
+        The given namespace is searched first, and then the default namespace.
+        """
         for name in list(dict.fromkeys(_MENTION.findall(text)))[:CALLED_MAX]:
-            places = dict.fromkeys((namespace, _EVERYBODYS))
-            keys = (key_of(kind, place, name) for place in places for kind in ("channel", "rota"))
+            namespaces = dict.fromkeys((namespace, _EVERYBODYS))
+            keys = (
+                key_of(kind, candidate, name)
+                for candidate in namespaces
+                for kind in ("channel", "rota")
+            )
             yield name, next((key for key in keys if self._view.resource(key)), "")
 
 
 def comments_of(discussion: Resource | None) -> list[Document]:
-    """The comments of a discussion, the oldest first."""
+    """Return the comments of a discussion, oldest first."""
     return list(discussion.own.get(COMMENTS, ())) if discussion else []
 
 
 def _bound(comments: list[Document], actor: str, text: str, now: int) -> None:
-    latest = [one for one in comments if one["by"] == actor and one["at_us"] > now - MINUTE_US]
+    latest = [
+        comment
+        for comment in comments
+        if comment["by"] == actor and comment["at_us"] > now - MINUTE_US
+    ]
     if len(latest) >= A_MINUTE:
-        raise Refused("RATE_LIMITED", f"{actor} wrote {A_MINUTE} comments within a minute")
-    size = sum(len(one["text"]) for one in comments) + len(text)
+        raise Refused(
+            "RATE_LIMITED", f"{actor} has reached the limit of {A_MINUTE} comments within a minute"
+        )
+    size = sum(len(comment["text"]) for comment in comments) + len(text)
     if len(comments) >= COMMENTS_MAX or size > CHARACTERS_MAX:
         most = f"{COMMENTS_MAX} comments or {CHARACTERS_MAX:,} characters"
-        problem = Problem("about", f"has {most}", "remove some that are over")
-        raise Refused("CONFLICT", f"this has as many comments as there may be: {most}", (problem,))
+        problem = Problem("about", f"has {most}", "remove comments that are no longer needed")
+        raise Refused("CONFLICT", f"this discussion has reached its limit of {most}", (problem,))

@@ -1,4 +1,4 @@
-"""Events from outside: which triggers they pass, and the runs that these start, each once."""
+"""Matches incoming events against triggers, and starts each resulting run exactly once."""
 
 from __future__ import annotations
 
@@ -39,22 +39,22 @@ from engine.state.view import View
 FindTaken = Callable[[Collection[int]], dict[int, ExecutionId]]
 OnUnfit = Callable[[Event, Exception], None]
 UNDER_WAY_BYTES: Final = 8 << 20
-"""So large may be what a node has the log take, but for a single request."""
+"""Maximum size of the events that a node has in flight. A single request may exceed it."""
 TYPES_KEPT: Final = 10_000
 LEFT_US: Final = SECOND_US
-"""Of what a trigger leaves, one so often is written down."""
+"""Minimum interval between recording two events that the same trigger ignored."""
 _TOO_FAST: Final = (
-    "events come faster than this node can take them; send them again after Retry-After, or to "
-    "another node"
+    "events are arriving faster than this node can process them; resend them after "
+    "Retry-After, or send them to another node"
 )
-_PART: Final = "it is a part of the sequence"
+_PART: Final = "the event was accepted as part of the trigger's sequence"
 _FILTERED: Final = "the filter is not true for it"
 
 
 class Fate(NamedTuple):
-    """What a trigger, as `namespace/name`, made of an event: a run, or why there is none.
+    """The outcome of an event at one trigger: the run it started, or why it started none.
 
-    `repeated`: it had taken the event before.
+    `trigger` is `namespace/name`. `repeated` is true if the trigger had already taken the event.
     """
 
     trigger: str
@@ -64,7 +64,7 @@ class Fate(NamedTuple):
 
 
 class _Listener(NamedTuple):
-    """A trigger, and what is made of it once."""
+    """A trigger with its parsed settings, computed once."""
 
     resource: Resource
     spec: TriggerSpec
@@ -74,24 +74,24 @@ class _Listener(NamedTuple):
 
 
 class _Listeners:
-    """The triggers that are on, as of one edition of all resources; may be asked in any thread."""
+    """The enabled triggers at one revision of the resources. Safe to use from any thread."""
 
     def __init__(self, view: View, edition: int):
         self.edition = edition
         self.noted: dict[str, Instant] = {}
-        """When something that a trigger left was written down last."""
+        """When an ignored event was last recorded for each trigger."""
         self._all = tuple(_listeners(view))
         self._by_type: dict[str, tuple[_Listener, ...]] = {}
 
     def of(self, type_: str) -> tuple[_Listener, ...]:
-        """Those that listen to a type of events."""
-        known = self._by_type.get(type_)
-        if known is None:
+        """Return the triggers that listen to an event type."""
+        listeners = self._by_type.get(type_)
+        if listeners is None:
             if len(self._by_type) >= TYPES_KEPT:
                 self._by_type.clear()
-            known = tuple(one for one in self._all if _listens(one.spec, type_))
-            self._by_type[type_] = known
-        return known
+            listeners = tuple(listener for listener in self._all if _listens(listener.spec, type_))
+            self._by_type[type_] = listeners
+        return listeners
 
 
 def _listeners(view: View) -> Iterator[_Listener]:
@@ -102,27 +102,29 @@ def _listeners(view: View) -> Iterator[_Listener]:
 
 
 def _listener(trigger: Resource) -> _Listener:
-    # Its secret is sealed, and checked with the rest when it was written.
+    # Skip validation: the secret is sealed, and the trigger was validated when it was saved.
     spec = TriggerSpec.model_construct(None, **trigger.body)
     name = f"{trigger.namespace}/{trigger.name}"
     return _Listener(trigger, spec, name, spec.job_in(trigger.namespace), spec.intake(trigger.key))
 
 
 class _Passed(NamedTuple):
-    """An event at a trigger, as the log takes it; the number of its intake is none yet."""
+    """An event that matched a trigger, in Raft log form. Its intake number is not set yet."""
 
     intake: Intake
     event: TakenEvent
 
 
 class Events:
-    """Takes events on any node; thousands at once are a few entries of the log. For one loop.
+    """Accepts events on any node, batching thousands of them into a few Raft log entries.
+
+    Use it from a single event loop.
 
     Args:
-        proposer: writes.
-        view: where triggers, jobs and the latest events are known.
-        clock: the cluster's time.
-        find_taken: the runs of events that were taken before, from this node's history.
+        proposer: proposes the commands.
+        view: the state with the triggers, jobs and latest events.
+        clock: the cluster's clock.
+        find_taken: returns the runs of events that were taken earlier, from this node's history.
         found_upto: as in `Executions`.
     """
 
@@ -154,65 +156,68 @@ class Events:
         dry_run: bool = False,
         on_unfit: OnUnfit | None = None,
     ) -> list[list[Fate]]:
-        """Give events to the triggers of the namespaces where whoever acts may send them.
+        """Deliver events to the triggers in the namespaces where the caller may send events.
 
         Args:
-            events: as `event_of` makes them.
-            actor: who sends them.
-            namespace: only the triggers there.
-            only: the key of the only trigger that is asked.
-            dry_run: say what would come of it, and do nothing.
-            on_unfit: called, in a thread, for an event that is too large or cannot be encoded.
-                The other events are taken. Without it, such an event fails the whole call.
+            events: the events, as `event_of` creates them.
+            actor: the caller who sends them.
+            namespace: limits delivery to the triggers in this namespace.
+            only: limits delivery to the trigger with this key.
+            dry_run: report what would happen, without doing it.
+            on_unfit: called, in a thread, for an event that is too large or cannot be encoded. The
+                other events are taken. Without it, such an event fails the whole call.
 
         Returns:
-            For each event what came of it at each trigger that listens to its type.
+            For each event, its outcome at each trigger that listens to its type.
 
         Raises:
-            Refused: an event is too large, or too many wait.
-            ChronosError: there is no leader; sent again, each event still starts a thing once.
+            Refused: an event is too large, or too many events are waiting.
+            ChronosError: there is no leader. Resending is safe, because each event starts a run
+                only once.
         """
-        places = access_of(actor).where("event:create")
+        namespaces = access_of(actor).where("event:create")
         if namespace is not None:
-            places = places.within(Places(frozenset((namespace,))))
-        fates, passed, left = await asyncio.to_thread(self._match, events, places, only, on_unfit)
-        if dry_run or not (passed or left):
+            namespaces = namespaces.within(Places(frozenset((namespace,))))
+        fates, passed, ignored = await asyncio.to_thread(
+            self._match, events, namespaces, only, on_unfit
+        )
+        if dry_run or not (passed or ignored):
             return fates
-        size = sum(len(one.event.event) for _, _, one in passed)
+        size = sum(len(match.event.event) for _, _, match in passed)
         if self._under_way and self._under_way + size > UNDER_WAY_BYTES:
             raise Refused("RATE_LIMITED", _TOO_FAST)
         self._under_way += size
         try:
-            runs = await self._gathering.take(([one for _, _, one in passed], left))
+            runs = await self._gathering.take(([match for _, _, match in passed], ignored))
         finally:
             self._under_way -= size
-        for (number, place, _), (run, repeated) in zip(passed, runs, strict=True):
-            name = fates[number][place].trigger
+        for (number, index, _), (run, repeated) in zip(passed, runs, strict=True):
+            name = fates[number][index].trigger
             is_part = run == PART
-            fates[number][place] = Fate(
+            fates[number][index] = Fate(
                 name, "" if is_part else run, repeated, _PART if is_part else ""
             )
         return fates
 
     async def leave(self, trigger: Resource, events: Sequence[Event], reason: str) -> None:
-        """Write down that a trigger cannot take these events, and why.
+        """Record that a trigger cannot take the given events, and why.
 
         Raises:
             ChronosError: there is no leader.
         """
         intake = self._intake(_listener(trigger), self._clock.now_us())
-        left = [(intake, orjson.dumps(event).decode(), reason) for event in events]
-        await self._gathering.take(([], left))
+        ignored = [(intake, orjson.dumps(event).decode(), reason) for event in events]
+        await self._gathering.take(([], ignored))
 
-    # ---- which triggers they pass -----------------------------------------------------------
+    # ---- matching events to triggers --------------------------------------------------------
 
     def _match(
-        self, events: Sequence[Event], places: Places, only: str, on_unfit: OnUnfit | None
+        self, events: Sequence[Event], namespaces: Places, only: str, on_unfit: OnUnfit | None
     ) -> tuple[list[list[Fate]], list[tuple[int, int, _Passed]], list[tuple[Intake, str, str]]]:
-        """What becomes of each event; of what passed, where that stands; and what is left."""
+        """Match events to triggers; return the outcomes, indexed matches and ignored events."""
         fates: list[list[Fate]] = []
         passed: list[tuple[int, int, _Passed]] = []
-        left = []
+        ignored = []
         listeners = self._listeners
         if (edition := self._view.resource_changes) != listeners.edition:
             listeners = self._listeners = _Listeners(self._view, edition)
@@ -227,27 +232,34 @@ class Events:
                     raise
                 on_unfit(event, error)
                 continue
-            for one in listeners.of(event["type"]):
-                is_asked = one.resource.key == only if only else not one.spec.has_own_source
-                if not is_asked or one.resource.namespace not in places:
+            for listener in listeners.of(event["type"]):
+                is_asked = (
+                    listener.resource.key == only if only else not listener.spec.has_own_source
+                )
+                if not is_asked or listener.resource.namespace not in namespaces:
                     continue
                 try:
-                    if (intake := intakes.get(one.name)) is None:
-                        intake = intakes[one.name] = self._intake(one, now)
-                    refusal = self._view.suspension(one.resource.key) or self._schemas.fault(event)
-                    found = refusal or _ask(one, intake, event, text)
+                    if (intake := intakes.get(listener.name)) is None:
+                        intake = intakes[listener.name] = self._intake(listener, now)
+                    refusal = self._view.suspension(listener.resource.key) or self._schemas.fault(
+                        event
+                    )
+                    outcome = refusal or _ask(listener, intake, event, text)
                 except Exception as error:
-                    report_item_failure("trigger", one.name, error)
-                    intake, found = one.intake, f"the trigger failed: {describe_error(error)}"
-                if isinstance(found, _Passed):
-                    passed.append((number, len(fates[-1]), found))
-                    fates[-1].append(Fate(one.name))
+                    report_item_failure("trigger", listener.name, error)
+                    intake, outcome = (
+                        listener.intake,
+                        f"the trigger failed: {describe_error(error)}",
+                    )
+                if isinstance(outcome, _Passed):
+                    passed.append((number, len(fates[-1]), outcome))
+                    fates[-1].append(Fate(listener.name))
                     continue
-                fates[-1].append(Fate(one.name, reason=found))
-                if now - listeners.noted.get(one.name, 0) >= LEFT_US:
-                    listeners.noted[one.name] = now
-                    left.append((intake, text, found))
-        return fates, passed, left
+                fates[-1].append(Fate(listener.name, reason=outcome))
+                if now - listeners.noted.get(listener.name, 0) >= LEFT_US:
+                    listeners.noted[listener.name] = now
+                    ignored.append((intake, text, outcome))
+        return fates, passed, ignored
 
     def _intake(self, listener: _Listener, now: Instant) -> Intake:
         job = self._view.job(listener.job)
@@ -255,79 +267,84 @@ class Events:
             job_id=job.id if job else "", from_us=listener.spec.opens(now)
         )
 
-    # ---- what the log makes of them ---------------------------------------------------------
+    # ---- writing to the Raft log ------------------------------------------------------------
 
     async def _propose(
-        self, asked: list[tuple[list[_Passed], list[tuple[Intake, str, str]]]]
+        self, requests: list[tuple[list[_Passed], list[tuple[Intake, str, str]]]]
     ) -> list[list[tuple[ExecutionId, bool]]]:
-        """Have the log take what several callers sent; each hears of its own, in their order."""
-        passed = [one for own, _ in asked for one in own]
-        left = [one for _, own in asked for one in own]
+        """Write several callers' events to the Raft log, and return each caller's results."""
+        passed = [match for matches, _ in requests for match in matches]
+        ignored = [entry for _, entries in requests for entry in entries]
         runs: list[tuple[ExecutionId, bool]] = []
-        while passed or left:
+        while passed or ignored:
             count = _fitting(passed)
-            runs += await self._write(passed[:count], left)
-            passed, left = passed[count:], []
-        answers = iter(runs)
-        return [[next(answers) for _ in own] for own, _ in asked]
+            runs += await self._write(passed[:count], ignored)
+            passed, ignored = passed[count:], []
+        results = iter(runs)
+        return [[next(results) for _ in matches] for matches, _ in requests]
 
     async def _write(
-        self, passed: Sequence[_Passed], left: Sequence[tuple[Intake, str, str]]
+        self, passed: Sequence[_Passed], ignored: Sequence[tuple[Intake, str, str]]
     ) -> list[tuple[ExecutionId, bool]]:
         for number in range(DECIDE_TRIES):
             await asyncio.sleep(0.02 * number)
-            known, upto = await asyncio.to_thread(self._known, [one.event.mark for one in passed])
-            fresh = [one for one in passed if one.event.mark not in known]
-            command = _command(fresh, left, upto)
+            taken, upto = await asyncio.to_thread(
+                self._known, [match.event.mark for match in passed]
+            )
+            fresh = [match for match in passed if match.event.mark not in taken]
+            command = _command(fresh, ignored, upto)
             if not (command.events or command.left):
-                return [(known[one.event.mark], True) for one in passed]
+                return [(taken[match.event.mark], True) for match in passed]
             result = await self._proposer.send(command, "", new_request_id())
             if isinstance(result, Accepted):
-                answers = chain.from_iterable(repeat(run, times) for run, times in result.value)
+                results = chain.from_iterable(repeat(run, times) for run, times in result.value)
                 runs = (
-                    one.event.run if run == ITS_OWN else run
-                    for one, run in zip(fresh, answers, strict=True)
+                    match.event.run if run == ITS_OWN else run
+                    for match, run in zip(fresh, results, strict=True)
                 )
                 return [
-                    (known[one.event.mark], True)
-                    if one.event.mark in known
+                    (taken[match.event.mark], True)
+                    if match.event.mark in taken
                     else ((run := next(runs)), not run)
-                    for one in passed
+                    for match in passed
                 ]
             if result.field != "moved":
                 raise refused(result)
-        raise Refused("CONFLICT", "this node's history is too far behind; send them again")
+        raise Refused(
+            "CONFLICT",
+            "this node's history is too far behind to detect duplicates; send the events again",
+        )
 
     def _known(self, marks: Collection[int]) -> tuple[dict[int, ExecutionId], int]:
-        """Which events were taken before, by which runs; and the entry up to which that is sure."""
+        """Return the runs of events taken earlier, and the log index up to which that is known."""
         view = self._view
         upto, forgotten = view.applied_index, view.forgotten_events
-        known = dict.fromkeys(filter(view.is_taken, marks), "")
+        taken = dict.fromkeys(filter(view.is_taken, marks), "")
         if forgotten and marks:
-            # A history that cannot be written is no reason to start nothing.
+            # Runs must still start if the history cannot be written.
             upto = self._found_upto(forgotten)
             upto = upto if upto >= forgotten else 0
-        if known or forgotten:
-            known |= self._find_taken(marks if forgotten else known)
-        return known, upto
+        if taken or forgotten:
+            taken |= self._find_taken(marks if forgotten else taken)
+        return taken, upto
 
 
 def _encode(event: Event) -> str:
     text = orjson.dumps(event).decode()
     if len(text) > EVENT_BYTES_MAX:
-        message = f"event {event['id'][:80]!r} has more than {EVENT_BYTES_MAX:,} bytes"
+        message = f"event {event['id'][:80]!r} is larger than {EVENT_BYTES_MAX:,} bytes"
         raise Refused("TOO_LARGE", message)
     return text
 
 
 def _ask(listener: _Listener, intake: Intake, event: Event, text: str) -> _Passed | str:
-    """The event as the trigger takes it, or why it does not."""
-    spec, known = listener.spec, {"event": event}
+    """Return the event in the form that the trigger takes it, or the reason why it does not."""
+    spec, context = listener.spec, {"event": event}
     try:
-        if spec.filter and evaluate(spec.filter, known) is not True:
+        if spec.filter and evaluate(spec.filter, context) is not True:
             return _FILTERED
-        key = as_text(evaluate(spec.key, known))[:KEY_MAX] if spec.key else ""
-        fits = _fits(spec, known)
+        key = as_text(evaluate(spec.key, context))[:KEY_MAX] if spec.key else ""
+        fits = _fits(spec, context)
     except Faulty as error:
         return str(error)
     if spec.sequence and not fits:
@@ -340,43 +357,45 @@ def _ask(listener: _Listener, intake: Intake, event: Event, text: str) -> _Passe
     return _Passed(intake, TakenEvent(0, mark, run, key, text, fits))
 
 
-def _fits(spec: TriggerSpec, known: Mapping[str, Any]) -> int:
-    """Which steps of a sequence an event may be; as `TakenEvent.fits`."""
+def _fits(spec: TriggerSpec, context: Mapping[str, Any]) -> int:
+    """Return a bit mask of the sequence steps that an event matches, as `TakenEvent.fits`."""
     if not spec.sequence:
         return 0
-    bits = [evaluate(step, known) is True for step in (*spec.sequence, spec.without or "false")]
-    return sum(1 << place for place, is_true in enumerate(bits) if is_true)
+    bits = [evaluate(step, context) is True for step in (*spec.sequence, spec.without or "false")]
+    return sum(1 << index for index, is_true in enumerate(bits) if is_true)
 
 
 def _listens(spec: TriggerSpec, type_: str) -> bool:
-    wanted = spec.event_types
+    patterns = spec.event_types
     if type_.startswith(OWN) and not spec.has_own_source:
-        # Or a trigger of all events would hear of the runs that it starts.
-        wanted = tuple(one for one in wanted if one.startswith(OWN))
-    elif not wanted:
+        # Otherwise a trigger for all events would be triggered by the runs that it starts.
+        patterns = tuple(pattern for pattern in patterns if pattern.startswith(OWN))
+    elif not patterns:
         return True
-    return any(fnmatchcase(type_, one) for one in wanted)
+    return any(fnmatchcase(type_, pattern) for pattern in patterns)
 
 
 def _fitting(passed: Sequence[_Passed]) -> int:
-    """How many of these events fit in an entry."""
+    """Return how many of the events fit in one Raft log entry."""
     size = 0
-    for count, one in enumerate(passed[:ENTRY_EVENTS]):
-        size += len(one.event.event)
+    for count, match in enumerate(passed[:ENTRY_EVENTS]):
+        size += len(match.event.event)
         if size > ENTRY_BYTES:
             return count
     return min(len(passed), ENTRY_EVENTS)
 
 
 def _command(
-    passed: Sequence[_Passed], left: Sequence[tuple[Intake, str, str]], upto: int
+    passed: Sequence[_Passed], ignored: Sequence[tuple[Intake, str, str]], upto: int
 ) -> TakeEvents:
-    """What the log is told: each intake once, whose number its events have."""
-    intakes = dict.fromkeys(chain((one.intake for one in passed), (one[0] for one in left)))
+    """Build the Raft log command, listing each intake once and referring to it by number."""
+    intakes = dict.fromkeys(
+        chain((match.intake for match in passed), (entry[0] for entry in ignored))
+    )
     numbers = {intake: number for number, intake in enumerate(intakes)}
     return TakeEvents(
         intakes=tuple(intakes),
-        events=tuple(one.event._replace(intake=numbers[one.intake]) for one in passed),
-        left=tuple(LeftEvent(numbers[intake], text, reason) for intake, text, reason in left),
+        events=tuple(match.event._replace(intake=numbers[match.intake]) for match in passed),
+        left=tuple(LeftEvent(numbers[intake], text, reason) for intake, text, reason in ignored),
         known_upto=upto,
     )

@@ -1,4 +1,4 @@
-"""Exceptions of policies: approved by somebody else than who asks."""
+"""Approves policy exceptions, which requires a person other than the requester."""
 
 from __future__ import annotations
 
@@ -13,28 +13,30 @@ from engine.state.view import View
 
 
 class Exceptions:
-    """What people write of exceptions, beside their documents."""
+    """Write operations on policy exceptions, other than editing their documents."""
 
     def __init__(self, proposer: Proposer, view: View):
         self._proposer = proposer
         self._view = view
 
     async def approve(self, resource: Resource, *, actor: str, request_id: str) -> None:
-        """Have an exception hold until its end.
+        """Approve a policy exception, so that it applies until it expires.
 
-        Where nobody is asked who they are, nobody could be somebody else.
+        Without authentication, users cannot be told apart, so a second person is not required.
 
         Raises:
-            Refused: whoever acts asked for it, or it was edited meanwhile.
+            Refused: the caller requested the exception, or it was edited in the meantime.
         """
         askers = {behind(self._view, name) for name in asked_by(resource)}
         if actor != ANONYMOUS and askers & {behind(self._view, actor), ""}:
-            reason = f"{actor} asked for it, or owns it"
-            hint = "somebody else who has exception:approve can do it"
+            reason = f"{actor} requested or owns this exception"
+            hint = "ask another user who has exception:approve to approve it"
             if "" in askers:
-                reason = "a key asked for it that is gone, and nobody knows whose it was"
-                hint = "delete it, and write it anew"
-            message = "who asks for an exception may not approve it"
+                reason = (
+                    "the API key that requested this exception was deleted, so its owner is unknown"
+                )
+                hint = "delete the exception and create it again"
+            message = "the requester of a policy exception may not approve it"
             raise Refused("FORBIDDEN", message, (Problem(APPROVED_BY, reason, hint),))
         if resource.body.get(APPROVED_BY):
             return

@@ -1,4 +1,4 @@
-"""Executions on request: triggered, replayed, and cancelled."""
+"""Triggers, replays and cancels runs on request."""
 
 from __future__ import annotations
 
@@ -34,19 +34,20 @@ from engine.state.view import View
 
 FindExecution = Callable[[str], dict[str, Any] | None]
 _ROOM: Final = 1_000
-"""So many entries may come while the history is searched."""
+"""Number of Raft log entries that may be added while the history is being searched."""
 
 
 class Executions:
-    """What people write of executions.
+    """Write operations on runs.
 
     Args:
-        proposer: writes.
-        view: where jobs and open executions are known.
-        find: a finished execution by id, from this node's history.
-        found_upto: waits a moment for an entry of the log; up to which one that history is written.
-        policies: say what may run.
-        level: the log level that all nodes support.
+        proposer: proposes the commands.
+        view: the state with the jobs and unfinished runs.
+        find: returns a finished run by ID from this node's history.
+        found_upto: waits briefly for a log entry, and returns the index up to which that history is
+            written.
+        policies: decide what may run.
+        level: the log format level that all nodes support.
     """
 
     def __init__(
@@ -75,20 +76,25 @@ class Executions:
         version: int = 0,
         traceparent: str | None = None,
     ) -> Execution:
-        """Run a job now; one whose request has expressions, and a workflow, with `inputs`.
+        """Run a job now. `inputs` are for a workflow, or for expressions in the job's request.
 
-        While a new version is tried, the one before is run unless `version` asks for the new one.
-        The trace of the run links to `traceparent`, once all nodes can store it.
+        During a canary rollout, the previous version runs unless `version` selects the new one. The
+        run's trace links to `traceparent`, once all nodes can store it.
 
         Raises:
-            InvalidDocument: the job takes no inputs, or they do not fit.
-            Refused: there is no such job, it forbids overlap and runs, or a policy denies it.
+            InvalidDocument: the job takes no inputs, or the inputs are invalid.
+            Refused: the job does not exist, is already running and forbids overlap, or is denied by
+                a policy.
         """
         job = known_job(self._view, ref)
         canary = self._view.canary(job.id)
         if version and not (canary.base if canary else job.version) <= version <= job.version:
-            message = f"{job.name} does not run by version {version} now"
-            raise Refused("CONFLICT", message, (Problem("version", message, "roll back to it"),))
+            message = f"version {version} of {job.name} is not active, so it cannot be run"
+            raise Refused(
+                "CONFLICT",
+                message,
+                (Problem("version", message, "roll back to that version first"),),
+            )
         job = self._view.asked(job, version)
         command = TriggerJob(
             job_id=job.id,
@@ -112,21 +118,23 @@ class Executions:
 
         Args:
             checkpoint: the finished run, and the work that is not repeated.
-            inputs: of the finished run.
+            inputs: the inputs of the finished run.
             overrides: the inputs that the caller changes.
             force: whether to resume a run that was resumed before.
-            actor: who asks.
-            request_id: of the intention.
+            actor: the caller.
+            request_id: the idempotency ID of the request.
 
         Raises:
-            InvalidDocument: the inputs do not fit.
-            Refused: as by `trigger`.
+            InvalidDocument: the inputs are invalid.
+            Refused: for the same reasons as in `trigger`.
         """
         run = checkpoint.run
-        known = self._find(run)
-        if known is None:
-            raise Refused("NOT_FOUND", f"no run {run} is over")
-        job = self._view.asked(known_job(self._view, str(known["job_id"])), known["job_version"])
+        finished = self._find(run)
+        if finished is None:
+            raise Refused("NOT_FOUND", f"there is no finished run {run}")
+        job = self._view.asked(
+            known_job(self._view, str(finished["job_id"])), finished["job_version"]
+        )
         command = TriggerJob(
             job_id=job.id,
             execution_id=requested_execution_id(job.id, request_id),
@@ -147,10 +155,11 @@ class Executions:
     async def answer_step(
         self, run: str, node: str, *, is_approved: bool, note: str, actor: str, request_id: str
     ) -> None:
-        """Approve a step that waits for a person, or not.
+        """Approve or reject a workflow step that is waiting for approval.
 
         Raises:
-            Refused: no open run has it, or it waits for nobody; or not for this person.
+            Refused: no unfinished run has the step, the step is not waiting for approval, or the
+                caller is not one of its approvers.
         """
         progress = self._view.flow(run)
         if progress is not None:
@@ -161,25 +170,25 @@ class Executions:
     async def replay(
         self, execution_id: str, *, actor: str, request_id: str, change: Any = None
     ) -> Execution:
-        """Run a finished execution's job again, noted as its replay.
+        """Replay a finished run by starting its job again, linked to the original run.
 
         Args:
-            execution_id: of the original.
-            actor: who asks.
-            request_id: of the intention.
-            change: what this replay sends otherwise than the job, as a document; None for nothing.
+            execution_id: the ID of the original run.
+            actor: the caller.
+            request_id: the idempotency ID of the request.
+            change: a document with changes to the job's request for this replay only, or None.
 
         Raises:
-            InvalidDocument: the change's faults.
-            Refused: the execution or its job is not known, overlap is forbidden, or a policy
-                denies it.
+            InvalidDocument: the change is invalid.
+            Refused: the run or its job is unknown, the job forbids overlap, or a policy denies the
+                run.
         """
-        open_one = self._view.execution(execution_id)
-        known = self._find(execution_id)
-        if open_one is None and known is None:
+        active = self._view.execution(execution_id)
+        finished = self._find(execution_id)
+        if active is None and finished is None:
             raise Refused("NOT_FOUND", f"there is no execution {execution_id}")
-        ref = open_one.job_id if open_one else str((known or {})["job_id"])
-        sent = open_one.job_version if open_one else int((known or {})["job_version"])
+        ref = active.job_id if active else str((finished or {})["job_id"])
+        sent = active.job_version if active else int((finished or {})["job_version"])
         job = self._view.asked(known_job(self._view, ref), sent)
         command = TriggerJob(
             job_id=job.id,
@@ -189,19 +198,19 @@ class Executions:
             version=self._tried(job),
             change=None if change is None else parse_change(change, job),
         )
-        trigger = open_one.trigger if open_one else (known or {})["trigger"]
+        trigger = active.trigger if active else (finished or {})["trigger"]
         if lacks_values(changed(job, command.change).spec, trigger):
             raise values_not_stored(job)
         return await self._start(command, actor, request_id)
 
     async def cancel(self, execution_id: str, *, actor: str, request_id: str) -> None:
-        """End an open execution.
+        """Cancel a run that has not finished.
 
-        The cluster is asked whatever this node knows: the execution may be news to it, and a
-        repeated request gets its first answer.
+        The command is always sent to the cluster, because this node may not know the run yet, and a
+        repeated request must get its original response.
 
         Raises:
-            Refused: it is not open.
+            Refused: the run has already finished, or does not exist.
         """
         await self._proposer.propose(CancelExecution(id=execution_id), actor, request_id)
 
@@ -216,56 +225,64 @@ class Executions:
         raise Refused("CONFLICT", message, (Problem("region_config", reason, hint),))
 
     def _tried(self, job: Job) -> int:
-        """The version that a command must name; 0 where there is but one."""
+        """Return the job version that a command must name during a canary rollout, or else 0."""
         return job.version if self._view.canary(job.id) else 0
 
     async def _start(self, command: TriggerJob, actor: str, request_id: str) -> Execution:
-        """Have it run, unless the same request did before: the history remembers for longer."""
+        """Start a run, unless the same request already started it.
+
+        The history is checked too, because it remembers requests for longer than the Raft state
+        does.
+        """
         identity = command.execution_id
         if self._proposer.accepted(request_id) is None:
             self._proposer.check(command, actor)
             job = self._view.asked(known_job(self._view, command.job_id), command.version)
-            asked = changed(job, command.change)
-            if asked is not job:  # what is sent otherwise is new text
-                self._policies.check_jobs([(asked.spec, job.enabled)], job)
-            self._policies.check_run(asked)
+            requested = changed(job, command.change)
+            if requested is not job:  # a changed request must pass the policies again
+                self._policies.check_jobs([(requested.spec, job.enabled)], job)
+            self._policies.check_run(requested)
             self._check_residency(job)
 
         def make() -> TriggerJob:
-            forgotten = self._view.applied_index - REQUESTS_MAX  # the log answers for the rest
-            upto = self._found_upto(forgotten + _ROOM)  # first: what ends meanwhile comes later
-            found = None if self._view.execution(identity) else self._find(identity)
-            if found is not None:
-                raise _RanBefore(found)
+            forgotten = self._view.applied_index - REQUESTS_MAX  # the state covers later requests
+            upto = self._found_upto(forgotten + _ROOM)  # first, so that no run is missed
+            earlier = None if self._view.execution(identity) else self._find(identity)
+            if earlier is not None:
+                raise _RanBefore(earlier)
             if self._view.applied_index - upto >= REQUESTS_MAX:
-                upto = 0  # a history that cannot be written is no reason to run nothing
+                upto = 0  # runs must still start if the history cannot be written
             return structs.replace(command, known_upto=upto)
 
         try:
             await self._proposer.decide(make, actor, request_id)
         except _RanBefore as before:
-            at = from_datetime(datetime.fromisoformat(before.run["scheduled_time"]))
-            return _as_asked(command, before.run["job_version"], at)
+            scheduled_us = from_datetime(datetime.fromisoformat(before.run["scheduled_time"]))
+            return _as_asked(command, before.run["job_version"], scheduled_us)
         execution = self._view.execution(identity)
         if execution is not None:
             return execution
-        # It ended between the answer and this look.
+        # The run finished between the response and this lookup.
         return _as_asked(command, known_job(self._view, command.job_id).version, self._view.now_us)
 
 
 def given(command: TriggerJob, job: Job, inputs: Mapping[str, Any]) -> TriggerJob:
-    """The command with what the run is given.
+    """Return a trigger command with the run's inputs added.
 
     Raises:
-        InvalidDocument: the job takes no such inputs.
+        InvalidDocument: the job does not take these inputs.
     """
     if job.spec.is_workflow:
-        taken = graph_of(job).workflow.inputs
-        unknown = [name for name in inputs if name not in taken]
+        declared = graph_of(job).workflow.inputs
+        unknown = [name for name in inputs if name not in declared]
         if unknown:
             raise InvalidDocument(
                 [
-                    Problem(f"inputs.{name}"[:100], "is no input of it", one_of(name, [*taken]))
+                    Problem(
+                        f"inputs.{name}"[:100],
+                        "is not an input of this workflow",
+                        one_of(name, [*declared]),
+                    )
                     for name in unknown
                 ]
             )
@@ -278,16 +295,18 @@ def given(command: TriggerJob, job: Job, inputs: Mapping[str, Any]) -> TriggerJo
         raise InvalidDocument([Problem("inputs", str(error))]) from None
     if change is None:
         reason = "are not read by this job"
-        hint = "write ${{ inputs.NAME }} where its request takes one"
+        hint = "use ${{ inputs.NAME }} in the job's request to read an input"
         raise InvalidDocument([Problem("inputs", reason, hint)])
     return structs.replace(command, change=change)
 
 
 def check_approver(view: View, workflow: Job, node: str, actor: str) -> None:
-    """Let pass whom a step asks: anybody who may approve, where it names nobody.
+    """Check that the caller may approve a workflow step.
+
+    If the step names no approvers, anyone with permission to approve may do so.
 
     Raises:
-        Refused: FORBIDDEN.
+        Refused: FORBIDDEN, if the caller is not one of the step's approvers.
     """
     step = graph_of(workflow).nodes.get(node)
     if step is None or step.type != "approval":
@@ -297,25 +316,27 @@ def check_approver(view: View, workflow: Job, node: str, actor: str) -> None:
     people = {member for team in teams if team for member in team.body.get("members", ())}
     if approvers and actor not in people.union(approvers):
         named = ", ".join(approvers)
-        raise Refused("FORBIDDEN", f"{node} is approved by {named}, and not by {actor}")
+        raise Refused(
+            "FORBIDDEN", f"the step {node} must be approved by {named}, and not by {actor}"
+        )
 
 
 class _RanBefore(Exception):
-    """The history has the run that a request asks for."""
+    """Raised when the history already contains the run that a request would start."""
 
     def __init__(self, run: dict[str, Any]):
         super().__init__()
         self.run = run
 
 
-def _as_asked(command: TriggerJob, version: int, at: Instant) -> Execution:
-    """An execution that is over as it was when it was asked for."""
+def _as_asked(command: TriggerJob, version: int, scheduled_us: Instant) -> Execution:
+    """Reconstruct a run that has already finished as it was when it was requested."""
     return Execution(
         id=command.execution_id,
         job_id=command.job_id,
         job_version=version,
         trigger=command.trigger,
-        scheduled_us=at,
+        scheduled_us=scheduled_us,
         status=Status.PENDING,
         replay_of=command.replay_of,
         change=command.change,

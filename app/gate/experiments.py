@@ -1,4 +1,4 @@
-"""Experiments: begun and ended when somebody asks."""
+"""Starts and stops chaos experiments on request."""
 
 from __future__ import annotations
 
@@ -7,20 +7,20 @@ from engine.state.messages.experiments import AskTrial
 
 
 class Experiments:
-    """What people ask of experiments beside their documents."""
+    """Write operations on chaos experiments, other than editing their documents."""
 
     def __init__(self, proposer: Proposer):
         self._proposer = proposer
 
     async def begin(self, experiment: str, *, actor: str, request_id: str) -> None:
-        """Have the leader begin one, by its `namespace/name`.
+        """Request that the leader start the chaos experiment with the given `namespace/name`.
 
         Raises:
-            Refused: there is none.
+            Refused: the experiment does not exist.
         """
         await self._proposer.propose(AskTrial(experiment=experiment), actor, request_id)
 
     async def end(self, experiment: str, *, actor: str, request_id: str) -> None:
-        """End one; or all, where none is named."""
+        """Stop a chaos experiment, or all of them if `experiment` is empty."""
         command = AskTrial(experiment=experiment, halts=True)
         await self._proposer.propose(command, actor, request_id)

@@ -1,4 +1,4 @@
-"""Findings: what people make of them."""
+"""Changes the triage state of anomalies."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from engine.state.messages.findings import ChangeFinding
 
 
 class Findings:
-    """What people write of findings."""
+    """Write operations on anomalies."""
 
     def __init__(self, proposer: Proposer):
         self._proposer = proposer
@@ -16,10 +16,10 @@ class Findings:
     async def judge(
         self, finding_id: str, state: FindingState, note: str, *, actor: str, request_id: str
     ) -> None:
-        """Say what becomes of a finding.
+        """Set an anomaly's state, such as acknowledged, muted or resolved.
 
         Raises:
-            Refused: there is no such finding.
+            Refused: the anomaly does not exist.
         """
         command = ChangeFinding(id=finding_id, state=state, note=note)
         await self._proposer.propose(command, actor, request_id)

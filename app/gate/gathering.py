@@ -1,4 +1,4 @@
-"""What many ask of the log at once, in a few entries; each hears what came of its own."""
+"""Batches concurrent requests into a few Raft log entries, returning each caller's result."""
 
 from __future__ import annotations
 
@@ -10,16 +10,16 @@ GATHER_S: Final = 0.01
 BATCH_MAX: Final = 1_000
 ENTRY_EVENTS: Final = 1_000
 ENTRY_BYTES: Final = 4 << 20
-"""So many events, and so much of them, stand in one entry of the log."""
+"""Maximum number of events, and their total size, in one Raft log entry."""
 Asked = TypeVar("Asked")
 Answer = TypeVar("Answer")
 
 
 class Gathering(Generic[Asked, Answer]):
-    """See the module.
+    """Collects concurrent requests for a short time and proposes them as one batch.
 
     Args:
-        propose: has the log take some, and returns an answer for each, in their order.
+        propose: writes a batch to the Raft log, and returns one result per request, in order.
     """
 
     def __init__(self, propose: Callable[[list[Asked]], Awaitable[Sequence[Answer]]]):
@@ -27,16 +27,16 @@ class Gathering(Generic[Asked, Answer]):
         self._waiting: list[tuple[Asked, asyncio.Future[Answer]]] = []
         self._task: asyncio.Task[None] | None = None
 
-    async def take(self, asked: Asked) -> Answer:
-        """What came of it, once the cluster has it; raises what `propose` raises."""
-        answered: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
-        self._waiting.append((asked, answered))
+    async def take(self, request: Asked) -> Answer:
+        """Submit a request and return its result once committed. Raises what `propose` raises."""
+        future: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
+        self._waiting.append((request, future))
         if self._task is None:
             self._task = asyncio.create_task(self._send())
-        return await answered
+        return await future
 
     async def _send(self) -> None:
-        """Have the log take what waits, until nothing does."""
+        """Propose the waiting requests in batches, until none are left."""
         try:
             while self._waiting:
                 await asyncio.sleep(GATHER_S)
@@ -46,14 +46,14 @@ class Gathering(Generic[Asked, Answer]):
             self._task = None
 
     async def _answer(self, batch: Sequence[tuple[Asked, asyncio.Future[Answer]]]) -> None:
-        open_ones = [answered for _, answered in batch]
+        futures = [future for _, future in batch]
         try:
-            answers = await self._propose([asked for asked, _ in batch])
-        except Exception as fault:  # whatever it is, those who wait are to hear of it
-            for answered in open_ones:
-                if not answered.done():  # else its caller has gone
-                    answered.set_exception(fault)
+            results = await self._propose([request for request, _ in batch])
+        except Exception as error:  # pass any error on to the waiting callers
+            for future in futures:
+                if not future.done():  # otherwise its caller was cancelled
+                    future.set_exception(error)
             return
-        for answered, answer in zip(open_ones, answers, strict=True):
-            if not answered.done():
-                answered.set_result(answer)
+        for future, result in zip(futures, results, strict=True):
+            if not future.done():
+                future.set_result(result)

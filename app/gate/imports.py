@@ -1,4 +1,4 @@
-"""Imports: executions that ended elsewhere, taken into the history once for a label."""
+"""Imports finished runs from other systems into the history, once per import label."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from engine.state.view import View
 
 BYTES_MAX: Final = 4 << 20
 ROW_BYTES: Final = 200
-"""An execution in the log, beside its error."""
+"""Approximate size of an imported run in the Raft log, excluding its error text."""
 TRIES: Final = 5
 WAIT_S: Final = 10.0
 _LABEL: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
@@ -31,19 +31,19 @@ FindImported = Callable[[str, Sequence[str], int, float], tuple[int, dict[str, I
 
 @dataclass(frozen=True, slots=True)
 class Imported:
-    """What came of an import: how many executions are new, and which of them were there before."""
+    """Result of a history import: the number of new runs, and the indexes of the duplicates."""
 
     imported: int
     repeated: tuple[int, ...]
 
 
 class Imports:
-    """What people write of the past.
+    """Write operations that import past runs into the history.
 
     Args:
-        proposer: writes.
-        view: where jobs and the latest import of a label are known.
-        find: which executions a label brought already; as `Queries.known`.
+        proposer: proposes the commands.
+        view: the state with the jobs and each label's latest import.
+        find: returns the runs that were already imported under a label, like `Queries.known`.
     """
 
     def __init__(self, proposer: Proposer, view: View, find: FindImported):
@@ -60,61 +60,65 @@ class Imports:
         request_id: str,
         dry_run: bool = False,
     ) -> Imported:
-        """Take executions that ended elsewhere into the history, each once for a label.
+        """Import finished runs into the history, skipping those already imported under the label.
 
         Raises:
-            InvalidDocument: the label is no name, or the batch is empty or too large.
-            Refused: other imports under the label kept coming in between.
-            NotReady: this node's history is too far behind to tell what is there.
+            InvalidDocument: the label is invalid, or the batch is empty or too large.
+            Refused: other imports under the same label kept interfering.
+            NotReady: this node's history is too far behind to detect duplicates.
         """
         _check(label, runs)
-        # First: also a dry run tells what is there.
-        places = dict.fromkeys(run.namespace for run in runs)
-        jobs = tuple(ImportedJob("", place, "", {}) for place in places)
+        # Check permissions first, because even a dry run reveals which runs exist.
+        namespaces = dict.fromkeys(run.namespace for run in runs)
+        jobs = tuple(ImportedJob("", namespace, "", {}) for namespace in namespaces)
         asked_for = ImportExecutions(label=label, known_upto=0, jobs=jobs, runs=())
         self._proposer.check(asked_for, actor)
         names = [_names(label, run) for run in runs]
-        asked = list({one for known_as in names for one in known_as})
-        text = "".join(one for known_as in names for one in known_as)
+        candidates = list({run_id for known_as in names for run_id in known_as})
+        text = "".join(run_id for known_as in names for run_id in known_as)
         batch = hashlib.blake2b(text.encode(), digest_size=8).hexdigest()
         for number in range(TRIES):
             latest = self._view.last_import(label)
-            upto, known = await asyncio.to_thread(self._find, label, asked, latest, WAIT_S)
-            ids = _told_apart(runs, names, known)
-            repeated = tuple(place for place, identity in enumerate(ids) if identity is None)
+            upto, existing = await asyncio.to_thread(self._find, label, candidates, latest, WAIT_S)
+            ids = _told_apart(runs, names, existing)
+            repeated = tuple(index for index, identity in enumerate(ids) if identity is None)
             fresh = len(runs) - len(repeated)
             if dry_run or not fresh:
                 return Imported(fresh, repeated)
-            chosen = [(one, run) for one, run in zip(ids, runs, strict=True) if one is not None]
+            chosen = [
+                (run_id, run) for run_id, run in zip(ids, runs, strict=True) if run_id is not None
+            ]
             command = self._command(label, upto, chosen)
-            # An answer is remembered under its request id. So each look is a request of its own,
-            # and so are other executions under the same key: this answer is not theirs.
+            # Results are cached by request ID. Each try therefore needs its own ID, and so does a
+            # different batch that is sent under the same key.
             result = await self._proposer.send(command, actor, f"{request_id}:{batch}:{number}")
             if isinstance(result, Accepted):
                 return Imported(fresh, repeated)
             if result.code != "CONFLICT":
                 raise refused(result)
-        raise Refused("CONFLICT", f"others import under the label {label} right now")
+        raise Refused(
+            "CONFLICT", f"other imports under the label {label} are in progress; try again"
+        )
 
     def _command(
         self, label: str, upto: int, chosen: Sequence[tuple[str, FinishedRun]]
     ) -> ImportExecutions:
-        """The command; a job that does not exist here gets an id of the import's own."""
-        places: dict[tuple[str, str], int] = {}
+        """Build the import command. A job that does not exist here gets an import-specific ID."""
+        job_indexes: dict[tuple[str, str], int] = {}
         jobs: list[ImportedJob] = []
         rows: list[ImportedRun] = []
         for identity, run in chosen:
             key = (run.namespace, run.name)
-            place = places.get(key)
-            if place is None:
-                place = places[key] = len(jobs)
+            job_index = job_indexes.get(key)
+            if job_index is None:
+                job_index = job_indexes[key] = len(jobs)
                 job = self._view.job(f"{run.namespace}/{run.name}")
                 job_id = job.id if job else imported_job_id(label, *key)
                 jobs.append(ImportedJob(job_id, *key, dict(job.spec.tags) if job else {}))
             rows.append(
                 ImportedRun(
                     identity,
-                    place,
+                    job_index,
                     run.scheduled_us,
                     run.started_us,
                     run.completed_us,
@@ -130,21 +134,21 @@ class Imports:
 
 def _check(label: str, runs: Sequence[FinishedRun]) -> None:
     if not _LABEL.fullmatch(label):
-        hint = "1 to 64 letters, digits, '.', '_' or '-', such as airflow-2026"
-        raise InvalidDocument([Problem("label", f"{label[:80]!r} is not a label", hint)])
+        hint = "use 1 to 64 letters, digits, '.', '_' or '-', such as airflow-2026"
+        raise InvalidDocument([Problem("label", f"{label[:80]!r} is not a valid label", hint)])
     if not 1 <= len(runs) <= IMPORT_ROWS_MAX:
-        hint = f"1 to {IMPORT_ROWS_MAX} at a time: send several batches"
+        hint = f"the limit is 1 to {IMPORT_ROWS_MAX} runs per request: send several batches"
         raise InvalidDocument([Problem("executions", f"{len(runs)} executions", hint)])
     size = sum(len(run.error.encode("utf-8", "replace")) + ROW_BYTES for run in runs)
     if size > BYTES_MAX:
-        hint = f"at most {BYTES_MAX} bytes: send several batches"
+        hint = f"the limit is {BYTES_MAX} bytes per request: send several batches"
         raise InvalidDocument([Problem("executions", f"about {size} bytes", hint)])
 
 
 def _names(label: str, run: FinishedRun) -> tuple[str, ...]:
-    """The ids that a run may have: by its time alone, by when it ended, by its own name.
+    """Return an imported run's possible IDs: by time, by end time, and by its source ID.
 
-    Of one fire time there is one run, also when it ended anew. Of one start there may be several.
+    A fire time has only one run, even if its end time has changed. A start time may have several.
     """
     parts = (label, run.namespace, run.name, run.scheduled_us)
     by_time = imported_execution_id(*parts)
@@ -157,21 +161,24 @@ def _names(label: str, run: FinishedRun) -> tuple[str, ...]:
 
 
 def _told_apart(
-    runs: Sequence[FinishedRun], names: Sequence[tuple[str, ...]], known: Mapping[str, Instant]
+    runs: Sequence[FinishedRun], names: Sequence[tuple[str, ...]], existing: Mapping[str, Instant]
 ) -> list[str | None]:
-    """The id under which each run is new; None for those that are there, or earlier in the batch.
+    """Return each run's new ID, or None if it is already imported or earlier in the batch.
 
-    What came without a name of its own is known by its end when it comes again with one.
+    A run that was first imported without a source ID is recognized by its end time if it is
+    imported again with one.
     """
-    taken = dict(known)
+    taken = dict(existing)
     ids: list[str | None] = []
-    for run, (by_time, *others) in zip(runs, names, strict=True):
+    for run, (by_time, *other_ids) in zip(runs, names, strict=True):
         if run.run_id:
-            by_end, chosen = others
-            is_there = chosen in taken or by_end in known or known.get(by_time) == run.completed_us
+            by_end, chosen = other_ids
+            is_there = (
+                chosen in taken or by_end in existing or existing.get(by_time) == run.completed_us
+            )
         else:
             ended = taken.get(by_time)
-            chosen = by_time if ended is None or not others else others[0]
+            chosen = by_time if ended is None or not other_ids else other_ids[0]
             is_there = chosen in taken or ended == run.completed_us
         taken[chosen] = run.completed_us
         ids.append(None if is_there else chosen)

@@ -1,4 +1,4 @@
-"""Incidents: who has seen one, and that it is over."""
+"""Acknowledges and resolves incidents."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from engine.state.messages.incidents import AnswerIncident
 
 
 class Incidents:
-    """What people write of incidents."""
+    """Write operations on incidents."""
 
     def __init__(self, proposer: Proposer):
         self._proposer = proposer
@@ -15,10 +15,10 @@ class Incidents:
     async def answer(
         self, identity: str, note: str, *, is_over: bool, actor: str, request_id: str
     ) -> None:
-        """Acknowledge an incident, or say that it is over.
+        """Acknowledge an incident, or resolve it if `is_over` is true.
 
         Raises:
-            Refused: there is no such incident.
+            Refused: the incident does not exist.
         """
         command = AnswerIncident(id=identity, is_over=is_over, note=note)
         await self._proposer.propose(command, actor, request_id)

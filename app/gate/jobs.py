@@ -1,4 +1,4 @@
-"""Jobs: created, edited, switched on and off, and deleted."""
+"""Creates, edits, enables, disables and deletes jobs."""
 
 from __future__ import annotations
 
@@ -39,11 +39,11 @@ JOBS_MAX: Final = 10_000
 
 
 CheckJobs = Callable[[Sequence[tuple[JobSpec, bool]]], None]
-"""Lets jobs pass with which no plugin finds fault: each a spec, and whether it is enabled."""
+"""Function that validates jobs with plugins. Each job is a pair of (spec, enabled)."""
 
 
 class Shared(NamedTuple):
-    """What a job has in common with the same one in other regions, beside its document."""
+    """The data, other than its document, that a job shares with its copies in other regions."""
 
     id: JobId
     generation: int
@@ -52,17 +52,17 @@ class Shared(NamedTuple):
 
 
 class Jobs:
-    """What people write of jobs.
+    """Write operations on jobs.
 
     Args:
-        proposer: writes.
-        view: where jobs are known.
-        fires: computes their fire times.
-        level: says how exact a command may be.
-        policies: say what jobs must be like.
-        clock: dates what a dry run would create.
-        defaults: what a job gets where its document says nothing.
-        check: asks plugins; not in a thread that others wait for.
+        proposer: proposes the commands.
+        view: the state with the jobs.
+        fires: computes the jobs' fire times.
+        level: the log format level, which determines what a command may contain.
+        policies: the rules that jobs must satisfy.
+        clock: provides the timestamps for dry runs.
+        defaults: the values for fields that a job's document omits.
+        check: validates jobs with plugins. Do not call it in a thread that others wait for.
     """
 
     def __init__(
@@ -94,14 +94,15 @@ class Jobs:
         dry_run: bool = False,
         shared: Sequence[Shared] = (),
     ) -> list[Job]:
-        """Create all of the jobs or none; `shared` has what each is in other regions.
+        """Create jobs atomically (all or none). `shared` has their data from other regions.
 
         Raises:
-            InvalidDocument: every fault of every document; of a batch, as `jobs[3].schedule`.
-            Refused: a name is taken, or a policy denies it.
+            InvalidDocument: lists every problem in every document, in a batch as
+                `jobs[3].schedule`.
+            Refused: a name is already in use, or a policy denies a job.
         """
         if not 1 <= len(documents) <= JOBS_MAX:
-            hint = f"1 to {JOBS_MAX} jobs"
+            hint = f"send 1 to {JOBS_MAX} jobs"
             raise InvalidDocument([Problem("jobs", f"{len(documents)} jobs", hint)])
 
         def create() -> CreateJobs:
@@ -136,18 +137,18 @@ class Jobs:
         canary: CanaryRule | None = None,
         shared: Shared | None = None,
     ) -> Job:
-        """Replace a job's spec by a new version; with `dry_run` only say what it would be.
+        """Replace a job's spec with a new version, or with `dry_run` only preview the result.
 
-        A dry run that would change nothing answers the job with the version that it has. `said` is
-        what of the document somebody wrote, where the rest was added from what is stored. Where the
-        job `is_kept` as it is in all that matters, only what it breaks anew is refused. With a
-        `canary` the present version goes on beside the new one. `shared` is what the job is in
-        other regions.
+        A dry run that would change nothing returns the job with its current version. `said` is the
+        part of the document that the user wrote, if the rest was filled in from the stored job. If
+        `is_kept` is true, the job is essentially unchanged, and only new policy violations are
+        rejected. With a `canary`, the current version keeps running beside the new one. `shared` is
+        the job's data from other regions.
 
         Raises:
-            InvalidDocument: the document's faults.
-            Refused: there is no such job, the name is taken, `if_version` is stale, or a policy
-                denies it.
+            InvalidDocument: the document is invalid.
+            Refused: the job does not exist, the name is already in use, `if_version` is stale, or a
+                policy denies the change.
         """
         job = known_job(self._view, ref)
         spec, enabled = parse_job(document, job, self.defaults)
@@ -156,11 +157,11 @@ class Jobs:
         else:
             spec = self._noted(spec, document, job, said)
         self._check_key(spec, job.id)
-        self._fires.next(spec, job.id)  # or it says what is wrong with the calendar
+        self._fires.next(spec, job.id)  # raises if the calendar is invalid
         if (spec, enabled) != (job.spec, job.enabled) and not self._is_done(request_id):
-            asked = UpdateJob(id=job.id, spec=spec, enabled=enabled, next_us=None)
-            self._proposer.check(asked, actor)
-            # What the node does by itself, such as to balance, is no new text either.
+            proposed = UpdateJob(id=job.id, spec=spec, enabled=enabled, next_us=None)
+            self._proposer.check(proposed, actor)
+            # The node's own edits, such as rebalancing, also count only new violations.
             before = job if is_kept or not isinstance(actor, Caller) else None
             self._policies.check_jobs([(spec, enabled)], before)
             if shared is None and not is_kept:
@@ -175,7 +176,7 @@ class Jobs:
             keeps = spec.fires_like(present.spec) and enabled
             version = (if_version or present.version) + 1
             by_calendar = self._fires.by_calendar(spec)
-            why = f"version {version} by {actor}"
+            cause = f"version {version} by {actor}"
             return UpdateJob(
                 id=job.id,
                 spec=spec,
@@ -183,7 +184,7 @@ class Jobs:
                 next_us=self._fires.next(spec, job.id) if enabled else None,
                 if_version=if_version,
                 comment=comment,
-                superseded=None if keeps else self._fires.due(present, why),
+                superseded=None if keeps else self._fires.due(present, cause),
                 is_exact=self._level.is_exact,
                 by_calendar=by_calendar,
                 canary=canary,
@@ -198,13 +199,13 @@ class Jobs:
             return structs.replace(job, spec=spec, enabled=enabled, version=version)
         version = await self._proposer.decide(edit, actor, request_id)
         edited = structs.replace(job, spec=spec, enabled=enabled, version=version)
-        return self._view.job(job.id) or edited  # it was done, also if it is gone by now
+        return self._view.job(job.id) or edited  # the edit succeeded even if the job is now deleted
 
     async def set_enabled(self, ref: str, enabled: bool, *, actor: str, request_id: str) -> Job:
         """Enable or disable a job.
 
         Raises:
-            Refused: there is no such job, or a policy is about enabled ones.
+            Refused: the job does not exist, or a policy forbids enabling it.
         """
         job = known_job(self._view, ref)
         if enabled and not job.enabled and not self._is_done(request_id):
@@ -231,10 +232,10 @@ class Jobs:
     async def delete(
         self, ref: str, *, actor: str, request_id: str, deleted_with: tuple[JobId, ...] = ()
     ) -> Job:
-        """Delete a job and cancel what it has open. `deleted_with` is as in `DeleteJob`.
+        """Delete a job and cancel its unfinished runs. `deleted_with` is as in `DeleteJob`.
 
         Raises:
-            Refused: there is no such job, or something refers to it.
+            Refused: the job does not exist, or something refers to it.
         """
         job = known_job(self._view, ref)
 
@@ -265,7 +266,7 @@ class Jobs:
                     warn(spec, Problem("nodes", reason, "create that job before the workflow runs"))
 
     def _is_done(self, request_id: str) -> bool:
-        """Whether a request was carried out before: its answer stands, whatever holds since."""
+        """Return whether a request was already accepted, in which case its result still stands."""
         return self._proposer.accepted(request_id) is not None
 
     def _noted(
@@ -273,18 +274,18 @@ class Jobs:
         spec: JobSpec,
         document: Mapping[str, Any],
         job: Job | None = None,
-        said: Mapping[str, Any] | None = None,
+        user_fields: Mapping[str, Any] | None = None,
     ) -> JobSpec:
-        """The spec with what its values do not tell of the document."""
+        """Return a job spec with a record of the explicitly written fields that look default."""
         if not self._level.notes_writing:
             return spec
-        written = noted(document, spec, job.spec if job else None, said)
+        written = noted(document, spec, job.spec if job else None, user_fields)
         changed = structs.replace(spec, written=written)
         if job is None or written == job.spec.written:
             return changed
         if toggles_retry_policy(job.spec.written, written):
             return changed
-        # The same values in other words are an edit only where somebody asks for the words.
+        # Rewriting the same values counts as an edit only if a policy tells the two apart.
         same = structs.replace(spec, written=job.spec.written)
         return same if same == job.spec and not self._policies.tell_apart(job, changed) else changed
 
@@ -294,44 +295,50 @@ class Jobs:
         request_id: str,
         shared: Sequence[Shared] = (),
     ) -> CreateJobs:
-        """The command that creates what the documents say, as of now.
+        """Validate job documents, and return the command that creates the jobs as of now.
 
         Raises:
-            InvalidDocument: every fault of every document.
+            InvalidDocument: lists every problem in every document.
         """
         news, problems = [], []
         for position, document in enumerate(documents):
             try:
                 spec, enabled = parse_job(document, defaults=self.defaults)
                 if shared:
-                    own = shared[position]
-                    spec = structs.replace(spec, written=own.written)
+                    identity = shared[position]
+                    spec = structs.replace(spec, written=identity.written)
                 else:
                     check_request(spec)
-                    own = Shared(job_id(request_id, position), 1)
+                    identity = Shared(job_id(request_id, position), 1)
                     spec = self._noted(spec, document)
                 self._check_key(spec)
-                ping_key = self._ping_key(spec, None, own if shared else None)
-                news.append(self._new(own, spec, enabled, ping_key))
+                ping_key = self._ping_key(spec, None, identity if shared else None)
+                news.append(self._new(identity, spec, enabled, ping_key))
             except InvalidDocument as error:
                 problems += _placed(error.problems, position, len(documents))
         if problems:
             raise InvalidDocument(problems)
         return CreateJobs(jobs=tuple(news))
 
-    def _check_key(self, spec: JobSpec, own: str = "") -> None:
-        """Refuse the address of another job, which would get the pings or lose them.
+    def _check_key(self, spec: JobSpec, own_id: str = "") -> None:
+        """Reject a heartbeat key that another job uses, as one of the two would lose its pings.
 
         Raises:
-            InvalidDocument: it has one.
+            InvalidDocument: another job already accepts this key.
         """
         heartbeat = heartbeat_of(spec)
         if heartbeat is None or not heartbeat.key:
             return
         for other in self._view.jobs():
-            if other.id != own and accepts_key(other, heartbeat.key):
-                reason = f"is that of {other.namespace}/{other.name}"
-                raise InvalidDocument([Problem("dispatch.heartbeat.key", reason, "leave it out")])
+            if other.id != own_id and accepts_key(other, heartbeat.key):
+                reason = f"is already used by {other.namespace}/{other.name}"
+                raise InvalidDocument(
+                    [
+                        Problem(
+                            "dispatch.heartbeat.key", reason, "omit the key to get a generated one"
+                        )
+                    ]
+                )
 
     def _ping_key(self, spec: JobSpec, before: JobSpec | None, shared: Shared | None) -> str:
         """Return the random ping key that a write gives a job, or "" if it gives none.
@@ -347,16 +354,16 @@ class Jobs:
         earlier = heartbeat_of(before) if before else None
         return "" if earlier and earlier.key == heartbeat.key else new_ping_key()
 
-    def _new(self, own: Shared, spec: JobSpec, enabled: bool, ping_key: str) -> NewJob:
+    def _new(self, identity: Shared, spec: JobSpec, enabled: bool, ping_key: str) -> NewJob:
         by_calendar = self._fires.by_calendar(spec)
-        next_us = self._fires.next(spec, own.id)
+        next_us = self._fires.next(spec, identity.id)
         return NewJob(
-            id=own.id,
+            id=identity.id,
             spec=spec,
             enabled=enabled,
             next_us=next_us if enabled else None,
             by_calendar=by_calendar,
-            generation=own.generation,
+            generation=identity.generation,
             ping_key=ping_key,
         )
 
@@ -376,7 +383,7 @@ class Jobs:
 
 
 def _placed(problems: Iterable[Problem], position: int, count: int) -> list[Problem]:
-    """Faults of one document of several name its place."""
+    """Prefix each problem's field with the document's index, if it is part of a batch."""
     if count == 1:
         return list(problems)
-    return [replace(one, field=f"jobs[{position}].{one.field}") for one in problems]
+    return [replace(problem, field=f"jobs[{position}].{problem.field}") for problem in problems]

@@ -1,4 +1,4 @@
-"""Up to which level all members understand the log, and so what a command may say."""
+"""The log format level that all nodes support, which limits what a command may contain."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from engine.state.view import View
 
 
 class ClusterLevel:
-    """The level of the cluster as it is now.
+    """The cluster's current log format level: the lowest level among its nodes.
 
     Args:
-        view: where the members are known.
-        members: the Raft addresses of the cluster; as `View.level`.
+        view: the state with the cluster's members.
+        members: the Raft addresses of the cluster, as for `View.level`.
     """
 
     def __init__(self, view: View, members: Collection[str]):
@@ -23,16 +23,16 @@ class ClusterLevel:
 
     @property
     def is_exact(self) -> bool:
-        """Whether all nodes understand that an edit decides what is due."""
+        """Whether all nodes support edits that decide a job's due fire times."""
         return self._level >= 1
 
     def stated(self, generation: int) -> int:
-        """The generation that a command is planned by, where all nodes understand it."""
+        """Return the schedule generation for a command, or 0 if not all nodes support it."""
         return generation if self._level >= 2 else 0
 
     @property
     def notes_writing(self) -> bool:
-        """Whether all nodes understand what a job says of how it was written."""
+        """Whether all nodes support recording which fields of a job were written explicitly."""
         return self._level >= 3
 
     @property
@@ -41,7 +41,7 @@ class ClusterLevel:
         return self._level >= 4
 
     def supports(self, command: Command) -> bool:
-        """Whether all nodes understand a command."""
+        """Return whether all nodes support a command."""
         return command.needed()[0] <= self._level
 
     @property
@@ -50,10 +50,10 @@ class ClusterLevel:
         return self._level >= 4
 
     def check(self, command: Command) -> None:
-        """Let a command pass that all nodes understand.
+        """Check that all nodes support a command.
 
         Raises:
-            Refused: some do not; they are named.
+            Refused: some nodes must be upgraded first. The message names them.
         """
         level, feature = command.needed()
         if level > self._level:

@@ -1,4 +1,4 @@
-"""The log's time, when a person says that it is wrong."""
+"""Resets the Raft log's time when an operator reports that it is wrong."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from engine.state.messages.time import SetTimeBack
 
 
 class LogClock:
-    """What people write of the log's time."""
+    """Write operations on the Raft log's time."""
 
     def __init__(self, proposer: Proposer, store: Store, clock: Clock):
         self._proposer = proposer
@@ -19,17 +19,21 @@ class LogClock:
         self._clock = clock
 
     async def set_back(self, *, actor: str, request_id: str) -> float:
-        """Have the log's time be the cluster's now, where it is ahead; by how many seconds it was.
+        """Set the Raft log's time back to the cluster's time; return how many seconds it was ahead.
 
-        The leader does so by itself once it is sure; this is for whoever knows better.
+        The leader does this automatically once it is sure. This method is for an operator who
+        already knows.
 
         Raises:
-            Refused: it is not ahead.
+            Refused: the log's time is not ahead.
         """
         await self._store.ready()
         now = self._clock.now_us()
         if self._store.view.now_us - now <= BEHIND_US:
-            raise Refused("CONFLICT", "schedules go by the clocks already")
+            raise Refused(
+                "CONFLICT",
+                "schedules already follow the cluster's clocks, so there is nothing to set back",
+            )
         command = SetTimeBack(epoch=self._store.view.epoch, to_us=now)
         ahead_us: int = await self._proposer.propose(command, actor, request_id)
         return ahead_us / 1e6

@@ -1,4 +1,4 @@
-"""Models: trained on request."""
+"""Requests the training of forecast models."""
 
 from __future__ import annotations
 
@@ -9,17 +9,17 @@ from engine.state.messages.models import TrainModels
 
 
 class Models:
-    """What people write of models."""
+    """Write operations on forecast models."""
 
     def __init__(self, proposer: Proposer):
         self._proposer = proposer
 
     async def train(self, job: Job | None, *, actor: str, request_id: str) -> Instant:
-        """Ask the leader to train the models of a job, or of all; since when that waits.
+        """Request model training for one job or all jobs, and return since when it is queued.
 
         Raises:
-            Refused: too many trainings are waiting, or the job is gone.
+            Refused: too many training requests are waiting, or the job was deleted.
         """
         command = TrainModels(job_id=job.id if job else "")
-        at: Instant = await self._proposer.propose(command, actor, request_id)
-        return at
+        queued_us: Instant = await self._proposer.propose(command, actor, request_id)
+        return queued_us

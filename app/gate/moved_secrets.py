@@ -1,4 +1,4 @@
-"""Secrets that stand in the text of jobs, moved to where they are kept apart."""
+"""Moves inline secret values out of job definitions into secret resources."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _OUTSIDE: Final = re.compile(r"[^A-Za-z0-9._-]+")
 
 
 class Moved(NamedTuple):
-    """A secret of a job: where it stood, and what it is called now."""
+    """A secret that was moved out of a job: the job, the field, and the secret's new name."""
 
     job: str
     field: str
@@ -31,7 +31,7 @@ class Moved(NamedTuple):
 
 
 class MovedSecrets:
-    """See the module."""
+    """Write operation that replaces the inline secret values in jobs with references."""
 
     def __init__(self, jobs: Jobs, resources: Resources, view: View):
         self._jobs = jobs
@@ -41,13 +41,13 @@ class MovedSecrets:
     async def move(
         self, jobs: Iterable[Job], *, actor: str, request_id: str, dry_run: bool = False
     ) -> list[Moved]:
-        """Keep each secret of these jobs apart, and have the jobs name it.
+        """Store each inline secret of the given jobs as a resource, and refer to it by name.
 
-        What was moved already is passed over, so that a call that broke off can be repeated.
+        Secrets that were already moved are skipped, so an interrupted call can be repeated.
 
         Raises:
-            Refused: a job was edited meanwhile.
-            NotReady: too few nodes could be given the key of the secrets.
+            Refused: a job was edited in the meantime.
+            NotReady: too few nodes have received the encryption key for secrets.
         """
         names = _Names(self._view)
         for job in jobs:
@@ -76,7 +76,7 @@ class MovedSecrets:
 
 
 class _Names:
-    """Names for values: equal ones of a namespace share one."""
+    """Assigns names to secret values. Equal values in a namespace share one name."""
 
     def __init__(self, view: View):
         self._view = view
@@ -85,7 +85,7 @@ class _Names:
         self.moved: list[Moved] = []
 
     def name_of(self, job: Job, field: str, value: str) -> str:
-        """What stands for a value in a job."""
+        """Return the `${secret:NAME}` reference that replaces a secret value in a job."""
         name = self._known.get((job.namespace, value))
         if name is None:
             name = self._known[job.namespace, value] = self._free(job, field)
@@ -94,15 +94,15 @@ class _Names:
         return f"${{secret:{name}}}"
 
     def take_new(self) -> list[tuple[str, str]]:
-        """The names that were given since the last call, with their values."""
+        """Return the secret names that were assigned since the last call, with their values."""
         new, self._new = self._new, []
         return new
 
     def _free(self, job: Job, field: str) -> str:
-        """`job-field`, with a number where that is taken."""
+        """Return the secret name `job-field`, with a number appended if that is already in use."""
         base = _OUTSIDE.sub("-", f"{job.name}-{field}".lower())[:100].strip("-")
-        taken, name, number = set(self._known.values()), base, 1
-        while name in taken or self._view.resource(key_of(SECRET, job.namespace, name)):
+        used, name, number = set(self._known.values()), base, 1
+        while name in used or self._view.resource(key_of(SECRET, job.namespace, name)):
             number += 1
             name = f"{base}-{number}"
         return name

@@ -1,4 +1,4 @@
-"""Transfers of jobs and resources to a new owner."""
+"""Transfers jobs and resources to a new owner."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from engine.state.messages.owners import TransferOwnership
 
 
 class Ownerships:
-    """The writes that change an owner without editing the job or resource."""
+    """Write operations that change an owner without editing the job or resource."""
 
     def __init__(self, proposer: Proposer):
         self._proposer = proposer
@@ -17,10 +17,10 @@ class Ownerships:
     async def transfer(
         self, keys: Sequence[str], owner: str, *, actor: str, request_id: str
     ) -> None:
-        """Give jobs, by id, and resources, by key, to an owner who has their permissions.
+        """Transfer jobs (by ID) and resources (by key) to an owner who has their permissions.
 
         Raises:
-            Refused: one of them is gone, or the caller lacks one of their permissions.
+            Refused: one of them was deleted, or the caller lacks one of their permissions.
         """
         command = TransferOwnership(keys=tuple(keys), owner=owner)
         await self._proposer.propose(command, actor, request_id)

@@ -1,4 +1,4 @@
-"""Pauses: begun now or planned, and ended."""
+"""Starts, schedules and ends pauses of jobs."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from engine.state.messages.pauses import PauseJobs, ResumeJobs
 
 
 class Pauses:
-    """What people write of pauses."""
+    """Write operations on pauses."""
 
     def __init__(self, proposer: Proposer, store: Store, clock: Clock):
         self._proposer = proposer
@@ -26,23 +26,23 @@ class Pauses:
         self._clock = clock
 
     async def pause(self, document: Mapping[str, Any], *, actor: str, request_id: str) -> Pause:
-        """Hold back the fire times of a scope, from now or a later moment on.
+        """Pause the jobs in a scope, from now or from a later time.
 
         Raises:
-            InvalidDocument: the document's faults.
-            Refused: there is no such job, or there are too many pauses.
+            InvalidDocument: the pause document is invalid.
+            Refused: the job does not exist, or there are too many pauses.
         """
         identity = pause_id(request_id)
-        known = self._known(identity)
-        if known is not None:  # the same request once more
-            return known
+        existing = self._known(identity)
+        if existing is not None:  # a repeated request
+            return existing
 
         def pause() -> PauseJobs:
-            asked = parse_pause(document, identity, actor, self._clock.now_us())
-            if asked.scope.kind is ScopeKind.JOB:
-                job = known_job(self._store.view, asked.scope.value, actor)
-                asked = replace(asked, scope=Scope(ScopeKind.JOB, job.id))
-            return PauseJobs(pause=asked)
+            requested = parse_pause(document, identity, actor, self._clock.now_us())
+            if requested.scope.kind is ScopeKind.JOB:
+                job = known_job(self._store.view, requested.scope.value, actor)
+                requested = replace(requested, scope=Scope(ScopeKind.JOB, job.id))
+            return PauseJobs(pause=requested)
 
         await self._proposer.decide(pause, actor, request_id)
         begun = self._known(identity) or pause().pause
@@ -51,17 +51,17 @@ class Pauses:
 
     def _warn_about_regions(self, pause: Pause) -> None:
         view = self._store.view
-        where = view.whereabouts
+        regions = view.whereabouts
         job = view.job(pause.scope.value) if pause.scope.kind is ScopeKind.JOB else None
-        if where.placing(job.spec) if job else view.replicated.has_handoffs:
+        if regions.placing(job.spec) if job else view.replicated.has_handoffs:
             message = (
-                f"this pause applies only in the region {where.region}; to stop a shared job in "
+                f"this pause applies only in the region {regions.region}; to stop a shared job in "
                 "all regions, disable it, or pause it in each"
             )
             add_warning("pause", ("", pause.id), "scope", message)
 
     async def pass_over(self, *, note: str, actor: str, request_id: str) -> None:
-        """Have all fire times that came due up to now and are not decided skipped, with a note.
+        """Skip all fire times that are due but not yet decided, recording a note as the reason.
 
         Raises:
             Refused: there are too many pauses.
@@ -83,13 +83,13 @@ class Pauses:
     async def resume(
         self, identity: str, *, actor: str, request_id: str, dry_run: bool = False
     ) -> Pause:
-        """End a pause now, or with `dry_run` only find it; the answer is as it was before.
+        """End a pause now, or with `dry_run` only look it up. Return the pause as it was before.
 
         Raises:
-            Refused: there is no such pause.
+            Refused: the pause does not exist.
         """
         pause = self._known(identity)
-        if pause is None:  # it may be known to the others
+        if pause is None:  # other nodes may already know it
             await self._proposer.barrier()
             pause = self._known(identity)
         if pause is None:
@@ -102,4 +102,4 @@ class Pauses:
         return pause
 
     def _known(self, identity: str) -> Pause | None:
-        return next((one for one in self._store.view.pauses() if one.id == identity), None)
+        return next((pause for pause in self._store.view.pauses() if pause.id == identity), None)

@@ -1,4 +1,4 @@
-"""Pings of jobs that run elsewhere: gathered, and answered when the cluster has them."""
+"""Batches the pings of heartbeat jobs, and responds once the cluster has committed them."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from engine.state.view import View
 
 
 class Pings:
-    """Takes pings on any node; thousands at once are a few entries of the log."""
+    """Accepts heartbeat pings on any node, batching thousands into a few Raft log entries."""
 
     def __init__(self, proposer: Proposer, view: View, clock: Clock):
         self._proposer = proposer
@@ -26,16 +26,16 @@ class Pings:
         self._gathering = Gathering(self._propose)
         self._jobs: Sequence[Job] = ()
         self._by_key: dict[str, JobId] = {}
-        """The heartbeat jobs of `_jobs`. It is rebuilt only when a lookup fails."""
+        """The heartbeat jobs in `_jobs`, by ping key. It is rebuilt only when a lookup fails."""
 
     def find(self, key: str) -> Job | None:
-        """The job that a UUID stands for."""
-        found = self._lookup(key)
-        if found is None and (jobs := self._view.jobs()) is not self._jobs:
+        """Return the heartbeat job that a ping key (a UUID) belongs to, or None."""
+        job = self._lookup(key)
+        if job is None and (jobs := self._view.jobs()) is not self._jobs:
             self._by_key = {key_of(job): job.id for job in jobs if job.spec.runs_elsewhere}
             self._jobs = jobs
-            found = self._lookup(key)
-        return found
+            job = self._lookup(key)
+        return job
 
     def _lookup(self, key: str) -> Job | None:
         job = self._view.job(self._by_key.get(key) or pinged_job(key))
@@ -51,11 +51,11 @@ class Pings:
         text: str = "",
         source: str = "",
     ) -> None:
-        """Return when the cluster has the ping.
+        """Record a heartbeat ping, and return once the cluster has committed it.
 
         Raises:
-            Refused: a member does not understand it yet.
-            ChronosError: there is no leader; the ping is to be sent again.
+            Refused: a node does not support pings yet.
+            ChronosError: there is no leader, so the ping must be sent again.
         """
         ping = Ping(
             job_id=job.id,
@@ -69,13 +69,13 @@ class Pings:
         )
         await self._gathering.take(ping)
 
-    async def _propose(self, asked: list[Ping]) -> list[None]:
-        pings = await asyncio.to_thread(self._planned, asked)
+    async def _propose(self, requests: list[Ping]) -> list[None]:
+        pings = await asyncio.to_thread(self._planned, requests)
         await self._proposer.propose(RecordPings(pings=pings), "", new_request_id())
         return [None] * len(pings)
 
     def _planned(self, pings: list[Ping]) -> tuple[Ping, ...]:
-        """The pings, each with the fire time that it would answer."""
+        """Return the pings, each with the fire time that it reports on."""
         return tuple(map(self._answering, pings))
 
     def _answering(self, ping: Ping) -> Ping:

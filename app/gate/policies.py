@@ -1,4 +1,4 @@
-"""Policies: what is written, and run on request, must be as they say."""
+"""Enforces policies on every write and on every run that a user requests."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ from engine.model.workflow_warnings import workflow_warnings
 from engine.state.view import View
 
 WARNED: Final[ContextVar[dict[object, Violation] | None]] = ContextVar("warned", default=None)
-"""Where the warnings of a request are gathered, if anybody does."""
+"""Collects the policy warnings of the current request, or None if they are not collected."""
 
 
 SHOWN_MAX: Final = 100
 
 
 class Violated(Refused):
-    """Policies do not let something pass.
+    """Raised when one or more policies deny a change or a run.
 
     Attributes:
-        violations: the rules that do not hold, the first hundred.
+        violations: the violated rules, up to the first hundred.
     """
 
     def __init__(self, problems: Sequence[Problem], violations: Sequence[Violation]):
@@ -41,21 +41,22 @@ class Violated(Refused):
         self.violations = tuple(violations[:SHOWN_MAX])
 
     def at(self, problems: Iterable[Problem]) -> Violated:
-        """The same, with the fields named by where they stand in a request."""
+        """Return a copy of this error with other problems, named by their path in the request."""
         return Violated(tuple(problems), self.violations)
 
 
 def together(errors: Iterable[Violated]) -> Violated:
-    """Several documents' as one."""
-    found = list(errors)
-    problems = [problem for one in found for problem in one.problems]
-    return Violated(problems, [broken for one in found for broken in one.violations])
+    """Merge the policy violation errors of several documents into one."""
+    all_errors = list(errors)
+    problems = [problem for error in all_errors for problem in error.problems]
+    return Violated(problems, [broken for error in all_errors for broken in error.violations])
 
 
 class Change(NamedTuple):
-    """What is written: as it will be, and as it was where only what it breaks anew counts.
+    """A change to check against policies: its new state and, optionally, its previous one.
 
-    `place` begins the names of its fields, as in `jobs[3].`.
+    If `before` is given, only new violations count. `place` is the prefix of its field names, such
+    as `jobs[3].`.
     """
 
     after: Subject
@@ -64,11 +65,11 @@ class Change(NamedTuple):
 
 
 class Policies:
-    """Asks the policies that the cluster has now.
+    """Checks changes and runs against the cluster's current policies.
 
     Args:
-        view: where they are known.
-        clock: says which of them hold.
+        view: the state with the policies.
+        clock: determines which policies are in effect.
     """
 
     def __init__(self, view: View, clock: Clock):
@@ -76,30 +77,32 @@ class Policies:
         self._clock = clock
 
     def check(self, changes: Iterable[Change]) -> None:
-        """Let pass what no policy denies, and note what they warn of.
+        """Check changes against the policies, and collect any warnings.
 
         Raises:
-            Violated: with every rule that does not hold.
+            Violated: lists every violated rule.
         """
         now, policies = self._clock.now_us(), self._book.policies
         problems: list[Problem] = []
         denied: list[Violation] = []
-        for after, before, place in changes:
+        for after, before, prefix in changes:
             denials, warnings = policies.judge_change(after, before, now)
-            problems += [_problem(one, place) for one in denials]
+            problems += [_problem(denial, prefix) for denial in denials]
             denied += denials
             gathered = WARNED.get()
             if gathered is not None:
                 about = after.namespace, after.name
-                gathered |= {(about, one.key): one for one in warnings}
+                gathered |= {(about, warning.key): warning for warning in warnings}
         if denied:
             raise Violated(problems, denied)
 
     def check_jobs(self, jobs: Sequence[tuple[JobSpec, bool]], before: Job | None = None) -> None:
-        """The same for jobs: each a spec, and whether it is enabled; `before` as in `Change`.
+        """Check jobs, each a (spec, enabled) pair, against the policies.
+
+        If `before` is given, only new violations count.
 
         Raises:
-            Violated: with every rule that does not hold.
+            Violated: lists every violated rule.
         """
         for spec, _ in jobs:
             if spec.is_workflow:
@@ -107,25 +110,25 @@ class Policies:
                     warn(spec, problem)
         if not self._book.policies.are_about(JOB):
             return
-        known = job_subject(before.spec, before.enabled) if before else None
-        places = [f"jobs[{place}]." if len(jobs) > 1 else "" for place in range(len(jobs))]
+        previous = job_subject(before.spec, before.enabled) if before else None
+        prefixes = [f"jobs[{index}]." if len(jobs) > 1 else "" for index in range(len(jobs))]
         changes = [
-            Change(job_subject(spec, enabled), known, place)
-            for place, (spec, enabled) in zip(places, jobs, strict=True)
+            Change(job_subject(spec, enabled), previous, prefix)
+            for prefix, (spec, enabled) in zip(prefixes, jobs, strict=True)
         ]
         steps = step_subjects(before.spec, before.enabled) if before else {}
         changes += [
-            Change(step, steps.get(node), f"{place}nodes.{node}.")
-            for place, (spec, enabled) in zip(places, jobs, strict=True)
+            Change(step, steps.get(node), f"{prefix}nodes.{node}.")
+            for prefix, (spec, enabled) in zip(prefixes, jobs, strict=True)
             for node, step in step_subjects(spec, enabled).items()
         ]
         self.check(changes)
 
     def check_run(self, job: Job) -> None:
-        """The same for a run that somebody asks for.
+        """Check a run that a user has requested against the policies.
 
         Raises:
-            Violated: with every rule that does not hold.
+            Violated: lists every violated rule.
         """
         if self._book.policies.are_about(EXECUTION):
             steps = step_subjects(job.spec, type_=EXECUTION)
@@ -133,29 +136,29 @@ class Policies:
             self.check([Change(run_subject(job.spec)), *changes])
 
     def check_documents(self, documents: Sequence[Written], *, is_one: bool = False) -> None:
-        """The same for things of other kinds; of policies, their own tests.
+        """Check resources against the policies, and run the tests of any that are policies.
 
         Raises:
-            InvalidDocument: a test of a policy comes out otherwise than it says.
-            Violated: with every rule that does not hold.
+            InvalidDocument: a policy's test does not give its expected result.
+            Violated: lists every violated rule.
         """
-        places = ["" if is_one else f"[{place}]." for place in range(len(documents))]
+        prefixes = ["" if is_one else f"[{index}]." for index in range(len(documents))]
         problems = [
-            replace(one, field=f"{place}{one.field}")
-            for place, written in zip(places, documents, strict=True)
+            replace(problem, field=f"{prefix}{problem.field}")
+            for prefix, written in zip(prefixes, documents, strict=True)
             if written.kind == "policy"
-            for one in faults(written.name, PolicySpec.model_validate(written.body))
+            for problem in faults(written.name, PolicySpec.model_validate(written.body))
         ]
         if problems:
             raise InvalidDocument(problems)
         self.check(
-            Change(_thing(written), None, place)
-            for place, written in zip(places, documents, strict=True)
+            Change(_thing(written), None, prefix)
+            for prefix, written in zip(prefixes, documents, strict=True)
             if self._book.policies.are_about(written.kind)
         )
 
     def tell_apart(self, job: Job, spec: JobSpec) -> bool:
-        """Whether they say something else of a job where the same values are written otherwise."""
+        """Return whether policies judge a job differently if its values are written differently."""
         policies = self._book.policies
         if not (policies.are_about(JOB) or policies.are_about(EXECUTION)):
             return False
@@ -165,20 +168,23 @@ class Policies:
         now, policies = self._clock.now_us(), self._book.policies
         subjects = job_subject(spec, enabled), run_subject(spec)
         return {
-            one.key for each in subjects for found in policies.judge(each, now) for one in found
+            violation.key
+            for subject in subjects
+            for violations in policies.judge(subject, now)
+            for violation in violations
         }
 
 
 def _thing(written: Written) -> Subject:
-    """A thing of another kind, as somebody wrote it."""
-    place = {"namespace": written.namespace} if written.namespace else {}
-    document = {**written.said, "name": written.name, **place}
+    """Return the policy subject for a resource, as the user wrote it."""
+    namespace = {"namespace": written.namespace} if written.namespace else {}
+    document = {**written.said, "name": written.name, **namespace}
     return Subject(written.kind, written.namespace, written.name, lambda: document)
 
 
-def _problem(violation: Violation, place: str) -> Problem:
+def _problem(violation: Violation, prefix: str) -> Problem:
     hint = f"rule {violation.rule} of the policy {violation.policy}"
-    return Problem(f"{place}{violation.field}", violation.message, hint)
+    return Problem(f"{prefix}{violation.field}", violation.message, hint)
 
 
 def warn(workflow: JobSpec, problem: Problem) -> None:
@@ -188,7 +194,7 @@ def warn(workflow: JobSpec, problem: Problem) -> None:
 
 
 def add_warning(kind: str, subject: tuple[str, str], field: str, message: str) -> None:
-    """Add a built-in warning about a namespace and name to the response."""
+    """Add a built-in warning about a (namespace, name) subject to the response."""
     if (gathered := WARNED.get()) is not None:
         warning = Violation("", "", kind, message, "warning", field, None)
         gathered[subject, warning.key] = warning

@@ -1,6 +1,6 @@
-"""Has a command agreed on, once or until the present holds still, and tells a refusal as `Refused`.
+"""Proposes commands to the Raft log, retries on stale state, and raises `Refused` on rejection.
 
-Every subject of the gate writes through it.
+Every part of the write service writes through it.
 """
 
 from __future__ import annotations
@@ -26,24 +26,26 @@ from engine.state.messages.redrives import StartRedrive
 
 DECIDE_TRIES: Final = 10
 AGAIN_S: Final = 0.02
-"""A second look waits so long, each further one as much longer."""
+"""Delay before the first retry of a command. Each further retry waits this much longer."""
 _MOVED_ON: Final = ("superseded", "moved")
-"""Fields of refusals that say: look again."""
+"""Fields of the rejections that mean the state has changed, so the command can be retried."""
 _CLOSED: Final = "closed"
-_HELD: Final = "this node is held and runs no job; release it first"
+_HELD: Final = "this node is in standby and runs no jobs; release it first"
 OnForbidden = Callable[[Caller, Command, Need], None]
-"""Hears who may not do what, for want of which permission."""
+"""Callback that receives a denied command, with the caller and the missing permission."""
 
 
 class Proposer:
-    """Proposes what all members understand; `actor` is who asks, `request_id` the intention's.
+    """Authorizes commands and proposes them to the Raft log, if all nodes support them.
+
+    In its methods, `actor` is the caller and `request_id` is the request's idempotency ID.
 
     Args:
         store: the replicated log.
-        level: what the members understand.
-        is_held: whether nothing may run.
-        on_forbidden: hears of commands that nobody proposes.
-        make_key: has a key of the cluster made, if there is none.
+        level: the log format level that all nodes support.
+        is_held: returns whether the node is in standby, so that nothing may run.
+        on_forbidden: called for each command that is denied for lack of permission.
+        make_key: creates the cluster's key if it does not exist yet.
     """
 
     def __init__(
@@ -61,11 +63,11 @@ class Proposer:
         self._is_held = is_held
 
     async def send(self, command: Command, actor: str, request_id: str) -> Result:
-        """The machine's answer to a command.
+        """Propose a command, and return the state machine's result.
 
         Raises:
-            Refused: who acts may not, a member does not understand it, or it runs what may not run,
-                or not here.
+            Refused: the caller lacks permission, a node does not support the command, or it would
+                run a job that may not run, or may not run here.
         """
         self.check(command, actor)
         if isinstance(command, StartRedrive) and self._is_held():
@@ -78,30 +80,31 @@ class Proposer:
         return await self._store.propose(command, actor=actor, request_id=request_id)
 
     def is_supported(self, command: Command) -> bool:
-        """Whether all nodes understand a command."""
+        """Return whether all nodes support a command."""
         return self._level.supports(command)
 
     def check(self, command: Command, actor: str) -> None:
-        """Let pass what whoever acts may do, and what sends no secret where it may not go.
+        """Check the caller's permissions for a command, and the hosts that it sends secrets to.
 
         Raises:
-            Refused: it is not in any role of theirs, or such a secret is in it.
+            Refused: none of the caller's roles permits the command, or it would send a secret to a
+                host that is not allowed.
         """
         if isinstance(actor, Caller) and not command.IS_AUTOMATIC:
             self._check_caller(command, actor)
         check_destinations(self._store.view, command)
 
     def _check_caller(self, command: Command, caller: Caller) -> None:
-        """Let pass what a caller may do, and what gives nobody more than they have themselves."""
+        """Check that a caller may issue a command, and grants no permission that they lack."""
         view, access = self._store.view, caller.access
         person = behind(view, caller)
         for need in command.needs(view):
             if need.is_new:
                 if access.requires_review(need, person):
                     self._on_forbidden(caller, command, need)
-                    raise forbidden(caller, need, "switch on what they write")
+                    raise forbidden(caller, need, "enable their own changes")
                 continue
-            # Of a key that is gone nobody knows whose it was: it may have been theirs.
+            # The owner of a deleted API key is unknown, so assume that it was the caller's.
             author = need.author and (behind(view, need.author) or person)
             if not access.permits(need._replace(author=author), person):
                 self._on_forbidden(caller, command, need)
@@ -112,23 +115,28 @@ class Proposer:
             is_own = gift.to and gift.to == access.person
             if not is_own and (missing := lacking(access, gift.access)):
                 self._on_forbidden(caller, command, missing)
-                raise forbidden(caller, missing, "give others what they lack")
+                raise forbidden(
+                    caller, missing, "grant permissions that they do not have themselves"
+                )
 
     def _check_runs(self, command: TriggerJob | StartBackfill) -> None:
         if self._is_held():
             raise Refused("CONFLICT", _HELD)
-        asked = command if isinstance(command, TriggerJob) else command.backfill
-        job = self._store.view.job(asked.job_id)
+        request = command if isinstance(command, TriggerJob) else command.backfill
+        job = self._store.view.job(request.job_id)
         if job is not None and job.spec.runs_elsewhere:
-            raise Refused("CONFLICT", f"{job.name} runs elsewhere, and only reports here")
+            raise Refused(
+                "CONFLICT",
+                f"{job.name} is a heartbeat job: it runs elsewhere and only reports to Chronos",
+            )
         if job is not None and (reason := self._store.view.suspension(job.id)):
             raise suspended(job.name, reason)
 
     async def propose(self, command: Command, actor: str, request_id: str) -> Any:
-        """The value that the machine accepted a command with.
+        """Propose a command, and return the value with which the state machine accepted it.
 
         Raises:
-            Refused: it did not, or a member does not understand it.
+            Refused: the command was rejected, or a node does not support it.
         """
         result = await self.send(command, actor, request_id)
         if isinstance(result, Rejected):
@@ -136,62 +144,63 @@ class Proposer:
         return result.value
 
     async def decide(self, make: Callable[[], Command], actor: str, request_id: str) -> Any:
-        """Propose what `make` makes of the present, again where that has moved on meanwhile.
+        """Propose the command that `make` builds, rebuilding it if the state changes meanwhile.
 
         Raises:
-            Refused: for another reason, or too often.
+            Refused: the command was rejected for another reason, or the state changed too often.
         """
         await self._store.ready()
         for number in range(DECIDE_TRIES):
             await asyncio.sleep(number * AGAIN_S)
-            # The first is the request itself; each later look is one of its own, as answers are
-            # remembered. A repeated request meets the same answers in the same order.
+            # The first try uses the request's ID. Results are cached by ID, so each retry gets its
+            # own, and a repeated request sees the same results in the same order.
             name = part_of(request_id, number) if number else request_id
-            # Schedules are computed here, of many jobs for a calendar: not on the loop's thread.
+            # This computes schedules, for a calendar those of many jobs, so keep it off the event
+            # loop.
             command = await asyncio.to_thread(make)
             result = await self.send(command, actor, name)
             if isinstance(result, Accepted):
                 return result.value
             if result.field not in _MOVED_ON:
                 raise refused(result)
-        raise Refused("CONFLICT", "what it is about keeps changing right now; try again")
+        raise Refused("CONFLICT", "the resource keeps being changed by other requests; try again")
 
     async def claim(self, actor: str, request_id: str) -> None:
-        """Have a caller's key stand for one request of several writes, before the first of them.
+        """Bind a caller's idempotency key to a request of several writes, before the first one.
 
-        This node then knows what came of the same request before: see `accepted`.
+        Afterwards this node knows the results of any earlier try of the request; see `accepted`.
 
         Raises:
-            Refused: the key stands for another request.
+            Refused: the key was already used for a different request.
         """
         if sent_under(request_id):
             await self.propose(Barrier(), actor, request_id)
 
     async def close(self, actor: str, request_id: str) -> None:
-        """Note that all writes of a claimed request are done: a repeated one adds none."""
+        """Record that all writes of a claimed request are done, so that a repeat adds none."""
         if not self.is_closed(request_id):
             await self.claim(actor, part_of(request_id, _CLOSED))
 
     def is_closed(self, request_id: str) -> bool:
-        """Whether the same request was carried out before, as far as this node knows."""
+        """Return whether a request was already completed, as far as this node knows."""
         return self._store.view.answer_to(part_of(request_id, _CLOSED)) is not None
 
     def accepted(self, request_id: str) -> Accepted | None:
-        """What an earlier write with this id was accepted with, as far as this node knows."""
+        """Return the result of an earlier accepted write with this ID, if this node knows one."""
         for number in range(DECIDE_TRIES):
             name = part_of(request_id, number) if number else request_id
-            answer = self._store.view.answer_to(name)
-            if not isinstance(answer, Rejected):
-                return answer
+            result = self._store.view.answer_to(name)
+            if not isinstance(result, Rejected):
+                return result
         return None
 
     async def barrier(self) -> None:
-        """Return when this node has applied everything that was committed before the call."""
+        """Wait until this node has applied everything that was committed before the call."""
         await self.propose(Barrier(), "barrier", "")
 
 
 def _gives_tokens(command: Command) -> bool:
-    """Whether it makes a job whose target is given a token to report by."""
+    """Return whether a command saves a job whose target gets a token to report completion."""
     if isinstance(command, UpdateJob):
         return command.spec.webhook.accepted is not None
     return isinstance(command, CreateJobs) and any(

@@ -1,4 +1,4 @@
-"""Redrives: started, and stopped."""
+"""Starts and cancels redrives, which rerun permanently failed runs."""
 
 from __future__ import annotations
 
@@ -8,23 +8,23 @@ from engine.state.messages.redrives import CancelRedrive, StartRedrive
 
 
 class Redrives:
-    """What people write of redrives."""
+    """Write operations on redrives (reruns of dead letters)."""
 
     def __init__(self, proposer: Proposer):
         self._proposer = proposer
 
     async def start(self, redrive: Redrive, *, actor: str, request_id: str) -> None:
-        """Send runs that failed again.
+        """Start a redrive, which reruns failed runs.
 
         Raises:
-            Refused: too many redrives are running, or whoever acts may not run one of the jobs.
+            Refused: too many redrives are running, or the caller may not run one of the jobs.
         """
         await self._proposer.propose(StartRedrive(redrive=redrive), actor, request_id)
 
     async def cancel(self, identity: str, *, actor: str, request_id: str) -> None:
-        """Begin no more of a redrive.
+        """Cancel a redrive, so that it starts no more runs.
 
         Raises:
-            Refused: there is no such redrive.
+            Refused: the redrive does not exist.
         """
         await self._proposer.propose(CancelRedrive(id=identity), actor, request_id)

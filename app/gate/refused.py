@@ -1,4 +1,4 @@
-"""The cluster's no, as the error that a door tells."""
+"""The error raised when the cluster rejects a request, and functions that build it."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from engine.state.view import View
 
 
 class Refused(ChronosError):
-    """The cluster said no, for a reason that the caller can act on.
+    """Raised when the cluster rejects a request for a reason that the caller can act on.
 
     Attributes:
-        code: an error code of the public contract.
-        problems: the fields at fault, where there are any.
-        need: the permission that was missing, if that is the reason.
+        code: an error code of the public API.
+        problems: the invalid fields, if there are any.
+        need: the missing permission, if that is the reason.
     """
 
     need: Need | None = None
@@ -30,36 +30,39 @@ class Refused(ChronosError):
 
 
 def refused(result: Rejected) -> Refused:
-    """What the machine refused, as an error."""
+    """Convert the state machine's rejection of a command to a `Refused` error."""
     problems = (Problem(result.field, result.message, result.hint),) if result.field else ()
     return Refused(result.code, result.message, problems)
 
 
-def forbidden(caller: str, need: Need, what: str = "do this", *, anywhere: bool = False) -> Refused:
-    """Why somebody may not do something, and whom to ask; what they may not see is not there.
+def forbidden(
+    caller: str, need: Need, action: str = "do this", *, anywhere: bool = False
+) -> Refused:
+    """Build the error for a missing permission, naming who can grant it.
 
-    Where the permission would do `anywhere`, no place is named.
+    A resource that the caller may not see is reported as not found. With `anywhere`, the permission
+    would suffice in any namespace, so none is named.
     """
     if need.found and need.namespace not in access_of(caller).where("job:read"):
         return _for_want_of(need, Refused("NOT_FOUND", f"there is no {need.found}"))
-    where = " in any namespace" if anywhere else " in the whole cluster"
-    where = f" in the namespace {need.namespace}" if need.namespace else where
-    who = ", ".join(caller.granters()) if isinstance(caller, Caller) else ""
-    reason = f"{need.permission}{where} is in no role of {caller}"
-    hint = f"{who} can grant it" if who else "whoever has admin:users can grant it"
-    message = f"{caller} may not {what}: it needs {need.permission}{where}"
+    scope = " in any namespace" if anywhere else " in the whole cluster"
+    scope = f" in the namespace {need.namespace}" if need.namespace else scope
+    granters = ", ".join(caller.granters()) if isinstance(caller, Caller) else ""
+    reason = f"{caller} has no role that grants {need.permission}{scope}"
+    hint = f"{granters} can grant it" if granters else "anyone with admin:users can grant it"
+    message = f"{caller} may not {action}: it needs {need.permission}{scope}"
     problem = Problem("permission", reason, hint)
     return _for_want_of(need, Refused("FORBIDDEN", message, (problem,)))
 
 
 def suspended(name: str, reason: str) -> Refused:
-    """The refusal to use a job or resource that is suspended for `reason`."""
+    """Build the error for using a job or resource that is suspended for `reason`."""
     hint = "restore the permission, or have an administrator run chronosctl owner transfer"
     return Refused("CONFLICT", f"{name} is {reason}", (Problem("owner", reason, hint),))
 
 
 def values_not_stored(job: Job) -> Refused:
-    """The refusal to repeat a run whose request was filled in with inputs or an event."""
+    """Build the error for replaying a run whose request used inputs or event data."""
     reason = f"{job.name} takes values from inputs or events, and a replay does not have them"
     hint = "trigger it with inputs, send the event with a new id, or replay it with a change"
     return Refused("CONFLICT", reason, (Problem("change", reason, hint),))
@@ -71,16 +74,16 @@ def _for_want_of(need: Need, refusal: Refused) -> Refused:
 
 
 def known_job(view: View, ref: str, actor: str = "") -> Job:
-    """The job of an id or of `namespace/name`, if whoever acts may see it.
+    """Return the job with an ID or `namespace/name`, if the caller may see it.
 
     Raises:
-        Refused: there is no such job.
+        Refused: the job does not exist, is not visible to the caller, or is a workflow step.
     """
     job = view.job(ref)
     if job is None or job.namespace not in access_of(actor).where("job:read"):
         raise Refused("NOT_FOUND", f"there is no job {ref}")
     if is_step(job.id):
         reason = f"{job.name} is a step of a workflow"
-        hint = "edit the workflow, or go on from there: chronosctl workflow restart"
+        hint = "edit the workflow, or resume its run with chronosctl workflow restart"
         raise Refused("CONFLICT", reason, (Problem("id", reason, hint),))
     return job

@@ -1,4 +1,4 @@
-"""Git repositories: looked at when somebody asks."""
+"""Requests an immediate sync of a Git repository."""
 
 from __future__ import annotations
 
@@ -7,16 +7,16 @@ from engine.state.messages.repositories import AskSync
 
 
 class Repositories:
-    """What people ask of repositories beside their documents."""
+    """Write operations on Git repositories, other than editing their documents."""
 
     def __init__(self, proposer: Proposer):
         self._proposer = proposer
 
     async def ask(self, repository: str, agreed: str, *, actor: str, request_id: str) -> None:
-        """Have the leader look at a repository, and remove what the commit `agreed` removes.
+        """Request that the leader sync a repository, approving the deletions in commit `agreed`.
 
         Raises:
-            Refused: there is no such repository, or its latest commit is another one by now.
+            Refused: the repository does not exist, or its latest commit has changed.
         """
         command = AskSync(repository=repository, agreed=agreed)
         await self._proposer.propose(command, actor, request_id)

@@ -1,4 +1,4 @@
-"""Resources: documents of any kind, with their secrets sealed before they are agreed on."""
+"""Saves and deletes resources of any kind, encrypting their secrets before they are proposed."""
 
 from __future__ import annotations
 
@@ -30,17 +30,17 @@ from engine.state.rules.audit import HOLD
 from engine.state.view import View
 
 Confirm = Callable[[Sequence[Written]], Awaitable[None]]
-"""Lets documents pass that need more than the log, such as the module of a plugin."""
+"""Function that checks what documents need outside the Raft log, such as a plugin module."""
 CheckHolds = Callable[[Sequence[Written], Collection[str]], Mapping[int, Problem]]
-"""Finds the legal holds that match nothing; see `LegalHolds.problems`."""
+"""Function that finds the legal holds that match nothing; see `LegalHolds.problems`."""
 
 
 async def all_is_well(_: Sequence[Written]) -> None:
-    """Nothing needs more than the log."""
+    """Accept all documents: the default check, for when none need anything outside the log."""
 
 
 class Resources:
-    """What people write of secrets and other resources."""
+    """Write operations on secrets and all other resources."""
 
     def __init__(
         self,
@@ -69,12 +69,14 @@ class Resources:
         own: Mapping[str, Any] | None = None,
         comment: str = "",
     ) -> Resource:
-        """Keep a document, and what no document says; `if_version` as in `SaveQuery`.
+        """Save a resource document, with optional internal data in `own`.
+
+        `if_version` is as in `SaveQuery`.
 
         Raises:
-            InvalidDocument: every fault of it.
-            Refused: another version than the wanted one is there, or a policy denies it.
-            NotReady: too few nodes could be given the key of the secrets.
+            InvalidDocument: lists every problem in the document.
+            Refused: the stored version is not the expected one, or a policy denies the change.
+            NotReady: too few nodes have received the encryption key for secrets.
         """
         written = kind.read(document)
         self._permit([written], actor)
@@ -99,10 +101,10 @@ class Resources:
         request_id: str,
         comment: str,
     ) -> Resource:
-        """Keep with a resource what no document says, unless it was edited since it was read.
+        """Save a resource's internal `own` data, unless it was edited since it was read.
 
         Raises:
-            Refused: it was, or whoever acts may not.
+            Refused: the resource was edited, or the caller lacks permission.
         """
         draft = Draft(
             kind=resource.kind,
@@ -121,7 +123,7 @@ class Resources:
         await self._proposer.propose(command, actor, request_id)
         saved = self._view.resource(draft.key)
         if saved is None:
-            raise Refused("CONFLICT", f"the {draft.kind} {draft.name} was deleted meanwhile")
+            raise Refused("CONFLICT", f"the {draft.kind} {draft.name} was deleted in the meantime")
         return saved
 
     async def apply(
@@ -133,43 +135,52 @@ class Resources:
         dry_run: bool = False,
         jobs: Collection[str] = (),
     ) -> list[str]:
-        """Save documents of any kinds, all or none: each `created`, `updated` or `unchanged`.
+        """Save resources atomically, and return `created`, `updated` or `unchanged` for each.
 
-        `jobs` has `namespace/name` of the jobs that the caller saves next; a hold may name them.
+        `jobs` lists the `namespace/name` of the jobs that the caller saves next, which a legal hold
+        may refer to.
 
         Raises:
-            InvalidDocument: every fault of every document, as `[3].channels`.
-            Refused: too many are there, or a policy denies one.
-            NotReady: too few nodes could be given the key of the secrets.
+            InvalidDocument: lists every problem in every document, with fields such as
+                `[3].channels`.
+            Refused: there are too many resources, or a policy denies one.
+            NotReady: too few nodes have received the encryption key for secrets.
         """
         written, problems = [], []
-        for place, (kind, document) in enumerate(documents):
+        for index, (kind, document) in enumerate(documents):
             try:
                 written.append(kind.read(document))
             except InvalidDocument as error:
-                problems += [replace(one, field=f"[{place}].{one.field}") for one in error.problems]
+                problems += [
+                    replace(problem, field=f"[{index}].{problem.field}")
+                    for problem in error.problems
+                ]
         if problems:
             raise InvalidDocument(problems)
-        # Before anything is looked up or compared: the answer would tell what is there.
+        # Check permissions before any lookup, because the response would reveal what exists.
         self._permit(written, actor)
-        keys = {key_of(one.kind, one.namespace, one.name) for one in written}
-        for place, one in enumerate(written):
-            for ref in one.refs:
+        keys = {key_of(item.kind, item.namespace, item.name) for item in written}
+        for index, item in enumerate(written):
+            for ref in item.refs:
                 if ref not in keys and self._view.resource(ref) is None:
-                    problem = Problem(f"[{place}]", f"names {ref}, which is not there", "add it")
+                    problem = Problem(
+                        f"[{index}]", f"refers to {ref}, which does not exist", "add it"
+                    )
                     problems.append(problem)
-        for place, problem in (await self._unmatched_holds(written, jobs)).items():
-            problems.append(replace(problem, field=f"[{place}].{problem.field}"))
+        for index, problem in (await self._unmatched_holds(written, jobs)).items():
+            problems.append(replace(problem, field=f"[{index}].{problem.field}"))
         if problems:
             raise InvalidDocument(problems)
         self._judge(written, request_id)
         await self._confirm(written)
-        if any(one.secrets for one in written) and not dry_run:
+        if any(item.secrets for item in written) and not dry_run:
             await self._keyring.ready()
-        stored = [self._view.resource(key_of(one.kind, one.namespace, one.name)) for one in written]
+        stored = [
+            self._view.resource(key_of(item.kind, item.namespace, item.name)) for item in written
+        ]
         results = [
-            "created" if known is None else self._differs(one, known)
-            for one, known in zip(written, stored, strict=True)
+            "created" if existing is None else self._differs(item, existing)
+            for item, existing in zip(written, stored, strict=True)
         ]
         if not dry_run and {*results} - {"unchanged"}:
             drafts = tuple(map(self._draft, written, stored))
@@ -184,21 +195,21 @@ class Resources:
         return await asyncio.to_thread(self._check_holds, written, jobs)
 
     def _permit(self, written: Sequence[Written], actor: str) -> None:
-        """Let pass what whoever acts may write."""
-        asked = (
+        """Check that the caller has permission to write the given resources."""
+        drafts = (
             Draft(
-                kind=one.kind,
-                namespace=one.namespace,
-                name=one.name,
-                body=one.body,
-                refs=one.refs,
+                kind=item.kind,
+                namespace=item.namespace,
+                name=item.name,
+                body=item.body,
+                refs=item.refs,
             )
-            for one in written
+            for item in written
         )
-        self._proposer.check(ApplyResources(save=tuple(asked)), actor)
+        self._proposer.check(ApplyResources(save=tuple(drafts)), actor)
 
     def _judge(self, written: Sequence[Written], request_id: str, *, is_one: bool = False) -> None:
-        """Let pass what policies do not deny."""
+        """Check the given resources against the policies, unless the request is a repeat."""
         if self._proposer.accepted(request_id) is None:
             self._policies.check_documents(written, is_one=is_one)
 
@@ -232,25 +243,32 @@ class Resources:
         actor: str,
         request_id: str,
     ) -> tuple[Resource, list[str]]:
-        """Make an earlier one of the recorded versions the newest; also of a deleted resource.
+        """Roll a resource back to an earlier recorded version, even if it has been deleted.
 
         Returns:
-            The resource, and its secrets that were others then: these stay as they are now.
+            The resource, and the secret fields that have changed since that version. These keep
+            their current values.
 
         Raises:
-            Refused: nothing but a secret differs, or one is no longer stored.
+            Refused: the version differs only in a secret, or needs a secret that is no longer
+                stored.
         """
         stored = self._view.resource(key)
-        config = next(one["config"] for one in versions if one["version"] == number)
-        since = {name for one in versions if one["version"] > number for name in one["fields"]}
-        kept = sorted(since & (stored.sealed.keys() if stored else set()))
+        config = next(version["config"] for version in versions if version["version"] == number)
+        since = {
+            name
+            for version in versions
+            if version["version"] > number
+            for name in version["fields"]
+        }
+        changed_secrets = sorted(since & (stored.sealed.keys() if stored else set()))
         is_equal = stored is not None and as_written(stored) == config
-        if kept and is_equal and self._proposer.accepted(request_id) is None:
+        if changed_secrets and is_equal and self._proposer.accepted(request_id) is None:
             message = (
-                f"version {number} differs from the present one in {', '.join(kept)} only, and "
-                "earlier secrets are not kept"
+                f"version {number} differs from the current one only in "
+                f"{', '.join(changed_secrets)}, and earlier secrets are not stored"
             )
-            problem = Problem("version", message, "write the secret anew")
+            problem = Problem("version", message, "enter the secret again")
             raise Refused("CONFLICT", message, (problem,))
         try:
             saved = await self.save(
@@ -264,57 +282,63 @@ class Resources:
         except InvalidDocument as error:
             message = f"version {number} cannot be restored: {error.problems[0]}"
             raise Refused("CONFLICT", message, tuple(error.problems)) from error
-        return saved, kept
+        return saved, changed_secrets
 
     async def delete(
         self, resource: Resource, *, actor: str, request_id: str, comment: str = ""
     ) -> None:
-        """Forget a resource that nobody names; with a person, the keys that are theirs.
+        """Delete a resource that nothing refers to. Deleting a user also deletes their API keys.
 
         Raises:
-            Refused: it is gone, or something names it.
+            Refused: the resource no longer exists, or something refers to it.
         """
         keys = self._view.resources("key") if resource.kind == "user" else ()
-        theirs = (one.key for one in keys if one.body.get("owner") == resource.name)
-        command = ApplyResources(delete=(resource.key, *theirs), comment=comment)
+        user_keys = (key.key for key in keys if key.body.get("owner") == resource.name)
+        command = ApplyResources(delete=(resource.key, *user_keys), comment=comment)
         try:
             await self._proposer.propose(command, actor, request_id)
         except Refused as refusal:
             if refusal.code != "CONFLICT" or access_of(actor).where("job:read").is_everywhere:
                 raise
-            # Who names it may be in a namespace that whoever acts does not see.
-            reason = "is named elsewhere, and stays while it is"
-            problem = Problem("name", reason, "used_by says where, as far as you may see it")
+            # The referring resource may be in a namespace that the caller cannot see.
+            reason = "cannot be deleted while other jobs or resources refer to it"
+            problem = Problem("name", reason, "used_by lists those that you have permission to see")
             raise Refused("CONFLICT", f"{resource.name} {reason}", (problem,)) from None
 
     def _sealed(self, written: Written, stored: Resource | None) -> dict[str, str]:
-        """Its secrets as they are kept; what is hidden, or the same, stays as it is."""
+        """Return a resource's encrypted secrets, reusing the stored value where it is unchanged.
+
+        A redacted value also keeps the stored one.
+        """
         key = key_of(written.kind, written.namespace, written.name)
         sealed = {}
         for field, value in written.secrets.items():
-            known = stored.sealed.get(field) if stored else None
-            if value == HIDDEN and known is None:
-                reason = "is hidden, and nothing is stored for it"
-                raise InvalidDocument([Problem(field, reason, "write the secret itself")])
+            existing = stored.sealed.get(field) if stored else None
+            if value == HIDDEN and existing is None:
+                reason = "is redacted, and nothing is stored for it"
+                raise InvalidDocument([Problem(field, reason, "provide the secret's actual value")])
             label = f"{key}.{field}"
-            is_kept = known is not None and (
+            is_kept = existing is not None and (
                 value == HIDDEN
-                or (not self._keyring.lacks([known]) and self._keyring.open(known, label) == value)
+                or (
+                    not self._keyring.lacks([existing])
+                    and self._keyring.open(existing, label) == value
+                )
             )
-            sealed[field] = known if is_kept and known else self._keyring.seal(value, label)
+            sealed[field] = existing if is_kept and existing else self._keyring.seal(value, label)
         return sealed
 
 
 def new_key() -> str:
-    """The part of a bin's address that nobody guesses."""
+    """Generate the unguessable part of a request bin's URL."""
     return token_urlsafe(16)
 
 
 def open_secret(view: View, keyring: Keyring, name: str) -> Secret:
-    """A secret by `namespace/name`, to be sent.
+    """Decrypt the secret with the given `namespace/name`, for use in a request.
 
     Raises:
-        ChronosError: there is none, or its key is not on this node.
+        ChronosError: the secret does not exist, or this node does not have its encryption key.
     """
     resource = view.resource(f"{SECRET}/{name}")
     if resource is None:
@@ -324,10 +348,11 @@ def open_secret(view: View, keyring: Keyring, name: str) -> Secret:
 
 
 def open_connection(view: View, keyring: Keyring, name: str) -> Connection:
-    """A connection by `namespace/name`, to be used.
+    """Return the connection with the given `namespace/name`, with its secrets decrypted.
 
     Raises:
-        ChronosError: there is none, or the key of its secrets is not on this node.
+        ChronosError: the connection does not exist, or this node does not have the encryption key
+            for its secrets.
     """
     resource = view.resource(f"{CONNECTION}/{name}")
     if resource is None:
@@ -340,16 +365,17 @@ def open_connection(view: View, keyring: Keyring, name: str) -> Connection:
 
 
 def sealed_connection(resource: Resource) -> Connection:
-    """What everybody may know of a connection: all but its secrets."""
-    known = Connection._fields
-    return Connection(**{name: text for name, text in resource.body.items() if name in known})
+    """Return a connection's public settings, without its secrets."""
+    fields = Connection._fields
+    return Connection(**{name: text for name, text in resource.body.items() if name in fields})
 
 
 def open_vault(view: View, keyring: Keyring, name: str) -> Vault:
-    """A vault by its name, to be asked.
+    """Return the vault with the given name, with its password decrypted.
 
     Raises:
-        ChronosError: there is none, or the key of its password is not on this node.
+        ChronosError: the vault does not exist, or this node does not have the encryption key for
+            its password.
     """
     resource = view.resource(key_of(VAULT, "", name))
     if resource is None:

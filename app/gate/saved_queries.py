@@ -1,4 +1,4 @@
-"""Saved queries: kept under their names, and forgotten."""
+"""Saves and deletes saved SQL queries."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from engine.state.messages.queries import DeleteQuery, SaveQuery
 
 
 class SavedQueries:
-    """What people write of saved queries."""
+    """Write operations on saved queries."""
 
     def __init__(self, proposer: Proposer):
         self._proposer = proposer
@@ -16,10 +16,10 @@ class SavedQueries:
     async def save(
         self, query: SavedQuery, *, if_version: int | None, actor: str, request_id: str
     ) -> None:
-        """Keep a checked query under its name; `if_version` as in `SaveQuery`.
+        """Save a validated query under its name. `if_version` is as in `SaveQuery`.
 
         Raises:
-            Refused: another version than the wanted one is there, or there are too many.
+            Refused: the stored version is not the expected one, or there are too many queries.
         """
         command = SaveQuery(query=query, if_version=if_version)
         await self._proposer.propose(command, actor, request_id)
@@ -27,10 +27,10 @@ class SavedQueries:
     async def delete(
         self, name: str, *, if_version: int | None, actor: str, request_id: str
     ) -> None:
-        """Forget a saved query.
+        """Delete a saved query.
 
         Raises:
-            Refused: there is none, or another version than the wanted one.
+            Refused: the query does not exist, or its version is not the expected one.
         """
         command = DeleteQuery(name=name, if_version=if_version)
         await self._proposer.propose(command, actor, request_id)

@@ -1,4 +1,4 @@
-"""Which events fit the schemas of their types."""
+"""Validates events against the schemas that are defined for their types."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ TYPES_KEPT: Final = 10_000
 
 
 class Schemas:
-    """Checks events; any thread may ask.
+    """Validates events against their schemas. Safe to use from any thread.
 
     Args:
-        view: where schemas are known.
+        view: the state with the schemas.
     """
 
     def __init__(self, view: View):
@@ -23,37 +23,41 @@ class Schemas:
         self._known = _Known(view, view.resource_changes)
 
     def fault(self, event: Event) -> str:
-        """Why an event does not fit a schema of its type; empty where it fits all."""
-        known = self._known
-        if (edition := self._view.resource_changes) != known.edition:
-            known = self._known = _Known(self._view, edition)
-        for name, validator in known.of(event["type"]):
-            if fault := fault_of(validator, event.get("data")):
-                return f"{fault} (schema {name})"
+        """Return why an event violates a schema for its type, or "" if it satisfies them all."""
+        index = self._known
+        if (edition := self._view.resource_changes) != index.edition:
+            index = self._known = _Known(self._view, edition)
+        for name, validator in index.of(event["type"]):
+            if error := fault_of(validator, event.get("data")):
+                return f"{error} (schema {name})"
         return ""
 
 
 class _Known:
-    """The schemas as of one edition of all resources."""
+    """The event schemas at one revision of the resources."""
 
     def __init__(self, view: View, edition: int):
         self.edition = edition
         self._all = [
-            (one.name, tuple(one.body["event_types"]), validator_of(one.body["definition"]))
-            for one in view.resources("schema")
+            (
+                schema.name,
+                tuple(schema.body["event_types"]),
+                validator_of(schema.body["definition"]),
+            )
+            for schema in view.resources("schema")
         ]
         self._by_type: dict[str, tuple[tuple[str, Any], ...]] = {}
 
     def of(self, type_: str) -> tuple[tuple[str, Any], ...]:
-        """Those for a type, by name."""
+        """Return (name, validator) for each schema that applies to an event type."""
         if not self._all:
             return ()
-        found = self._by_type.get(type_)
-        if found is None:
+        validators = self._by_type.get(type_)
+        if validators is None:
             if len(self._by_type) >= TYPES_KEPT:
                 self._by_type.clear()
-            found = tuple(
+            validators = tuple(
                 (name, validator) for name, types, validator in self._all if is_wanted(type_, types)
             )
-            self._by_type[type_] = found
-        return found
+            self._by_type[type_] = validators
+        return validators

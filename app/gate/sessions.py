@@ -1,4 +1,4 @@
-"""Sessions that people end before their time."""
+"""Revokes login sessions before they expire."""
 
 from __future__ import annotations
 
@@ -8,16 +8,16 @@ from engine.state.messages.callers import EndSession
 
 
 class EndedSessions:
-    """Has the whole cluster know of them."""
+    """Write operation that records a revoked session for the whole cluster."""
 
     def __init__(self, proposer: Proposer):
         self._proposer = proposer
 
     async def end(self, session: str, ends_us: Instant, *, actor: str, request_id: str) -> None:
-        """Let nobody in by a session any more; arguments as in `EndSession`.
+        """Revoke a session, so that it no longer authenticates. Arguments are as in `EndSession`.
 
         Raises:
-            Refused: a member does not understand it yet.
+            Refused: a node does not support revoking sessions yet.
         """
         command = EndSession(session=session, ends_us=ends_us)
         await self._proposer.propose(command, actor, request_id)

@@ -1,4 +1,4 @@
-"""Subscriptions: events from outside are written down for them, and some delivered once more."""
+"""Records external events for delivery to subscriptions, and requests redeliveries."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ TYPES_KEPT: Final = 10_000
 
 
 class Subscriptions:
-    """See the module. For one loop.
+    """Write operations on event subscriptions. Use it from a single event loop.
 
     Args:
-        proposer: writes.
-        view: where subscriptions are known.
+        proposer: proposes the commands.
+        view: the state with the subscriptions.
     """
 
     def __init__(self, proposer: Proposer, view: View):
@@ -40,71 +40,76 @@ class Subscriptions:
     async def publish(
         self, events: Sequence[Event], *, actor: str, namespace: str | None = None
     ) -> None:
-        """Have events delivered in the namespaces where whoever acts may send them.
+        """Publish events to the subscriptions in the namespaces where the caller may send events.
 
         Args:
-            events: as `event_of` makes them.
-            actor: who sends them.
-            namespace: only there.
+            events: the events, as `event_of` creates them.
+            actor: the caller who sends them.
+            namespace: limits delivery to this namespace.
 
         Raises:
-            Refused: one goes in a circle.
-            ChronosError: there is no leader; sent again, each is still delivered once.
+            Refused: an event is being forwarded in a loop.
+            ChronosError: there is no leader. Resending is safe, because each event is delivered
+                only once.
         """
         self._look()
         if not self._by_namespace:
             return
-        places = access_of(actor).where("event:create")
+        allowed = access_of(actor).where("event:create")
         if namespace is not None:
-            places = places.within(Places(frozenset((namespace,))))
-        asked = []
+            allowed = allowed.within(Places(frozenset((namespace,))))
+        published = []
         for event in events:
             if hops_of(event) >= HOPS_MAX:
-                message = f"event {event['id'][:80]!r} was delivered {HOPS_MAX} times and sent on"
-                raise Refused("CONFLICT", f"{message}: it goes in a circle")
-            if wanted := [one for one in self._wanting(event["type"]) if one in places]:
+                message = f"event {event['id'][:80]!r} has already been forwarded {HOPS_MAX} times"
+                raise Refused("CONFLICT", f"{message}: it appears to be in a delivery loop")
+            if subscribed := [
+                candidate for candidate in self._wanting(event["type"]) if candidate in allowed
+            ]:
                 text = orjson.dumps(event).decode()
-                for one in wanted:
-                    mark = event_mark(f"journal/{one}", 0, event["source"], event["id"])
-                    asked.append(PublishedEvent(one, mark, text))
-        if asked:
-            await self._gathering.take(asked)
+                for destination in subscribed:
+                    mark = event_mark(f"journal/{destination}", 0, event["source"], event["id"])
+                    published.append(PublishedEvent(destination, mark, text))
+        if published:
+            await self._gathering.take(published)
 
     async def resend(
         self, subscription: str, after: int | None, *, actor: str, request_id: str
     ) -> None:
-        """Deliver events again: all behind the entry `after`, or those that were given up.
+        """Redeliver a subscription's events: all after log entry `after`, or the undeliverable.
 
         Raises:
-            Refused: there is no such subscription, or whoever acts may not change it.
+            Refused: the subscription does not exist, or the caller may not change it.
         """
         command = ResendEvents(subscription=subscription, after=after)
         await self._proposer.propose(command, actor, request_id)
 
     def _look(self) -> None:
-        """Know which types are wanted in which namespaces, as of now."""
+        """Rebuild the index of subscribed event types by namespace, if resources have changed."""
         if (edition := self._view.resource_changes) == self._edition:
             return
         types: defaultdict[str, set[str]] = defaultdict(set)
-        for one in self._view.resources("subscription"):
-            types[one.namespace].update(one.body["event_types"])
-        self._by_namespace = {name: tuple(sorted(wanted)) for name, wanted in types.items()}
+        for subscription in self._view.resources("subscription"):
+            types[subscription.namespace].update(subscription.body["event_types"])
+        self._by_namespace = {name: tuple(sorted(patterns)) for name, patterns in types.items()}
         self._wanted.clear()
         self._edition = edition
 
     def _wanting(self, type_: str) -> tuple[str, ...]:
-        """The namespaces where a type is wanted."""
-        known = self._wanted.get(type_)
-        if known is None:
+        """Return the namespaces that have a subscription to an event type."""
+        namespaces = self._wanted.get(type_)
+        if namespaces is None:
             if len(self._wanted) >= TYPES_KEPT:
                 self._wanted.clear()
-            found = (name for name, types in self._by_namespace.items() if is_wanted(type_, types))
-            known = self._wanted[type_] = tuple(found)
-        return known
+            matching = (
+                name for name, types in self._by_namespace.items() if is_wanted(type_, types)
+            )
+            namespaces = self._wanted[type_] = tuple(matching)
+        return namespaces
 
-    async def _propose(self, asked: list[list[PublishedEvent]]) -> list[None]:
-        """Have the log take what several callers sent."""
-        events = [one for own in asked for one in own]
+    async def _propose(self, requests: list[list[PublishedEvent]]) -> list[None]:
+        """Write the events of several callers to the Raft log, in as few entries as fit."""
+        events = [event for batch in requests for event in batch]
         while events:
             size = count = 0
             while count < min(len(events), ENTRY_EVENTS) and size <= ENTRY_BYTES:
@@ -113,4 +118,4 @@ class Subscriptions:
             command = PublishEvents(events=tuple(events[:count]))
             await self._proposer.propose(command, "", new_request_id())
             events = events[count:]
-        return [None] * len(asked)
+        return [None] * len(requests)

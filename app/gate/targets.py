@@ -1,4 +1,4 @@
-"""Targets: opened and closed by hand."""
+"""Opens and closes the circuit breakers of targets manually."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ REASON_BYTES_MAX: Final = 500
 
 
 class Targets:
-    """What people write of targets."""
+    """Write operations on the circuit breakers of targets."""
 
     def __init__(self, proposer: Proposer, view: View, clock: Clock):
         self._proposer = proposer
@@ -30,48 +30,50 @@ class Targets:
     async def switch(
         self, document: Mapping[str, Any], *, is_open: bool, actor: str, request_id: str
     ) -> Circuit:
-        """Have no run sent to a target for a while, or all of them whatever comes of it.
+        """Force a target's circuit breaker open (no runs are sent) or closed (all are) for a time.
 
         Args:
-            document: `target`, and perhaps `reason`, and `for` or `until`.
-            is_open: whether runs wait.
-            actor: who says so.
-            request_id: of the request.
+            document: has `target`, and optionally `reason` and either `for` or `until`.
+            is_open: whether to open the breaker, so that runs wait.
+            actor: the caller.
+            request_id: the idempotency ID of the request.
 
         Raises:
-            InvalidDocument: the document's faults.
-            Refused: too many targets are switched by hand.
+            InvalidDocument: the document is invalid.
+            Refused: too many targets have a manual override.
         """
 
         def switch() -> SwitchTarget:
             return read_switch(document, is_open=is_open, now_us=self._clock.now_us())
 
         await self._proposer.decide(switch, actor, request_id)
-        asked = switch()
-        known = [one for one in self._view.circuits() if one.target == asked.target]
-        return known[0] if known else asked.circuit(0, actor)  # the same request once more
+        requested = switch()
+        circuits = [
+            circuit for circuit in self._view.circuits() if circuit.target == requested.target
+        ]
+        return circuits[0] if circuits else requested.circuit(0, actor)  # a repeated request
 
 
 def read_switch(document: Mapping[str, Any], *, is_open: bool, now_us: int) -> SwitchTarget:
-    """Check what a person wrote; without an end it is an hour.
+    """Validate a manual circuit breaker override. Without an end time, it lasts an hour.
 
     Raises:
-        InvalidDocument: one problem per fault.
+        InvalidDocument: has one problem per error.
     """
     problems: list[Problem] = []
     reader = Reader(document, "", problems)
     target = target_named(reader.text("target"))
     if not target:
-        reader.fault("target", "is missing", "a name of the page Targets")
+        reader.fault("target", "is missing", "use a name from the Targets page")
     reason = reader.text("reason", most=REASON_BYTES_MAX)
     until = reader.moment("until")
     length_us = reader.duration("for", 0, low=SECOND_US, high=LONGEST_US)
     if length_us and until is not None:
-        reader.fault("for", "stands beside until", "one of the two")
+        reader.fault("for", "cannot be combined with until", "specify only one of them")
     if until is None:
         until = -(-(now_us + (length_us or HOUR_US)) // SECOND_US) * SECOND_US
     elif not now_us < until <= now_us + LONGEST_US:
-        reader.fault("until", "is not within the next 30 days", "a moment to come")
+        reader.fault("until", "is not within the next 30 days", "specify a time in the future")
     reader.close()
     if problems:
         raise InvalidDocument(problems)

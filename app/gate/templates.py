@@ -1,4 +1,4 @@
-"""Own templates: published to a namespace, and withdrawn."""
+"""Publishes custom job templates to a namespace, and withdraws them."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _NAMESPACE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}")
 
 
 class Templates:
-    """What people write of a namespace's own templates."""
+    """Write operations on a namespace's custom job templates."""
 
     def __init__(self, proposer: Proposer):
         self._proposer = proposer
@@ -22,15 +22,17 @@ class Templates:
     async def publish(
         self, template: Template, text: str, *, namespace: str, actor: str, request_id: str
     ) -> None:
-        """Keep a checked template as a namespace's own; `text` is what was checked.
+        """Publish a validated template in a namespace. `text` is the YAML that was validated.
 
         Raises:
-            InvalidDocument: the namespace is no name.
-            Refused: this or a later version is published already.
+            InvalidDocument: the namespace name is invalid.
+            Refused: this or a later version is already published.
         """
         if not _NAMESPACE.fullmatch(namespace):
             hint = "letters, digits, . _ -"
-            raise InvalidDocument([Problem("namespace", f"{namespace!r} is not a name", hint)])
+            raise InvalidDocument(
+                [Problem("namespace", f"{namespace!r} is not a valid name", hint)]
+            )
         identity = template_id(namespace, template.category, template.name)
         command = PublishTemplate(id=identity, version=template.version, text=text)
         await self._proposer.propose(command, actor, request_id)
@@ -38,7 +40,7 @@ class Templates:
     async def withdraw(
         self, ref: str, *, namespace: str, version: str = "", actor: str, request_id: str
     ) -> None:
-        """Forget an own template, or one version of it; jobs made from it stay.
+        """Withdraw a custom template, or one version of it. Jobs created from it are kept.
 
         Raises:
             Refused: the namespace has no such template.

@@ -1,4 +1,4 @@
-"""Versions of jobs: an earlier one made the newest."""
+"""Rolls jobs back to earlier versions."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ FindVersion = Callable[[str, int], dict[str, Any] | None]
 
 
 class Versions:
-    """What people write of versions.
+    """Write operations on job versions.
 
     Args:
-        jobs: takes the edit.
-        view: where jobs are known.
-        find: a job's recorded version (id, number), from this node's history.
+        jobs: applies the edit.
+        view: the state with the jobs.
+        find: returns a job's recorded version, by job ID and number, from this node's history.
     """
 
     def __init__(self, jobs: Jobs, view: View, find: FindVersion):
@@ -32,13 +32,13 @@ class Versions:
     async def rollback(
         self, ref: str, version: int, *, actor: str, request_id: str
     ) -> tuple[Job, int]:
-        """Make an earlier version the newest; secrets stay as they are stored now.
+        """Roll a job back to an earlier version. Secrets keep their current values.
 
         Returns:
-            The job, and the version that it had before.
+            The job, and the version that it had before the rollback.
 
         Raises:
-            Refused: there is no such job or version, or a secret of it is no longer stored.
+            Refused: the job or version does not exist, or one of its secrets is no longer stored.
         """
         job = known_job(self._view, ref)
         recorded = self._find(job.id, version)
@@ -46,7 +46,8 @@ class Versions:
             raise Refused("NOT_FOUND", f"job {job.name} has no version {version}")
         config = dict(recorded["config"])
         config["enabled"] = job.enabled
-        config.setdefault("window_start", "fixed")  # what documents meant that do not say
+        # the meaning in versions that predate this field
+        config.setdefault("window_start", "fixed")
         try:
             changed = await self._jobs.update(
                 job.id,
@@ -58,6 +59,9 @@ class Versions:
                 said={},
             )
         except InvalidDocument as error:
-            message = f"version {version} cannot be restored: a secret ({HIDDEN}) is gone"
+            message = (
+                f"version {version} cannot be restored: one of its secrets ({HIDDEN}) is no "
+                "longer stored"
+            )
             raise Refused("CONFLICT", message, error.problems) from error
         return changed, job.version

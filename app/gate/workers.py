@@ -1,4 +1,4 @@
-"""Workers: processes on other machines that begin to run commands for the cluster."""
+"""Registers workers: processes on other machines that run commands for the cluster."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 
 
 class Workers:
-    """What people and their machines write of workers."""
+    """Write operations on workers."""
 
     def __init__(self, proposer: Proposer):
         self._proposer = proposer
@@ -36,27 +36,27 @@ class Workers:
         actor: str,
         request_id: str,
     ) -> None:
-        """Have a process be the worker of a name from now on.
+        """Register a process as the worker with the given name.
 
         Raises:
-            InvalidDocument: its name, its labels or the number of its places cannot be.
-            Refused: the name is another key's.
+            InvalidDocument: the name, the labels or the number of slots is invalid.
+            Refused: the name is registered to another API key.
         """
         problems = []
         if not _NAME.fullmatch(name):
-            hint = "1 to 64 letters, digits, '.', '_' or '-'"
-            problems.append(Problem("name", f"{name[:70]!r} is not a name", hint))
+            hint = "use 1 to 64 letters, digits, '.', '_' or '-'"
+            problems.append(Problem("name", f"{name[:70]!r} is not a valid name", hint))
         if not session or len(session) > 64:
             problems.append(Problem("session", "is missing or too long", "random text"))
         if not 1 <= places <= PLACES_MAX:
-            hint = f"from 1 to {PLACES_MAX:,}"
+            hint = f"use a number from 1 to {PLACES_MAX:,}"
             problems.append(Problem("places", f"{places} is out of range", hint))
         if not labels:
             problems.append(Problem("labels", "are missing", "host=db1"))
-        try:  # what no job could name would never be asked for
+        try:  # labels that are invalid in a job could never be selected
             Command.model_validate({"run": "true", "labels": dict(labels)})
         except ValidationError as error:
-            problems += [problem_of(fault, Command) for fault in error.errors()]
+            problems += [problem_of(detail, Command) for detail in error.errors()]
         if problems:
             raise InvalidDocument(problems)
         scope = access_of(actor).freely("worker:run")
