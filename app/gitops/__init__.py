@@ -1,1 +1,1 @@
-"""Git repositories whose documents the cluster keeps to."""
+"""GitOps: keeps the cluster's jobs and resources in sync with Git repositories."""

@@ -1,4 +1,4 @@
-"""What the process that runs Git is asked and answers; apart, so that a node need not load it."""
+"""Request and response types of the Git subprocess, separate so a node need not import it."""
 
 from __future__ import annotations
 
@@ -8,19 +8,20 @@ import msgspec
 
 
 class Checkout(msgspec.Struct, frozen=True, kw_only=True):
-    """Read the documents of a branch.
+    """Request to read the documents of a Git branch.
 
-    `ref` is its whole name; with `onto`, another, it is read as that one would be after a merge. Of
-    files that have one of the `digests`, only that is said. Who reads logs in by a `header` over
-    HTTP, and by a `key` over SSH, where the server is one of `known_hosts`. Of `signers` one must
-    have signed. `ca` holds all trusted certificate authorities, as PEM.
+    `ref` is the branch's full name. With `onto`, the result of merging it into that other branch is
+    read. For files whose hash is in `digests`, only the hash is returned. Authentication uses
+    `header` over HTTP, and `key` over SSH, where the server must be in `known_hosts`. If `signers`
+    is set, one of them must have signed the commit. `ca` holds all trusted certificate authorities,
+    as PEM.
     """
 
     url: str
     ref: str
     onto: str = ""
     path: str = ""
-    digests: list[str] = []  # a struct's default, made anew for each
+    digests: list[str] = []  # a struct copies its default
     header: str = ""
     ca: str = ""
     proxy: str = ""
@@ -30,9 +31,10 @@ class Checkout(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Found(msgspec.Struct, omit_defaults=True):
-    """First the commit alone; then each document, or the `digest` of a file that is known.
+    """One result of reading a branch: the commit, a document, or a known file's `digest`.
 
-    A file that is skipped, wholly or in part, has the reason in `ignored`.
+    The commit comes first, on its own. A file that is skipped, wholly or in part, has the reason in
+    `ignored`.
     """
 
     commit: str = ""

@@ -1,8 +1,8 @@
-"""The digest that records which document a synced resource came from.
+"""The digest that records which Git document a synced resource came from.
 
 Its form is `BLOB.INDEX.CONTENT.SWITCH`: the file's Git hash, the document's index in the file, a
-hash of the parsed document, and `on` or `off` if the document sets `enabled`. Below log level 4
-only the first two parts are stored.
+hash of the parsed document, and `on` or `off` if the document sets `enabled`. Below log format
+level 4, only the first two parts are stored.
 """
 
 from __future__ import annotations
@@ -16,34 +16,34 @@ _SWITCHES: Final = {"on": True, "off": False}
 
 
 def full_digest(location: str, document: Mapping[str, Any]) -> str:
-    """The digest of the document at `BLOB.INDEX`. Comments and key order do not affect CONTENT."""
+    """Return the digest of the document at `BLOB.INDEX`, ignoring comments and key order."""
     content = sha256(json.dumps(document, sort_keys=True).encode()).hexdigest()[:16]
     switch = next((text for text, on in _SWITCHES.items() if document.get("enabled") is on), "")
     return f"{location}.{content}.{switch}"
 
 
 def file_of(digest: str) -> str:
-    """The Git hash of the document's file."""
+    """Return the Git hash of the file that a document digest refers to."""
     return digest.partition(".")[0]
 
 
 def location_of(digest: str) -> str:
-    """`BLOB.INDEX`."""
+    """Return the `BLOB.INDEX` part of a digest: the file's hash and the document's index."""
     return ".".join(digest.split(".")[:2])
 
 
 def is_short(digest: str) -> bool:
-    """Whether only the location was stored."""
+    """Return whether a digest is in the old format, which has only the document's location."""
     return digest.count(".") == 1
 
 
 def enabled_in(digest: str) -> bool | None:
-    """The document's `enabled`, or None if it leaves that to the cluster."""
+    """Return the `enabled` value in a digest, or None if the document does not set it."""
     return _SWITCHES.get(digest.rpartition(".")[2])
 
 
 def is_same_document(before: str, after: str) -> bool:
-    """Whether two digests are known to stand for documents with equal content.
+    """Return whether two digests are known to refer to documents with equal content.
 
     >>> is_same_document("a.0.x.on", "b.1.x.on"), is_same_document("a.0", "b.0.x.on")
     (True, False)

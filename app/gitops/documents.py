@@ -1,4 +1,4 @@
-"""Sorts the contents of a file into documents for Chronos, foreign documents and mistakes."""
+"""Classifies a Git file's contents as Chronos documents, unrelated documents or mistakes."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ NO_KIND: Final = "it has a document without a kind"
 
 
 def flatten(documents: Iterable[Any]) -> list[Any]:
-    """Replace lists of Chronos documents, such as `chronosctl job list` prints, by their items.
+    """Replace lists of Chronos documents, as `chronosctl job list` prints, with their items.
 
     >>> flatten([[{"name": "a", "schedule": "@daily", "webhook": {}}], [1, 2]])
     [{'kind': 'job', 'name': 'a', 'schedule': '@daily', 'webhook': {}}, [1, 2]]
@@ -29,10 +29,10 @@ def flatten(documents: Iterable[Any]) -> list[Any]:
 
 
 def reason_to_ignore(document: object, path: str) -> str:
-    """Why a document is not for Chronos; empty if it is.
+    """Return why a document is not meant for Chronos, or "" if it is.
 
     Raises:
-        InvalidDocument: it seems meant for Chronos, so ignoring it would hide a mistake.
+        InvalidDocument: the document seems meant for Chronos, so ignoring it would hide a mistake.
     """
     if not isinstance(document, dict):
         return NO_KIND
@@ -45,7 +45,9 @@ def reason_to_ignore(document: object, path: str) -> str:
         return ""
     if _resembles_ours(document):
         reason = f"{document.get('name', 'a document')} has no kind"
-        raise InvalidDocument([Problem(path, reason, "add it in lower case, such as kind: job")])
+        raise InvalidDocument(
+            [Problem(path, reason, "add the kind in lower case, such as kind: job")]
+        )
     return NO_KIND
 
 

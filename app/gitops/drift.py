@@ -1,4 +1,4 @@
-"""What others changed of the things that a repository brought: field by field, and who did."""
+"""Reports drift: which fields of synced resources were changed in the cluster, and by whom."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ WAIT_S: Final = 5.0
 
 
 class Edit(NamedTuple):
-    """A field that says something else than Git, since somebody set it here."""
+    """A field whose value in the cluster differs from Git, and the user who changed it."""
 
     field: str
     git: Any
@@ -32,31 +32,31 @@ class Edit(NamedTuple):
 
 
 class Drift:
-    """See the module.
+    """Finds the fields in which synced resources differ from Git, and who changed them.
 
     Args:
-        view: the present.
-        history: what was before.
+        view: the current state.
+        history: the record of earlier versions.
     """
 
     def __init__(self, view: View, history: Readable):
         self._view = view
         self._history = history
 
-    def edits(self, key: str, held: Held) -> list[Edit]:
-        """Those of a thing; none where it is gone, or this node knows nothing of the past."""
-        edits = self._versioned_edits(key, held)
-        if is_switched(self._view, key, held) and all(edit.field != "enabled" for edit in edits):
-            in_git = enabled_in(held.digest)
+    def edits(self, key: str, record: Held) -> list[Edit]:
+        """Return a resource's drifted fields; none if it was deleted or has no history here."""
+        edits = self._versioned_edits(key, record)
+        if is_switched(self._view, key, record) and all(edit.field != "enabled" for edit in edits):
+            in_git = enabled_in(record.digest)
             edits.append(Edit("enabled", in_git, not in_git, self._switched_by(key)))
         return edits
 
-    def changed_by(self, key: str, held: Held) -> str:
-        """The user who last changed a drifted resource; empty if it was deleted."""
+    def changed_by(self, key: str, record: Held) -> str:
+        """Return the user who last changed a drifted resource, or "" if it was deleted."""
         live = live_resource(self._view, key)
         if live is None:
             return ""
-        return self._switched_by(key) if live.version == held.version else live.updated_by
+        return self._switched_by(key) if live.version == record.version else live.updated_by
 
     def _switched_by(self, key: str) -> str:
         job = self._view.job(key.partition("/")[2])
@@ -65,11 +65,11 @@ class Drift:
             row = db.execute(sql("job_switched_by"), {"job_id": job.id if job else ""}).fetchone()
         return str(row[0]) if row else "unknown"
 
-    def _versioned_edits(self, key: str, held: Held) -> list[Edit]:
+    def _versioned_edits(self, key: str, record: Held) -> list[Edit]:
         self._history.wait_for(self._view.applied_index, WAIT_S)
         versions = self._versions(key)
-        past = [one for one in versions if one["version"] >= held.version]
-        if not past or past[-1]["version"] != held.version:
+        past = [version for version in versions if version["version"] >= record.version]
+        if not past or past[-1]["version"] != record.version:
             return []
         now, then = past[0]["config"], past[-1]["config"]
         return [
@@ -78,7 +78,7 @@ class Drift:
         ]
 
     def _versions(self, key: str) -> list[Document]:
-        """Newest first."""
+        """Return the recorded versions of a job or resource, newest first."""
         kind, _, name = key.partition("/")
         if kind != JOB:
             return past_of(self._history, key).versions if self._view.resource(key) else []
@@ -87,7 +87,7 @@ class Drift:
 
 
 def _set_by(past: list[Document], name: str) -> str:
-    """Who gave a field the value that it has."""
+    """Return the user who gave a field its current value."""
     for after, before in pairwise(past):
         if _at(after["config"], name) != _at(before["config"], name):
             return str(after["created_by"])

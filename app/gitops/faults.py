@@ -1,4 +1,4 @@
-"""Why a commit is not taken, in words that name its files."""
+"""Describes why a commit was not applied, naming the files that caused it."""
 
 from __future__ import annotations
 
@@ -15,26 +15,28 @@ SHOWN: Final = 5
 _PLACE: Final = re.compile(r"(?:jobs)?\[(\d+)\]\.?")
 
 
-def placed(problem: Problem, things: Sequence[Thing]) -> Problem:
-    """A fault of one of several documents, by its file."""
-    found = _PLACE.match(problem.field)
-    thing = things[int(found[1])] if found else things[0]
-    field = problem.field[found.end() :] if found else problem.field
-    return replace(problem, field=f"{thing.path}: {thing.document.get('name')}.{field}".rstrip("."))
+def placed(problem: Problem, documents: Sequence[Thing]) -> Problem:
+    """Prefix a problem in a batch of documents with its document's file and name."""
+    match = _PLACE.match(problem.field)
+    source = documents[int(match[1])] if match else documents[0]
+    field = problem.field[match.end() :] if match else problem.field
+    return replace(
+        problem, field=f"{source.path}: {source.document.get('name')}.{field}".rstrip(".")
+    )
 
 
 def describe_ignored(ignored: Mapping[str, str]) -> list[str]:
-    """Skipped paths as `path: reason`. Kubernetes manifests come last, being least surprising."""
+    """List skipped paths as `path: reason`, with the unsurprising Kubernetes manifests last."""
     paths = sorted(ignored, key=lambda path: (ignored[path] == KUBERNETES, path))
     return [f"{path}: {ignored[path]}" for path in paths]
 
 
 def words(error: BaseException) -> str:
-    """Why something failed: the first few faults."""
+    """Describe why a Git operation failed, listing only the first few problems."""
     if isinstance(error, ExceptionGroup):
         return "; ".join(dict.fromkeys(map(words, error.exceptions[:SHOWN])))
     if isinstance(error, InvalidDocument):
-        more = len(error.problems) - SHOWN
-        shown = "; ".join(map(str, error.problems[:SHOWN]))
-        return f"{shown}; and {more} more" if more > 0 else shown
+        omitted = len(error.problems) - SHOWN
+        listed = "; ".join(map(str, error.problems[:SHOWN]))
+        return f"{listed}; and {omitted} more" if omitted > 0 else listed
     return str(error) or type(error).__name__

@@ -1,4 +1,4 @@
-"""Gets what repositories have, on this node."""
+"""Fetches the contents of Git repositories on this node."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ READ: Final = "app.gitops.reading:read"
 
 
 class Fetcher:
-    """See the module.
+    """Resolves a repository's credentials, and reads its commits and documents.
 
     Args:
-        egress: opens the connections that repositories name.
-        folder: where this node keeps what it fetched.
+        egress: opens the connections that repositories refer to.
+        folder: where this node stores the fetched data.
     """
 
     def __init__(self, egress: Egress, folder: Path):
@@ -32,58 +32,58 @@ class Fetcher:
         self.folder = folder
 
     async def checkout(self, spec: RepositorySpec) -> Checkout:
-        """What is read of a repository, and by which login.
+        """Build the request for reading a repository, including its credentials.
 
         Raises:
-            ChronosError: its connection cannot be opened, or its host is not allowed.
+            ChronosError: the repository's connection cannot be opened, or its host is not allowed.
         """
-        url, how = spec.url, dict[str, Any]()
+        url, options = spec.url, dict[str, Any]()
         server, route = Connection(url), self._egress.route()
         if spec.connection:
             server, route = await self._egress.open(spec.connection)
             url = server.url.rstrip("/") + spec.url
-            how = {"key": server.private_key, "known_hosts": server.host_keys}
+            options = {"key": server.private_key, "known_hosts": server.host_keys}
             if server.scheme == "ssh":
                 url = url.replace("://", f"://{server.username}@", 1)
             elif server.password:
                 pair = f"{server.username or 'chronos'}:{server.password}".encode()
-                how["header"] = f"Authorization: Basic {b64encode(pair).decode()}"
+                options["header"] = f"Authorization: Basic {b64encode(pair).decode()}"
         if server.scheme in WEB:
-            how["proxy"] = route.proxy_for(server.scheme, _host_of(url))
-            how["ca"] = route.authorities(server)
+            options["proxy"] = route.proxy_for(server.scheme, _host_of(url))
+            options["ca"] = route.authorities(server)
         return Checkout(
-            url=url, ref=ref_of(spec.branch), path=spec.path, signers=spec.signers, **how
+            url=url, ref=ref_of(spec.branch), path=spec.path, signers=spec.signers, **options
         )
 
-    async def head(self, asked: Checkout) -> str:
-        """The latest commit of a branch.
+    async def head(self, checkout: Checkout) -> str:
+        """Return the latest commit of a branch.
 
         Raises:
-            InvalidDocument: it cannot be read.
+            InvalidDocument: the branch cannot be read.
         """
-        return await asyncio.to_thread(head_of, self.folder, asked)
+        return await asyncio.to_thread(head_of, self.folder, checkout)
 
     async def read(self, asked: Checkout) -> tuple[str, list[Found]]:
-        """The commit of a branch, and its documents.
+        """Return the latest commit of a branch, and its documents.
 
         Raises:
-            ChronosError: it cannot be read, or something in it is no document.
+            ChronosError: the branch cannot be read, or contains an invalid document.
         """
-        found: list[Found] = []
+        entries: list[Found] = []
         async with WorkerProcess(READ, Found, self.folder) as worker:
-            async for some in worker.ask(asked):
-                found += some
-        return found[0].commit, found[1:]
+            async for batch in worker.ask(asked):
+                entries += batch
+        return entries[0].commit, entries[1:]
 
 
 def _host_of(url: str) -> str:
-    """Empty for a malformed URL, which Git then reports."""
-    place = place_of(url)
-    return place.host if place else ""
+    """Return a URL's host, or "" for a malformed URL, which Git then reports."""
+    address = place_of(url)
+    return address.host if address else ""
 
 
 def ref_of(name: str) -> str:
-    """The whole name of a branch; that of another ref is written whole.
+    """Return the full Git ref of a branch name. A name that is a full ref stays unchanged.
 
     >>> ref_of("main"), ref_of("refs/pull/7/head")
     ('refs/heads/main', 'refs/pull/7/head')

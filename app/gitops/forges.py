@@ -1,6 +1,7 @@
-"""Where people review changes: the pull requests of GitHub and Gitea, the merge requests of GitLab.
+"""Clients for the pull requests of GitHub and Gitea, and the merge requests of GitLab.
 
-https://docs.github.com/rest, https://docs.gitlab.com/api/rest, and /api/swagger of a Gitea.
+See https://docs.github.com/rest, https://docs.gitlab.com/api/rest, and /api/swagger on a Gitea
+server.
 """
 
 from __future__ import annotations
@@ -28,10 +29,10 @@ _SCP: Final = re.compile(r"[\w.-]+@[\w.-]+:(?!//)")
 
 
 class Pull(NamedTuple):
-    """A pull request of a `branch`, whose latest commit is `head`, by the name `ref`.
+    """A pull request from `branch`, whose latest commit `head` can be fetched as `ref`.
 
-    People see it at `url`. GitLab wants to know the `project` where its branch lies, and whether
-    that is a fork.
+    `url` is its web page. GitLab also needs the `project` that contains the branch, and whether
+    that project is a fork.
     """
 
     number: int
@@ -46,11 +47,11 @@ class Pull(NamedTuple):
 
 
 class ForgeError(ChronosError):
-    """A server of pull requests said no, or nothing that can be understood."""
+    """Raised when a Git hosting server rejects a request or returns an invalid response."""
 
 
 class User(msgspec.Struct):
-    """Who wrote something."""
+    """The author of a comment or commit status on a Git hosting server."""
 
     id: int
 
@@ -60,7 +61,7 @@ class _Project(msgspec.Struct):
 
 
 class _Branch(msgspec.Struct):
-    """`repo` is none once a fork is deleted."""
+    """One side of a pull request. `repo` is None if it was a fork that has been deleted."""
 
     sha: str
     ref: str
@@ -90,7 +91,7 @@ class _Status(msgspec.Struct):
 
 
 class _Comment(msgspec.Struct):
-    """`user` wrote it, who is called `author` in GitLab."""
+    """A pull request comment. Its writer is in `user`, or on GitLab in `author`."""
 
     id: int
     body: str | None = None
@@ -123,12 +124,12 @@ class _MergeRequest(msgspec.Struct):
 
 
 class Forge:
-    """GitHub; the others differ from it in what they override.
+    """Pull request client for GitHub, and the base class of those for other servers.
 
     Args:
-        server: where it is, with a token as its password.
-        project: the path of the repository there.
-        route: that of the connection.
+        server: the connection to the server, with a token as its password.
+        project: the repository's path on the server.
+        route: the connection's network route.
     """
 
     NAME = "GitHub"
@@ -154,7 +155,7 @@ class Forge:
 
     @classmethod
     def api_of(cls, url: str) -> str:
-        """Where the API of a server is.
+        """Return the base URL of a Git hosting server's API.
 
         >>> Forge.api_of("https://github.com"), Forge.api_of("https://git.example.com")
         ('https://api.github.com', 'https://git.example.com/api/v3')
@@ -170,91 +171,93 @@ class Forge:
         await self._client.__aenter__()
         return self
 
-    async def __aexit__(self, *how: Any) -> None:
-        await self._client.__aexit__(*how)
+    async def __aexit__(self, *exc_info: Any) -> None:
+        await self._client.__aexit__(*exc_info)
 
     @property
     def _repository(self) -> str:
         return f"/repos/{quote(self._project)}"
 
     async def pulls(self, branch: str, source: str = "") -> list[Pull]:
-        """Those that are open against a branch; of a source, all that ever were, newest first.
+        """List the open pull requests into a branch or, with `source`, all from that branch.
+
+        They are listed newest first.
 
         Raises:
-            ForgeError: it does not say.
+            ForgeError: the server does not return the list.
         """
         path = f"{self._repository}/pulls"
-        found = [
-            one.read()
-            async for one in self._pages(path, _Pull, **self._against(branch, source))
-            if one.base.ref == branch
+        pulls = [
+            item.read()
+            async for item in self._pages(path, _Pull, **self._against(branch, source))
+            if item.base.ref == branch
         ]
-        return _of(source, found)
+        return _of(source, pulls)
 
     def _against(self, branch: str, source: str) -> dict[str, Any]:
         owner = self._project.partition("/")[0]
-        asked = {"state": "all", "head": f"{owner}:{source}"} if source else {"state": "open"}
-        return {"base": branch, "per_page": AT_ONCE} | asked
+        filters = {"state": "all", "head": f"{owner}:{source}"} if source else {"state": "open"}
+        return {"base": branch, "per_page": AT_ONCE} | filters
 
     async def propose(self, branch: str, onto: str, title: str, text: str) -> Pull:
-        """Open a pull request of a branch against another.
+        """Open a pull request from one branch into another.
 
         Raises:
-            ForgeError: it is refused, as where they are equal.
+            ForgeError: the server rejects it, for example because the branches are identical.
         """
-        said = {"head": branch, "base": onto, "title": title, "body": text}
-        return (await self._ask("POST", f"{self._repository}/pulls", _Pull, said)).read()
+        body = {"head": branch, "base": onto, "title": title, "body": text}
+        return (await self._ask("POST", f"{self._repository}/pulls", _Pull, body)).read()
 
     async def revise(self, pull: Pull, text: str) -> None:
-        """Have a pull request say something else.
+        """Replace the description of a pull request.
 
         Raises:
-            ForgeError: it is refused.
+            ForgeError: the server rejects the change.
         """
         await self._edit(pull, {"body": text})
 
     async def close(self, pull: Pull) -> None:
-        """Close a pull request without a merge.
+        """Close a pull request without merging it.
 
         Raises:
-            ForgeError: it is refused.
+            ForgeError: the server rejects the change.
         """
         await self._edit(pull, {"state": "closed"})
 
-    async def _edit(self, pull: Pull, said: Mapping[str, str]) -> None:
-        await self._ask("PATCH", f"{self._repository}/pulls/{pull.number}", _Pull, said)
+    async def _edit(self, pull: Pull, changes: Mapping[str, str]) -> None:
+        await self._ask("PATCH", f"{self._repository}/pulls/{pull.number}", _Pull, changes)
 
     async def say(self, pull: Pull, state: str, context: str, text: str, link: str) -> User | None:
-        """Put a status on the latest commit; who we are there.
+        """Set a status on a pull request's latest commit, and return Chronos's user there.
 
         Raises:
-            ForgeError: it is refused.
+            ForgeError: the server rejects the status.
         """
-        said = {"state": state, "context": context, "description": text}
-        said |= {"target_url": link} if link else {}
+        body = {"state": state, "context": context, "description": text}
+        body |= {"target_url": link} if link else {}
         path = f"{self._repository}/statuses/{pull.head}"
-        return (await self._ask("POST", path, _Status, said)).creator
+        return (await self._ask("POST", path, _Status, body)).creator
 
-    async def comment(self, pull: Pull, mark: str, text: str, own: User | None) -> None:
-        """Write the one comment of ours that begins with a mark, anew where it is there.
+    async def comment(self, pull: Pull, mark: str, text: str, own_user: User | None) -> None:
+        """Create or update Chronos's single pull request comment that starts with a marker.
 
         Args:
             pull: the pull request.
-            mark: begins the comment; it is not shown.
-            text: the rest of it.
-            own: who we are there: others could write the mark, too.
+            mark: the invisible marker at the start of the comment.
+            text: the rest of the comment.
+            own_user: Chronos's user on the server, since others could copy the marker.
 
         Raises:
-            ForgeError: it is refused.
+            ForgeError: the server rejects the comment.
         """
-        thread, whole = self._thread(pull), f"{mark}\n{text}"
-        async for one in self._pages(thread, _Comment, **self._oldest_first()):
-            body = (one.body or "").replace("\r\n", "\n")
-            if body.startswith(f"{mark}\n") and (one.user or one.author) == own:
-                if body != whole:
-                    await self._rewrite(pull, one.id, whole)
+        thread, full_text = self._thread(pull), f"{mark}\n{text}"
+        async for existing in self._pages(thread, _Comment, **self._oldest_first()):
+            body = (existing.body or "").replace("\r\n", "\n")
+            if body.startswith(f"{mark}\n") and (existing.user or existing.author) == own_user:
+                if body != full_text:
+                    await self._rewrite(pull, existing.id, full_text)
                 return
-        await self._ask("POST", thread, _Comment, {"body": whole})
+        await self._ask("POST", thread, _Comment, {"body": full_text})
 
     def _thread(self, pull: Pull) -> str:
         return f"{self._repository}/issues/{pull.number}/comments"
@@ -267,39 +270,39 @@ class Forge:
         await self._ask("PATCH", path, _Comment, {"body": text})
 
     async def _pages(self, path: str, kind: type[T], **asked: Any) -> AsyncIterator[T]:
-        """What a list has, as long as it says that more follows."""
+        """Yield the items of a paginated list, for as long as the server has a next page."""
         for page in range(1, PAGES_MAX + 1):
-            answer = await self._send("GET", path, params=asked | {"page": page})
-            for one in self._read(answer, list[kind]):  # type: ignore[valid-type]
-                yield one
-            if "next" not in answer.links:
+            response = await self._send("GET", path, params=asked | {"page": page})
+            for item in self._read(response, list[kind]):  # type: ignore[valid-type]
+                yield item
+            if "next" not in response.links:
                 return
 
     async def _ask(self, method: str, path: str, kind: type[T], document: Any = None) -> T:
         return self._read(await self._send(method, path, json=document), kind)
 
-    def _read(self, answer: httpx.Response, kind: type[T]) -> T:
+    def _read(self, response: httpx.Response, kind: type[T]) -> T:
         try:
-            return msgspec.json.decode(answer.content, type=kind)
+            return msgspec.json.decode(response.content, type=kind)
         except msgspec.DecodeError as error:
-            where = answer.request.url.copy_with(query=None)
-            raise ForgeError(f"{where} is not the API of {self.NAME}: {error}") from None
+            url = response.request.url.copy_with(query=None)
+            raise ForgeError(f"{url} is not the API of {self.NAME}: {error}") from None
 
-    async def _send(self, method: str, path: str, **how: Any) -> httpx.Response:
+    async def _send(self, method: str, path: str, **options: Any) -> httpx.Response:
         try:
-            answer = await self._client.request(method, path, **how)
+            response = await self._client.request(method, path, **options)
         except (httpx.HTTPError, httpx.InvalidURL) as error:
             reason = str(error) or type(error).__name__
-            raise ForgeError(f"{self.NAME} did not answer: {reason}") from None
-        if not answer.is_success:
-            reason = " ".join(answer.text.split())[:200]
-            message = f"{self.NAME} answered {method} {path} with {answer.status_code}: {reason}"
+            raise ForgeError(f"{self.NAME} did not respond: {reason}") from None
+        if not response.is_success:
+            reason = " ".join(response.text.split())[:200]
+            message = f"{self.NAME} answered {method} {path} with {response.status_code}: {reason}"
             raise ForgeError(message)
-        return answer
+        return response
 
 
 class Gitea(Forge):
-    """Gitea, and Forgejo, which is like it."""
+    """Pull request client for Gitea and the compatible Forgejo."""
 
     NAME = "Gitea"
     ROOT = "/api/v1"
@@ -313,7 +316,7 @@ class Gitea(Forge):
 
 
 class GitLab(Forge):
-    """GitLab, whose comments are notes."""
+    """Merge request client for GitLab, where comments are called notes."""
 
     NAME = "GitLab"
     ROOT = "/api/v4"
@@ -324,32 +327,35 @@ class GitLab(Forge):
         return f"/projects/{quote(self._project, safe='')}"
 
     async def pulls(self, branch: str, source: str = "") -> list[Pull]:
-        """As there."""
+        """List the open merge requests into a branch or, with `source`, all from that branch."""
         path = f"{self._repository}/merge_requests"
         state = {"state": "all", "source_branch": source} if source else {"state": "opened"}
-        asked = {"target_branch": branch, "per_page": AT_ONCE} | state
-        found = [one.read() async for one in self._pages(path, _MergeRequest, **asked)]
-        return _of(source, found)
+        params = {"target_branch": branch, "per_page": AT_ONCE} | state
+        pulls = [item.read() async for item in self._pages(path, _MergeRequest, **params)]
+        return _of(source, pulls)
 
     async def propose(self, branch: str, onto: str, title: str, text: str) -> Pull:
-        """As there."""
-        said = {"source_branch": branch, "target_branch": onto, "title": title, "description": text}
+        """Open a merge request from one branch into another."""
+        body = {"source_branch": branch, "target_branch": onto, "title": title, "description": text}
         path = f"{self._repository}/merge_requests"
-        return (await self._ask("POST", path, _MergeRequest, said)).read()
+        return (await self._ask("POST", path, _MergeRequest, body)).read()
 
-    async def _edit(self, pull: Pull, said: Mapping[str, str]) -> None:
+    async def _edit(self, pull: Pull, changes: Mapping[str, str]) -> None:
         path = f"{self._repository}/merge_requests/{pull.number}"
-        given = {"state_event": "close"} if "state" in said else {"description": said["body"]}
-        await self._ask("PUT", path, _MergeRequest, given)
+        body = {"state_event": "close"} if "state" in changes else {"description": changes["body"]}
+        await self._ask("PUT", path, _MergeRequest, body)
 
     async def say(self, pull: Pull, state: str, context: str, text: str, link: str) -> User | None:
-        """As there; it belongs where the branch lies, and in a fork we may not be let."""
-        said = {"state": "failed" if state == FAILURE else state, "name": context}
-        said |= {"ref": pull.branch, "description": text} | ({"target_url": link} if link else {})
+        """Set a commit status in the merge request's source project, and return Chronos's user.
+
+        If that project is a fork, Chronos may lack permission, which is not treated as an error.
+        """
+        body = {"state": "failed" if state == FAILURE else state, "name": context}
+        body |= {"ref": pull.branch, "description": text} | ({"target_url": link} if link else {})
         try:
-            await self._ask("POST", f"/projects/{pull.project}/statuses/{pull.head}", _Status, said)
+            await self._ask("POST", f"/projects/{pull.project}/statuses/{pull.head}", _Status, body)
         except ForgeError as error:
-            # It refuses to say again what it says already.
+            # GitLab rejects a status that is already set.
             if not pull.is_fork and "Cannot transition status" not in str(error):
                 raise
         return await self._ask("GET", "/user", User)
@@ -365,16 +371,16 @@ class GitLab(Forge):
 
 
 def _of(source: str, pulls: list[Pull]) -> list[Pull]:
-    """Those of a branch, if one is wanted: forks may have another of that name."""
-    return [one for one in pulls if not source or (one.branch == source and not one.is_fork)]
+    """Filter pull requests by source branch, if given, excluding forks' branches of that name."""
+    return [pull for pull in pulls if not source or (pull.branch == source and not pull.is_fork)]
 
 
 FORGES: Final[Mapping[str, type[Forge]]] = {"github": Forge, "gitlab": GitLab, "gitea": Gitea}
-"""By the names that a repository gives them."""
+"""The pull request client class for each value of a repository's `forge` field."""
 
 
 def project_of(url: str, root: str) -> str:
-    """The path of a repository at its server, of the URL by which Git reads it.
+    """Return a repository's path on its hosting server, given its Git URL.
 
     >>> project_of("https://host/git/ops/jobs.git", "https://host/git")
     'ops/jobs'

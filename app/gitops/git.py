@@ -1,6 +1,6 @@
-"""Git on one repository.
+"""Runs Git commands on one repository.
 
-It is fetched without a work tree, so it has no hooks and no filters here.
+The repository is fetched without a work tree, so none of its hooks or filters run on this node.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ BYTES_MAX: Final = 64 << 20
 PATIENCE_S: Final = 120
 ENDINGS: Final = (".yaml", ".yml", ".json")
 DEPTHS: Final = (50, 2_000)
-"""So many commits of two branches are looked through for one that both have."""
+"""The fetch depths to try, in order, when looking for the common ancestor of two branches."""
 _AUTHOR: Final = {
     f"GIT_{role}_{name}": text
     for role in ("AUTHOR", "COMMITTER")
@@ -36,12 +36,12 @@ _LINE: Final = re.compile(rb"(\d{6}) (\w+) ([0-9a-f]{40,64}) +(\d+|-)\t(.*)", re
 
 
 class Listing(NamedTuple):
-    """The entries of a tree that may hold documents, by path.
+    """The entries of a Git tree that may contain documents, by path.
 
     Attributes:
         files: the Git hash of each file that is read.
-        links: symbolic links that are named like such a file.
-        ignored: why other entries that could hold documents are not read.
+        links: the symbolic links that are named like such a file.
+        ignored: why other entries that could contain documents are not read.
     """
 
     files: dict[str, str]
@@ -50,28 +50,28 @@ class Listing(NamedTuple):
 
 
 @contextmanager
-def opened(folder: Path, asked: Checkout) -> Iterator[Git]:
-    """Git on what was fetched into a folder, by one at a time."""
-    place = folder / sha256(asked.url.encode()).hexdigest()[:16]
-    place.mkdir(parents=True, exist_ok=True)
-    own = tempfile.TemporaryDirectory(prefix="chronos-git-")
-    with (place / "in-use").open("w") as lock, own:
+def opened(folder: Path, checkout: Checkout) -> Iterator[Git]:
+    """Lock a repository's local cache in a folder, and yield a `Git` object for it."""
+    cache_dir = folder / sha256(checkout.url.encode()).hexdigest()[:16]
+    cache_dir.mkdir(parents=True, exist_ok=True)
+    key_dir = tempfile.TemporaryDirectory(prefix="chronos-git-")
+    with (cache_dir / "in-use").open("w") as lock, key_dir:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        yield Git(place, asked, Path(own.name))
+        yield Git(cache_dir, checkout, Path(key_dir.name))
 
 
 class Git:
-    """Runs Git on one repository, with nothing of this machine's settings.
+    """Runs Git on one repository, ignoring this machine's Git configuration.
 
     Args:
-        folder: where what was fetched is kept.
-        asked: the repository, and how to log in there.
-        own: a folder for keys, which is gone afterwards.
+        folder: where the fetched data is stored.
+        checkout: the repository and its credentials.
+        own: a temporary folder for key files, which is deleted afterwards.
     """
 
-    def __init__(self, folder: Path, asked: Checkout, own: Path):
+    def __init__(self, folder: Path, checkout: Checkout, own: Path):
         self._folder = folder
-        self._asked = asked
+        self._asked = checkout
         self._own = own
         self._env = self._environment()
         if not (folder / "HEAD").exists():
@@ -79,22 +79,22 @@ class Git:
             self._run("init", "--quiet", "--bare", str(folder))
 
     def _environment(self) -> dict[str, str]:
-        asked = self._asked
+        checkout = self._asked
         settings = {
             "core.hooksPath": os.devnull,
             "protocol.allow": "never",
             **dict.fromkeys(("protocol.https.allow", "protocol.http.allow"), "always"),
             "protocol.ssh.allow": "always",
-            # Or the token would go wherever an answer points.
+            # Otherwise the token would be sent to wherever a redirect points.
             "http.followRedirects": "false",
             "gc.auto": "0",
         }
-        if asked.header:
-            settings[f"http.{asked.url}.extraHeader"] = asked.header
-        if asked.proxy:
-            settings["http.proxy"] = asked.proxy
-        if asked.signers:
-            settings["gpg.ssh.allowedSignersFile"] = self._file("signers", asked.signers)
+        if checkout.header:
+            settings[f"http.{checkout.url}.extraHeader"] = checkout.header
+        if checkout.proxy:
+            settings["http.proxy"] = checkout.proxy
+        if checkout.signers:
+            settings["gpg.ssh.allowedSignersFile"] = self._file("signers", checkout.signers)
         env = {
             "PATH": os.environ.get("PATH", os.defpath),
             "HOME": str(self._own),
@@ -106,20 +106,20 @@ class Git:
             "GIT_SSH_COMMAND": self._ssh(),
             "GIT_CONFIG_COUNT": str(len(settings)),
         }
-        if asked.ca:
-            env["GIT_SSL_CAINFO"] = env["GIT_PROXY_SSL_CAINFO"] = self._file("ca", asked.ca)
+        if checkout.ca:
+            env["GIT_SSL_CAINFO"] = env["GIT_PROXY_SSL_CAINFO"] = self._file("ca", checkout.ca)
         for number, (name, value) in enumerate(settings.items()):
             env |= {f"GIT_CONFIG_KEY_{number}": name, f"GIT_CONFIG_VALUE_{number}": value}
         return env
 
     def _ssh(self) -> str:
-        """How SSH is called: by the key alone, and only to a server that is known."""
-        asked = self._asked
-        hosts = self._file("hosts", asked.known_hosts) if asked.known_hosts else os.devnull
+        """Return the SSH command, which uses only the given key and trusts only known hosts."""
+        checkout = self._asked
+        hosts = self._file("hosts", checkout.known_hosts) if checkout.known_hosts else os.devnull
         options = ["-F", os.devnull, "-o", "BatchMode=yes", "-o", f"UserKnownHostsFile={hosts}"]
         options += ["-o", "StrictHostKeyChecking=yes", "-o", "ConnectTimeout=20"]
-        if asked.key:
-            options += ["-o", "IdentitiesOnly=yes", "-i", self._file("key", asked.key)]
+        if checkout.key:
+            options += ["-o", "IdentitiesOnly=yes", "-i", self._file("key", checkout.key)]
         return " ".join(["ssh", *options])
 
     def _file(self, name: str, text: str) -> str:
@@ -135,14 +135,14 @@ class Git:
         fine: Container[int] = (0,),
         more: Mapping[str, str] | None = None,
     ) -> bytes:
-        """What Git writes, with `more` in its environment.
+        """Run Git with `more` added to its environment, and return its standard output.
 
         Raises:
-            InvalidDocument: it failed, which no `fine` exit code says.
+            InvalidDocument: Git exited with a code that is not in `fine`.
         """
         try:
-            ended = subprocess.run(  # arguments are ours, or follow a `--`
-                ["git", *arguments],  # noqa: S607  # whichever the operator has installed
+            ended = subprocess.run(  # the arguments are fixed, or follow `--`
+                ["git", *arguments],  # noqa: S607  # use the operator's installed Git
                 input=given,
                 capture_output=True,
                 env=self._env | dict(more or {}),
@@ -152,33 +152,36 @@ class Git:
         except FileNotFoundError:
             raise _fault("git is not installed on this node", "install git") from None
         except subprocess.TimeoutExpired:
-            raise _fault(f"did not answer within {PATIENCE_S} s") from None
+            raise _fault(f"did not respond within {PATIENCE_S} s") from None
         if ended.returncode not in fine:
             raise _fault(_reason(ended.stderr))
         return ended.stdout
 
     def head(self) -> str:
-        """The commit of the branch at the server."""
-        asked = self._asked
-        # Without --exit-code, which says nothing of a branch that is not there.
-        found = self._run("ls-remote", "--", asked.url, asked.ref).split(maxsplit=1)
-        if not found:
-            raise _fault(f"has no {asked.ref.removeprefix('refs/heads/')}", "say another branch")
-        return found[0].decode()
+        """Return the latest commit of the branch on the server."""
+        checkout = self._asked
+        # Avoid --exit-code, which prints no message for a missing branch.
+        fields = self._run("ls-remote", "--", checkout.url, checkout.ref).split(maxsplit=1)
+        if not fields:
+            raise _fault(
+                f"has no branch {checkout.ref.removeprefix('refs/heads/')}",
+                "specify another branch",
+            )
+        return fields[0].decode()
 
     def fetch(self, *refs: str, depth: int = 1) -> list[str]:
-        """Get what refs have, or the branch alone; the names that they have here."""
-        how = ("--quiet", f"--depth={depth}", "--no-tags", "--no-write-fetch-head", "--force")
+        """Fetch the given refs, or by default the branch, and return their local names."""
+        flags = ("--quiet", f"--depth={depth}", "--no-tags", "--no-write-fetch-head", "--force")
         names = {ref: _own(ref) for ref in refs or (self._asked.ref,)}
         pairs = (f"{ref}:{name}" for ref, name in names.items())
-        self._run("fetch", *how, "--", self._asked.url, *pairs)
+        self._run("fetch", *flags, "--", self._asked.url, *pairs)
         return list(names.values())
 
     def merged(self) -> str:
-        """What the other branch has once this one is merged into it.
+        """Return the tree that would result from merging this branch into the `onto` branch.
 
         Raises:
-            InvalidDocument: they conflict, or have too little in common.
+            InvalidDocument: the branches conflict, or have no common commit within the fetch depth.
         """
         onto = self._asked.onto.removeprefix("refs/heads/")
         for depth in DEPTHS:
@@ -187,32 +190,33 @@ class Git:
                 break
         else:
             raise _fault(f"has no commit in common with {onto}", f"merge {onto} into it")
-        how = ("--write-tree", "--name-only", "--no-messages", "-z")
-        tree, *files = self._run("merge-tree", *how, theirs, ours, fine=(0, 1)).split(b"\0")
+        flags = ("--write-tree", "--name-only", "--no-messages", "-z")
+        tree, *files = self._run("merge-tree", *flags, theirs, ours, fine=(0, 1)).split(b"\0")
         if conflicts := [os.fsdecode(file) for file in files if file]:
-            more = f" and {len(conflicts) - 1} more" if len(conflicts) > 1 else ""
-            reason = f"conflicts with {onto} in {conflicts[0]}{more}"
+            suffix = f" and {len(conflicts) - 1} more" if len(conflicts) > 1 else ""
+            reason = f"conflicts with {onto} in {conflicts[0]}{suffix}"
             raise _fault(reason, f"merge {onto} into it")
         return tree.decode()
 
     def merge(self, message: str) -> str:
-        """Merge this branch into the other one there; its latest commit then.
+        """Merge this branch into the `onto` branch on the server, and return its new head.
 
         Raises:
-            InvalidDocument: they conflict, or the server refuses it.
+            InvalidDocument: the branches conflict, or the server rejects the push.
         """
-        tree, asked = self.merged(), self._asked
+        tree, checkout = self.merged(), self._asked
         theirs, ours = (
-            self._run("rev-parse", _own(ref)).decode().strip() for ref in (asked.onto, asked.ref)
+            self._run("rev-parse", _own(ref)).decode().strip()
+            for ref in (checkout.onto, checkout.ref)
         )
         if self._run("merge-base", theirs, ours).decode().strip() == ours:
             return theirs
         commit = self.commit_tree(tree, message, theirs, ours)
-        self.push(commit, asked.onto)
+        self.push(commit, checkout.onto)
         return commit
 
     def commit(self, files: Mapping[str, str | None], message: str, *parents: str) -> str:
-        """A commit behind others, the first with these files otherwise; those of None are gone."""
+        """Create a commit that changes the first parent's files. A value of None deletes a file."""
         index = {"GIT_INDEX_FILE": str(self._own / "index")}
         self._run("read-tree", parents[0], more=index)
         lines = []
@@ -227,39 +231,39 @@ class Git:
         return self.commit_tree(tree, message, *parents)
 
     def commit_tree(self, tree: str, message: str, *parents: str) -> str:
-        """A commit that has a tree, behind others."""
-        behind = (word for one in parents for word in ("-p", one))
-        said = self._run("commit-tree", tree, *behind, given=message.encode(), more=_AUTHOR)
-        return said.decode().strip()
+        """Create a commit with the given tree and parents, and return its hash."""
+        parent_flags = (argument for parent in parents for argument in ("-p", parent))
+        output = self._run("commit-tree", tree, *parent_flags, given=message.encode(), more=_AUTHOR)
+        return output.decode().strip()
 
     def push(self, commit: str, ref: str, *, force: bool = False) -> None:
-        """Have a branch end with a commit: with one that follows it, unless it is forced.
+        """Push a commit to a branch. It must be a fast-forward, unless `force` is true.
 
         Raises:
-            InvalidDocument: it is refused.
+            InvalidDocument: the server rejects the push.
         """
-        how = ["--force"] if force else []
-        self._run("push", "--quiet", *how, "--", self._asked.url, f"{commit}:{ref}")
+        flags = ["--force"] if force else []
+        self._run("push", "--quiet", *flags, "--", self._asked.url, f"{commit}:{ref}")
 
     def check_signature(self, commit: str) -> None:
-        """Let pass what one of the signers has signed.
+        """Check that a commit is signed by one of the allowed signers.
 
         Raises:
-            InvalidDocument: none has.
+            InvalidDocument: none of them has signed it.
         """
         try:
             self._run("verify-commit", commit)
-        except InvalidDocument:  # Git says nothing of a commit without a signature
-            raise _fault(f"commit {commit[:12]} is signed by none of the signers") from None
+        except InvalidDocument:  # Git prints no message for an unsigned commit
+            raise _fault(f"commit {commit[:12]} is signed by none of the allowed signers") from None
 
     def files(self, tree: str, path: str) -> Listing:
-        """List the entries below a path that may hold documents.
+        """List the entries below a path that may contain documents.
 
         Raises:
-            InvalidDocument: they are too many, or too large.
+            InvalidDocument: there are none below the path, or they are too many or too large.
         """
         within = ["--", f"{path}/"] if path else []
-        found, links, ignored, size = {}, [], {}, 0
+        hashes, links, ignored, size = {}, [], {}, 0
         listed = self._run("ls-tree", "-r", "-z", "-l", "--full-tree", tree, *within)
         for line in filter(None, listed.split(b"\0")):
             parts = _LINE.fullmatch(line)
@@ -275,32 +279,35 @@ class Git:
             elif mode == _SYMLINK:
                 ignored[printable] = "symbolic links are not followed"
             elif name.endswith(ENDINGS):
-                found[name] = parts[3].decode()
+                hashes[name] = parts[3].decode()
                 size += int(parts[4])
             elif name.lower().endswith(ENDINGS):
                 ignored[printable] = "its extension is not in lower case"
-        if path and not (found or links):
-            raise _fault(f"has no documents below {path}", "say another path")
-        if len(found) > FILES_MAX or size > BYTES_MAX:
-            what = f"{len(found):,} files with {size >> 20} MiB"
+        if path and not (hashes or links):
+            raise _fault(f"has no documents below {path}", "specify another path")
+        if len(hashes) > FILES_MAX or size > BYTES_MAX:
+            actual = f"{len(hashes):,} files with {size >> 20} MiB"
             most = f"{FILES_MAX:,} files with {BYTES_MAX >> 20} MiB"
-            raise _fault(f"has {what}: at most {most}", "say a path within it")
-        return Listing(found, links, ignored)
+            raise _fault(
+                f"has {actual}, but the limit is {most}",
+                "set path to a subdirectory of the repository",
+            )
+        return Listing(hashes, links, ignored)
 
     def contents(self, files: Mapping[str, str]) -> Iterator[tuple[str, bytes]]:
-        """What stands in files, by their paths."""
-        wanted = "\n".join(files.values()).encode() + b"\n"
-        data = self._run("cat-file", "--batch", given=wanted) if files else b""
-        at = 0
+        """Yield the path and content of each file, given the files' Git hashes by path."""
+        request = "\n".join(files.values()).encode() + b"\n"
+        data = self._run("cat-file", "--batch", given=request) if files else b""
+        offset = 0
         for path in files:
-            end = data.index(b"\n", at)
-            size = int(data[at:end].split()[2])
+            end = data.index(b"\n", offset)
+            size = int(data[offset:end].split()[2])
             yield path, data[end + 1 : end + 1 + size]
-            at = end + size + 2
+            offset = end + size + 2
 
 
 def _own(ref: str) -> str:
-    """The name by which a ref of the server is kept here."""
+    """Return the local name under which a ref from the server is stored."""
     return f"refs/chronos/{sha256(ref.encode()).hexdigest()[:16]}"
 
 
@@ -308,14 +315,16 @@ def _fault(reason: str, hint: str = "") -> InvalidDocument:
     return InvalidDocument([Problem("repository", reason, hint)])
 
 
-def _reason(said: bytes) -> str:
-    """Why Git failed, in its own words or in those of SSH, which stand before them."""
-    lines = [line.strip() for line in said.decode(errors="replace").splitlines() if line.strip()]
-    telling = [
-        at for at, line in enumerate(lines) if line.startswith(("fatal:", "error:", "remote:"))
+def _reason(stderr: bytes) -> str:
+    """Extract the reason for a failure from Git's error output, or from SSH's before it."""
+    lines = [line.strip() for line in stderr.decode(errors="replace").splitlines() if line.strip()]
+    error_lines = [
+        index
+        for index, line in enumerate(lines)
+        if line.startswith(("fatal:", "error:", "remote:"))
     ]
-    at = telling[0] if telling else 0
-    if at and "Could not read from remote repository" in lines[at]:
-        at -= 1
-    text = lines[at] if lines else "without a word"
+    index = error_lines[0] if error_lines else 0
+    if index and "Could not read from remote repository" in lines[index]:
+        index -= 1
+    text = lines[index] if lines else "without a word"
     return re.sub(r"^(fatal|error|remote): ", "", text)[:300]

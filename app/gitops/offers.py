@@ -1,4 +1,4 @@
-"""Offers to Git what others changed here, as one pull request that says who set which field."""
+"""Proposes changes made in the cluster back to Git, as one pull request with their authors."""
 
 from __future__ import annotations
 
@@ -28,22 +28,24 @@ from engine.model.resource import Resource
 from engine.model.synced import Held
 from engine.state.view import View
 
-TITLE: Final = "Say what was changed in the cluster"
-ABOUT: Final = """Merge this, and Git says what is so in the cluster. Close it, and both stay.
-All fields that are not listed are as Git says."""
+TITLE: Final = "Update Git with changes made in the cluster"
+ABOUT: Final = (
+    "Merge this to make Git match the cluster. Close it to leave both as they are.\nAll "
+    "fields that are not listed already match Git."
+)
 SHOWN_MAX: Final = 100
 VALUE_MAX: Final = 200
 Live = Job | Resource | None
 
 
 class Offers:
-    """See the module.
+    """Opens and updates the pull request that writes a repository's drift back to Git.
 
     Args:
-        view: the present.
-        drift: says who changed what.
-        defaults: what a job gets where its document says nothing.
-        fetcher: knows how to reach repositories.
+        view: the current state.
+        drift: reports who changed which field.
+        defaults: the values for fields that a job's document omits.
+        fetcher: provides access to the repositories.
     """
 
     def __init__(self, view: View, drift: Drift, defaults: Defaults, fetcher: Fetcher):
@@ -53,68 +55,75 @@ class Offers:
         self._fetcher = fetcher
         self._tried: dict[str, str] = {}
         self._done: dict[str, str] = {}
-        """By repository: of what it was tried to make an offer, and of what there is one."""
+        """The drift marker that was last tried, and that was last proposed, by repository."""
 
     def forget(self) -> None:
-        """Know nothing: another node leads."""
+        """Drop all cached state, because another node is now the leader."""
         self._tried.clear()
         self._done.clear()
 
-    async def is_due(self, one: Resource) -> bool:
-        """Whether something else differs than when it was tried last."""
-        if one.body.get("drift") != "offer" or not self._is_synced(one):
+    async def is_due(self, repository: Resource) -> bool:
+        """Return whether a repository's drift has changed since a pull request was last tried."""
+        if repository.body.get("drift") != "offer" or not self._is_synced(repository):
             return False
-        return (await asyncio.to_thread(self._mark, one))[0] != self._tried.get(one.name)
+        return (await asyncio.to_thread(self._mark, repository))[0] != self._tried.get(
+            repository.name
+        )
 
-    def _is_synced(self, one: Resource) -> bool:
-        """Whether what differs can only have been changed here."""
-        synced = self._view.synced(one.name)
-        is_on = self._view.is_active(one)
+    def _is_synced(self, repository: Resource) -> bool:
+        """Return whether a repository is fully synced, so any difference comes from the cluster."""
+        synced = self._view.synced(repository.name)
+        is_on = self._view.is_active(repository)
         return bool(is_on and synced.commit == synced.tried and not synced.fault)
 
-    def _mark(self, one: Resource) -> tuple[str, dict[str, Held]]:
-        """What stands for all that differs, on each node the same, and that."""
-        things = self._view.synced(one.name).things
-        lost = {key: things[key] for key in sorted(drifted(self._view, things))}
+    def _mark(self, repository: Resource) -> tuple[str, dict[str, Held]]:
+        """Return a marker for the current drift, equal on all nodes, and the drifted resources."""
+        records = self._view.synced(repository.name).things
+        lost = {key: records[key] for key in sorted(drifted(self._view, records))}
         text = "".join(f"{key} {version_of(self._view, key)}\n" for key in lost)
-        text += "".join(key for key, held in lost.items() if is_switched(self._view, key, held))
-        return f"<!-- chronos:{one.name}:{sha256(text.encode()).hexdigest()[:16]} -->", lost
+        text += "".join(key for key, record in lost.items() if is_switched(self._view, key, record))
+        return f"<!-- chronos:{repository.name}:{sha256(text.encode()).hexdigest()[:16]} -->", lost
 
-    async def look(self, one: Resource, spec: RepositorySpec, forge: Forge) -> None:
-        """Offer what differs, unless it was: who closed that meant it.
+    async def look(self, repository: Resource, spec: RepositorySpec, forge: Forge) -> None:
+        """Propose the drift as a pull request, unless the same drift was already proposed.
+
+        A pull request that a user closed is not opened again.
 
         Raises:
-            ChronosError: the repository or its server refuses it.
+            ChronosError: the repository or its hosting server rejects the request.
         """
-        if spec.drift != "offer" or not self._is_synced(one):
+        if spec.drift != "offer" or not self._is_synced(repository):
             return
-        mark, lost = await asyncio.to_thread(self._mark, one)
-        self._tried[one.name] = mark
-        if self._done.get(one.name) == mark:
+        mark, lost = await asyncio.to_thread(self._mark, repository)
+        self._tried[repository.name] = mark
+        if self._done.get(repository.name) == mark:
             return
-        branch = f"chronos/{one.name}-drift"
-        known = await forge.pulls(spec.branch, branch)
-        is_open = next((pull for pull in known if pull.is_open), None)
-        if not any(pull.text.startswith(mark) for pull in known):
-            asked = await self._fetcher.checkout(spec)
-            if await self._fetcher.head(asked) != self._view.synced(one.name).commit:
-                return  # its files may say something else by now
-            lines = await self._written(asked, lost, ref_of(branch)) if lost else []
+        branch = f"chronos/{repository.name}-drift"
+        pulls = await forge.pulls(spec.branch, branch)
+        open_pull = next((pull for pull in pulls if pull.is_open), None)
+        if not any(pull.text.startswith(mark) for pull in pulls):
+            checkout = await self._fetcher.checkout(spec)
+            if await self._fetcher.head(checkout) != self._view.synced(repository.name).commit:
+                return  # there is a newer commit, which may have changed the files
+            lines = await self._written(checkout, lost, ref_of(branch)) if lost else []
             text = "\n".join([mark, *lines])
-            if lines and is_open:
-                await forge.revise(is_open, text)
+            if lines and open_pull:
+                await forge.revise(open_pull, text)
             elif lines:
                 await forge.propose(branch, spec.branch, TITLE, text)
-            elif is_open:
-                await forge.close(is_open)
-        self._done[one.name] = mark
+            elif open_pull:
+                await forge.close(open_pull)
+        self._done[repository.name] = mark
 
-    async def _written(self, asked: Checkout, lost: Mapping[str, Held], ref: str) -> list[str]:
-        """Have a branch say what is so here; what people are told of it, if any of it can be."""
+    async def _written(self, checkout: Checkout, lost: Mapping[str, Held], ref: str) -> list[str]:
+        """Push the cluster's values to a branch, and return the pull request's description lines.
+
+        The result is empty if none of the values can be written.
+        """
         live = {key: live_resource(self._view, key) for key in lost}
-        wanted = {location_of(held.digest): live[key] for key, held in lost.items()}
+        by_location = {location_of(record.digest): live[key] for key, record in lost.items()}
         refused = await asyncio.to_thread(
-            write, self._fetcher.folder, asked, wanted, self._defaults, ref
+            write, self._fetcher.folder, checkout, by_location, self._defaults, ref
         )
         if refused is None:
             return []
@@ -124,14 +133,14 @@ class Offers:
         self, lost: Mapping[str, Held], live: Mapping[str, Live], refused: Mapping[str, str]
     ) -> Iterator[str]:
         yield f"{ABOUT}\n"
-        for key, held in [*lost.items()][:SHOWN_MAX]:
+        for key, record in [*lost.items()][:SHOWN_MAX]:
             about = "" if live[key] else ": deleted here"
             yield f"- {code(key)}{about}"
-            if reason := refused.get(location_of(held.digest)):
+            if reason := refused.get(location_of(record.digest)):
                 yield f"  - **Not in this change**: {code(reason)}"
-            for edit in self._drift.edits(key, held):
-                here = f"{_value(edit.here)} here, set by {code(edit.by)}"
-                yield f"  - {code(edit.field)}: {here}; {_value(edit.git)} in Git"
+            for edit in self._drift.edits(key, record):
+                in_cluster = f"{_value(edit.here)} here, set by {code(edit.by)}"
+                yield f"  - {code(edit.field)}: {in_cluster}; {_value(edit.git)} in Git"
         if len(lost) > SHOWN_MAX:
             yield f"- … and {len(lost) - SHOWN_MAX:,} more"
 
@@ -144,20 +153,20 @@ def _value(value: Any) -> str:
 def write(
     folder: Path, asked: Checkout, wanted: Mapping[str, Live], defaults: Defaults, ref: str
 ) -> dict[str, str] | None:
-    """Have a branch say what is so here, behind the one that is asked.
+    """Push a branch, based on the synced one, whose documents match the cluster.
 
     Args:
-        folder: where this node keeps what it fetched.
+        folder: where this node stores the fetched data.
         asked: the repository.
-        wanted: what documents should say, by their digests; None where the thing is gone.
-        defaults: what a job gets where its document says nothing.
-        ref: the branch.
+        wanted: the live job or resource for each document digest, or None if it was deleted.
+        defaults: the values for fields that a job's document omits.
+        ref: the branch to push.
 
     Returns:
-        Why some cannot be written, by their digests; None where nothing was to be.
+        The reason for each document that cannot be written, by digest. None if no file changed.
 
     Raises:
-        InvalidDocument: the server refuses it.
+        InvalidDocument: the server rejects the push.
     """
     refused, edited = dict[str, str](), dict[str, str | None]()
     blobs = {digest.partition(".")[0] for digest in wanted}
@@ -165,15 +174,15 @@ def write(
         head = git.head()
         git.fetch()
         files = git.files(head, asked.path).files
-        there = {path: blob for path, blob in files.items() if blob in blobs}
-        for path, data in git.contents(there):
+        affected = {path: blob for path, blob in files.items() if blob in blobs}
+        for path, data in git.contents(affected):
             text = before = decode(data, path)
             documents = flatten(parse(text, path))
-            for number, said in enumerate(documents):
-                digest = f"{there[path]}.{number}"
+            for number, document in enumerate(documents):
+                digest = f"{affected[path]}.{number}"
                 if digest in wanted:
                     try:
-                        text = rewritten(text, said, wanted[digest], defaults)
+                        text = rewritten(text, document, wanted[digest], defaults)
                     except InvalidDocument as error:
                         refused[digest] = str(error)
             if text != before:

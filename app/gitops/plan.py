@@ -1,4 +1,4 @@
-"""What a commit changes here: compared with what the cluster has, thing by thing."""
+"""Plans the sync of a commit by comparing each of its documents with the cluster."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ from engine.model.things import JOB, key_in
 from engine.state.view import View
 
 SHARE: Final = 20
-"""A commit that removes more than one in so many things is asked about."""
+"""A commit needs approval if it removes more than one in this many synced resources."""
 
 
 class Thing(NamedTuple):
-    """A document of a commit; `key` is what the cluster calls the thing."""
+    """A document in a commit. `key` is the key of its job or resource in the cluster."""
 
     key: str
     digest: str
@@ -31,19 +31,19 @@ class Thing(NamedTuple):
 
     @property
     def is_job(self) -> bool:
-        """Whether it is a job, or a workflow, which is one."""
+        """Whether the document defines a job or a workflow, which is a kind of job."""
         return self.key.startswith(f"{JOB}/")
 
     @property
     def name(self) -> str:
-        """Its name, behind its namespace if it is in one."""
+        """The resource's name, prefixed with its namespace if it has one."""
         return self.key.partition("/")[2]
 
     def as_job(self) -> Document:
-        """The document of the job that it is."""
+        """Return this job or workflow document in the form of a job document."""
         if self.document["kind"] == workflow_document.KIND:
             return workflow_document.as_job(self.document)
-        return {name: one for name, one in self.document.items() if name != "kind"}
+        return {name: value for name, value in self.document.items() if name != "kind"}
 
 
 @dataclass(slots=True)
@@ -70,21 +70,21 @@ class Plan:
     hides_removal: bool = False
 
     def needs_approval(self, synced: Synced, removals_max: int) -> bool:
-        """Whether a person has to approve the removals."""
+        """Return whether a person has to approve the plan's removals."""
         return self.hides_removal or is_much(self.gone, synced, removals_max)
 
 
 def known_files(view: View, synced: Synced, reverted: Collection[str] = ()) -> list[str]:
-    """The Git hashes of the files that need not be read again."""
-    if synced.fault or synced.removing:  # a file may have been applied in part
+    """Return the Git hashes of the files that are already synced and need not be read again."""
+    if synced.fault or synced.removing:  # a file may have been only partly applied
         return []
     is_upgraded = view.level() >= 4
     stale = {
-        file_of(held.digest)
-        for key, held in synced.things.items()
-        if key in reverted or (is_upgraded and is_short(held.digest))
+        file_of(record.digest)
+        for key, record in synced.things.items()
+        if key in reverted or (is_upgraded and is_short(record.digest))
     }
-    return sorted({file_of(held.digest) for held in synced.things.values()} - stale)
+    return sorted({file_of(record.digest) for record in synced.things.values()} - stale)
 
 
 def plan_of(
@@ -92,7 +92,7 @@ def plan_of(
     repository: str,
     synced: Synced,
     commit: str,
-    found: Iterable[Found],
+    entries: Iterable[Found],
     reverted: Collection[str] = (),
 ) -> Plan:
     """Plan the sync of a commit. The resources in `reverted` are written even if unchanged in Git.
@@ -101,8 +101,8 @@ def plan_of(
         InvalidDocument: a kind is unknown, or a resource is defined twice.
     """
     by_file: dict[str, list[str]] = {}
-    for key, held in synced.things.items():
-        by_file.setdefault(file_of(held.digest), []).append(key)
+    for key, record in synced.things.items():
+        by_file.setdefault(file_of(record.digest), []).append(key)
     plan, problems = Plan(commit), list[Problem]()
     owners, is_upgraded = _other_owners(view, repository), view.level() >= 4
 
@@ -115,7 +115,7 @@ def plan_of(
             )
         plan.paths[key] = path
 
-    for entry in found:
+    for entry in entries:
         if entry.ignored:
             plan.ignored[entry.path] = entry.ignored
         elif entry.document is None:
@@ -131,8 +131,8 @@ def plan_of(
                 continue
             define(key, entry.path)
             digest = full_digest(entry.digest, entry.document) if is_upgraded else entry.digest
-            thing = Thing(key, digest, entry.path, entry.document)
-            _compare(view, plan, thing, None if key in reverted else synced.things.get(key))
+            source = Thing(key, digest, entry.path, entry.document)
+            _compare(view, plan, source, None if key in reverted else synced.things.get(key))
     if problems:
         raise InvalidDocument(problems)
     plan.gone = tuple(key for key in synced.things if key not in plan.paths)
@@ -142,19 +142,19 @@ def plan_of(
     return plan
 
 
-def _compare(view: View, plan: Plan, thing: Thing, held: Held | None) -> None:
-    """Add a document to the plan, unless it is already recorded as it is."""
-    if held is None or not is_same_document(held.digest, thing.digest):
-        plan.wanted[thing.key] = thing
+def _compare(view: View, plan: Plan, source: Thing, record: Held | None) -> None:
+    """Add a document to the sync plan, unless it is already recorded with the same content."""
+    if record is None or not is_same_document(record.digest, source.digest):
+        plan.wanted[source.key] = source
         return
-    moved = Held(held.version, thing.digest)
+    moved = Held(record.version, source.digest)
     # An upgrade alone must not enable a job that was disabled under an earlier release.
-    if moved != held and not (is_short(held.digest) and is_switched(view, thing.key, moved)):
-        plan.moved[thing.key] = moved
+    if moved != record and not (is_short(record.digest) and is_switched(view, source.key, moved)):
+        plan.moved[source.key] = moved
 
 
 def _other_owners(view: View, repository: str) -> dict[str, str]:
-    """The resources of the other enabled repositories, each with its repository."""
+    """Map each resource that another enabled repository manages to that repository's name."""
     return {
         key: other.name
         for other in view.resources(REPOSITORY)
@@ -164,45 +164,48 @@ def _other_owners(view: View, repository: str) -> dict[str, str]:
 
 
 def live_resource(view: View, key: str) -> Job | Resource | None:
-    """The job or other resource that has a key."""
+    """Return the job or resource with the given key, or None if it does not exist."""
     kind, _, name = key.partition("/")
     return view.job(name) if kind == JOB else view.resource(key)
 
 
 def version_of(view: View, key: str) -> int:
-    """The version of a resource in the cluster, or 0 if it does not exist."""
+    """Return the version of a resource in the cluster, or 0 if it does not exist."""
     live = live_resource(view, key)
     return live.version if live else 0
 
 
-def is_switched(view: View, key: str, held: Held) -> bool:
-    """Whether a job is enabled or disabled against its document, which creates no new version."""
-    return _is_switched(live_resource(view, key), held)
+def is_switched(view: View, key: str, record: Held) -> bool:
+    """Return whether a job's enabled state differs from its Git document.
+
+    Enabling or disabling a job creates no new version, so it is checked separately.
+    """
+    return _is_switched(live_resource(view, key), record)
 
 
-def _is_switched(live: Job | Resource | None, held: Held) -> bool:
-    return isinstance(live, Job) and enabled_in(held.digest) not in (None, live.enabled)
+def _is_switched(live: Job | Resource | None, record: Held) -> bool:
+    return isinstance(live, Job) and enabled_in(record.digest) not in (None, live.enabled)
 
 
-def drifted(view: View, things: Mapping[str, Held]) -> list[str]:
-    """The resources that were changed or deleted in the cluster since they were synced."""
+def drifted(view: View, records: Mapping[str, Held]) -> list[str]:
+    """Return the keys of resources changed or deleted in the cluster since their last sync."""
     return [
         key
-        for key, held in things.items()
+        for key, record in records.items()
         if (live := live_resource(view, key)) is None
-        or live.version != held.version
-        or _is_switched(live, held)
+        or live.version != record.version
+        or _is_switched(live, record)
     ]
 
 
-def is_much(gone: Sequence[str], synced: Synced, most: int) -> bool:
-    """Whether a person should agree before so much is removed.
+def is_much(removed: Sequence[str], synced: Synced, most: int) -> bool:
+    """Return whether a commit removes so many resources that a person must approve it.
 
     A commit that removes everything may only have moved the folder.
     """
     all_of_them = len(synced.things)
-    return bool(gone) and (
-        len(gone) > most
-        or len(gone) > max(1, all_of_them // SHARE)
-        or (len(gone) == all_of_them and all_of_them > 1)
+    return bool(removed) and (
+        len(removed) > most
+        or len(removed) > max(1, all_of_them // SHARE)
+        or (len(removed) == all_of_them and all_of_them > 1)
     )

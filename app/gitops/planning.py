@@ -1,4 +1,4 @@
-"""What a commit would do here: the same checks as of a sync, and nothing is written."""
+"""Previews what a commit would change, running a sync's checks without writing anything."""
 
 from __future__ import annotations
 
@@ -40,10 +40,10 @@ _NOT_WRITTEN: Final = frozenset({"id", "version", "created_at", "updated_at", "u
 
 
 class Change(NamedTuple):
-    """What becomes of a thing, and of its fires in the next day.
+    """The planned change to one job or resource, and its effect on the next day's runs.
 
-    `fields` are those that differ, and `is_moved` says whether it fires at other times. `cost` says
-    what it costs in 30 days, where that is known.
+    `fields` lists the fields that differ, and `is_moved` says whether the job runs at different
+    times. `cost` describes its cost over 30 days, if that is known.
     """
 
     thing: str
@@ -58,10 +58,11 @@ class Change(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Preview:
-    """What a commit would do.
+    """The changes that syncing a commit would make.
 
-    `faults` say why it would not be taken, and `warnings` what policies say of it; `asks` is
-    whether a person would have to agree to what it removes. `ignored` lists the skipped files.
+    `faults` are the reasons why the commit would be rejected, and `warnings` come from policies.
+    `asks` is whether a person would have to approve its removals. `ignored` lists the skipped
+    files.
     """
 
     commit: str
@@ -72,25 +73,25 @@ class Preview:
     ignored: Sequence[str] = ()
 
     def count(self, result: str) -> int:
-        """How many things are created, updated or removed."""
+        """Return how many resources have the given result: created, updated or removed."""
         return Counter(change.result for change in self.changes)[result]
 
     @property
     def fires(self) -> tuple[int, int]:
-        """How many fires all that changes has in the next day: before, and after."""
+        """The changed jobs' total number of runs in the next day, before and after the change."""
         before = sum(change.fires_before for change in self.changes)
         return before, sum(change.fires_after for change in self.changes)
 
 
 class Planner:
-    """See the module.
+    """Previews the effect of syncing a repository's branch.
 
     Args:
-        view: the present.
-        gate: checks what a repository says.
-        clock: the cluster's time.
-        fetcher: reads repositories.
-        history: says what runs used until now.
+        view: the current state.
+        gate: the write service, which validates the repository's documents.
+        clock: the cluster's clock.
+        fetcher: reads the repositories.
+        history: provides the past resource usage of runs, for cost estimates.
     """
 
     def __init__(
@@ -108,21 +109,21 @@ class Planner:
         self._history = history
 
     async def plan(self, one: Resource, ref: str = "") -> Preview:
-        """What the latest commit of a repository would do, or another branch once it is merged.
+        """Preview the sync of a repository's latest commit, or of merging the branch `ref`.
 
         Raises:
             ChronosError: the repository cannot be reached, or has no such branch.
         """
         spec, synced = RepositorySpec.model_construct(None, **one.body), self._view.synced(one.name)
-        asked = await self._fetcher.checkout(spec)
-        if ref and ref_of(ref) != asked.ref:
-            # The merge has to be signed, which nobody can do before.
-            asked = structs.replace(asked, ref=ref_of(ref), onto=asked.ref, signers="")
-        commit = await self._fetcher.head(asked)
+        checkout = await self._fetcher.checkout(spec)
+        if ref and ref_of(ref) != checkout.ref:
+            # It is the merge commit that must be signed, and that does not exist yet.
+            checkout = structs.replace(checkout, ref=ref_of(ref), onto=checkout.ref, signers="")
+        commit = await self._fetcher.head(checkout)
         digests = await asyncio.to_thread(known_files, self._view, synced)
         try:
-            commit, found = await self._fetcher.read(structs.replace(asked, digests=digests))
-            plan = await asyncio.to_thread(plan_of, self._view, one.name, synced, commit, found)
+            commit, entries = await self._fetcher.read(structs.replace(checkout, digests=digests))
+            plan = await asyncio.to_thread(plan_of, self._view, one.name, synced, commit, entries)
         except InvalidDocument as error:
             return Preview(commit, faults=[str(problem) for problem in error.problems])
         check = _Check(self._view, self._gate, caller_of(one.name, spec), self._clock.now_us())
@@ -133,23 +134,27 @@ class Planner:
         finally:
             WARNED.reset(token)
         now = self._clock.now_us()
-        seen = seen_by_node(self._view, self._history)
-        costs = await asyncio.to_thread(planned_costs, seen, [*check.jobs.values()], now)
-        words = {key: one["words"] for key, one in zip(check.jobs, costs, strict=True) if one}
-        priced = [one._replace(cost=words.get(one.thing, "")) for one in check.changes]
+        usage = seen_by_node(self._view, self._history)
+        costs = await asyncio.to_thread(planned_costs, usage, [*check.jobs.values()], now)
+        cost_texts = {
+            key: cost["words"] for key, cost in zip(check.jobs, costs, strict=True) if cost
+        }
+        priced = [
+            change._replace(cost=cost_texts.get(change.thing, "")) for change in check.changes
+        ]
         changes = [*priced, *await asyncio.to_thread(check.removals, plan.deleted)]
         return Preview(
             commit,
             changes=sorted(changes, key=lambda change: change.thing),
             faults=check.faults,
-            warnings=[f"{one.title}: {one.message}" for one in gathered.values()],
+            warnings=[f"{violation.title}: {violation.message}" for violation in gathered.values()],
             asks=plan.needs_approval(synced, spec.removals),
             ignored=describe_ignored(plan.ignored),
         )
 
 
 class _Check:
-    """One plan in the making."""
+    """Builds one sync preview by dry-running a commit's documents."""
 
     def __init__(self, view: View, gate: Gate, actor: Caller, now: Instant):
         self._view = view
@@ -165,22 +170,22 @@ class _Check:
         self.faults: list[str] = []
 
     async def all_of(self, plan: Plan) -> None:
-        """Try what a commit has, and note what would change."""
-        jobs = [thing for thing in plan.wanted.values() if thing.is_job]
-        others = [thing for thing in plan.wanted.values() if not thing.is_job]
-        if others:
-            await self._others(others, [job.name for job in jobs])
+        """Dry-run all documents in a sync plan, and record what would change."""
+        jobs = [source for source in plan.wanted.values() if source.is_job]
+        resources = [source for source in plan.wanted.values() if not source.is_job]
+        if resources:
+            await self._others(resources, [job.name for job in jobs])
         waits = {}
-        for thing in jobs:
-            before = self._view.job(thing.name)
-            after = await self._job(thing, before)
+        for source in jobs:
+            before = self._view.job(source.name)
+            after = await self._job(source, before)
             if after is None:
                 continue
-            waits[thing.name] = after.spec.depends_on
+            waits[source.name] = after.spec.depends_on
             if before is None or before.version != after.version:
-                change = await asyncio.to_thread(self._job_change, thing, before, after)
+                change = await asyncio.to_thread(self._job_change, source, before, after)
                 self.changes.append(change)
-                self.jobs[thing.key] = Planned(before, after)
+                self.jobs[source.key] = Planned(before, after)
         if circle := circle_through(waits, self._waits_of):
             self.faults.append(circle_words(circle))
 
@@ -188,21 +193,21 @@ class _Check:
         job = self._view.job(name)
         return job.spec.depends_on if job else ()
 
-    async def _others(self, things: Sequence[Thing], jobs: Sequence[str]) -> None:
-        told = [(KINDS[thing.document["kind"]], thing.document) for thing in things]
+    async def _others(self, sources: Sequence[Thing], jobs: Sequence[str]) -> None:
+        documents = [(KINDS[source.document["kind"]], source.document) for source in sources]
         try:
-            results = await self._gate.resources.apply(told, jobs=jobs, **self._how)
+            results = await self._gate.resources.apply(documents, jobs=jobs, **self._how)
         except (InvalidDocument, Refused) as error:
-            self._note(error, things)
+            self._note(error, sources)
             return
-        for thing, result, (kind, document) in zip(things, results, told, strict=True):
+        for source, result, (kind, document) in zip(sources, results, documents, strict=True):
             if result != "unchanged":
-                stored = self._view.resource(thing.key)
+                stored = self._view.resource(source.key)
                 fields = _fields(stored.body, kind.read(document).body) if stored else ()
-                self.changes.append(Change(thing.key, result, thing.path, fields))
+                self.changes.append(Change(source.key, result, source.path, fields))
 
     async def _job(self, thing: Thing, before: Job | None) -> Job | None:
-        """As it would be; None where it would be refused."""
+        """Return a job as it would be after the sync, or None if it would be rejected."""
         jobs, document = self._gate.jobs, thing.as_job()
         try:
             if before is not None:
@@ -212,47 +217,47 @@ class _Check:
             self._note(error, [thing])
             return None
 
-    def _note(self, error: InvalidDocument | Refused, things: Sequence[Thing]) -> None:
-        problems = [str(placed(problem, things)) for problem in error.problems]
-        self.faults += problems or [f"{things[0].path}: {error}"]
+    def _note(self, error: InvalidDocument | Refused, sources: Sequence[Thing]) -> None:
+        problems = [str(placed(problem, sources)) for problem in error.problems]
+        self.faults += problems or [f"{sources[0].path}: {error}"]
 
-    def _job_change(self, thing: Thing, before: Job | None, after: Job) -> Change:
+    def _job_change(self, source: Thing, before: Job | None, after: Job) -> Change:
         if before is None:
-            return Change(thing.key, CREATED, thing.path, fires_after=self._fires(after))
+            return Change(source.key, CREATED, source.path, fires_after=self._fires(after))
         return Change(
-            thing.key,
+            source.key,
             UPDATED,
-            thing.path,
+            source.path,
             _fields(job_document(before), job_document(after)),
             self._fires(before),
             self._fires(after),
             not after.spec.fires_like(before.spec),
         )
 
-    def removals(self, gone: Iterable[str]) -> list[Change]:
-        """What becomes of the things that a commit has no more."""
-        found = []
-        for key in gone:
+    def removals(self, keys: Iterable[str]) -> list[Change]:
+        """Return a removal change for each existing resource that the commit no longer defines."""
+        changes = []
+        for key in keys:
             kind, _, name = key.partition("/")
             job = self._view.job(name) if kind == JOB else None
             if version_of(self._view, key):
-                found.append(Change(key, REMOVED, fires_before=self._fires(job) if job else 0))
-        return found
+                changes.append(Change(key, REMOVED, fires_before=self._fires(job) if job else 0))
+        return changes
 
     def _fires(self, job: Job) -> int:
-        """How many there are in the next day."""
+        """Return the number of times that a job fires in the next day."""
         if not job.enabled:
             return 0
         return self._view.fires(job).count(self._now, self._now + SPAN_US)
 
 
 def _fields(before: Mapping[str, Any], after: Mapping[str, Any]) -> tuple[str, ...]:
-    """The fields that differ in two versions; what is not shown is a secret."""
+    """Return the fields that differ between two versions. If none is visible, it is a secret."""
     return tuple(differing(before, after)) or ("a secret",)
 
 
 def differing(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:
-    """The fields in which two documents differ.
+    """Yield the dotted names of the fields in which two documents differ.
 
     >>> list(differing({"a": 1, "b": {"c": 2, "d": 3}}, {"a": 1, "b": {"c": 4, "d": 3}, "e": 5}))
     ['b.c', 'e']
@@ -263,6 +268,6 @@ def differing(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[s
         if old == new or name in _NOT_WRITTEN:
             continue
         if isinstance(old, Mapping) and isinstance(new, Mapping):
-            yield from (f"{name}.{rest}" for rest in differing(old, new))
+            yield from (f"{name}.{nested}" for nested in differing(old, new))
         else:
             yield name

@@ -1,4 +1,4 @@
-"""Brings what one branch has to another, as from staging to production: proposed, or merged."""
+"""Promotes one Git branch to another, such as staging to production, by pull request or merge."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from engine.model.resource import Resource
 
 
 class Promotion(NamedTuple):
-    """What was planned, and the pull request or the commit that carries it."""
+    """The result of a promotion: its plan, and the pull request or commit that carries it."""
 
     plan: Preview
     url: str = ""
@@ -29,12 +29,12 @@ class Promotion(NamedTuple):
 
 
 class Promoter:
-    """See the module.
+    """Promotes a branch into the branch that a repository syncs from.
 
     Args:
-        planner: says what a promotion changes.
-        forges: opens where pull requests are.
-        fetcher: knows how to reach repositories.
+        planner: previews what a promotion would change.
+        forges: opens the pull request API of a repository's hosting server.
+        fetcher: provides access to the repositories.
     """
 
     def __init__(self, planner: Planner, forges: Forges, fetcher: Fetcher):
@@ -42,49 +42,65 @@ class Promoter:
         self._forges = forges
         self._fetcher = fetcher
 
-    async def promote(self, one: Resource, branch: str, actor: str, *, merge: bool) -> Promotion:
-        """Propose a branch to that of a repository, or merge it there at once.
+    async def promote(
+        self, repository: Resource, branch: str, actor: str, *, merge: bool
+    ) -> Promotion:
+        """Open a pull request from a branch into a repository's synced branch, or merge it now.
 
         Raises:
-            Refused: it would not be taken, or cannot be done so.
-            ChronosError: the repository or its server refuses it.
+            Refused: the sync would reject the branch, or it cannot be promoted in this way.
+            ChronosError: the repository or its hosting server rejects the request.
         """
-        spec = RepositorySpec.model_construct(None, **one.body)
+        spec = RepositorySpec.model_construct(None, **repository.body)
         if reason := _hindrance(spec, branch, merge=merge):
             raise Refused("CONFLICT", reason.reason, (reason,))
-        plan = await self._planner.plan(one, branch)
+        plan = await self._planner.plan(repository, branch)
         if plan.faults:
-            problems = tuple(Problem("branch", fault) for fault in plan.faults)
-            raise Refused("CONFLICT", f"{branch} would not be taken: {plan.faults[0]}", problems)
+            problems = tuple(Problem("branch", error) for error in plan.faults)
+            raise Refused(
+                "CONFLICT", f"{branch} would be rejected by the sync: {plan.faults[0]}", problems
+            )
         if merge:
-            asked = await self._fetcher.checkout(spec)
-            asked = structs.replace(asked, ref=ref_of(branch), onto=asked.ref)
+            checkout = await self._fetcher.checkout(spec)
+            checkout = structs.replace(checkout, ref=ref_of(branch), onto=checkout.ref)
             message = f"Merge {branch} into {spec.branch}\n\nPromoted by {actor}.\n"
-            how = (self._fetcher.folder, asked, plan.commit, message)
-            return Promotion(plan, commit=await asyncio.to_thread(_merge, *how))
+            arguments = (self._fetcher.folder, checkout, plan.commit, message)
+            return Promotion(plan, commit=await asyncio.to_thread(_merge, *arguments))
         async with await self._forges.open(spec) as forge:
-            known = await forge.pulls(spec.branch, branch)
-            pull = next((one for one in known if one.is_open), None)
+            pulls = await forge.pulls(spec.branch, branch)
+            pull = next((candidate for candidate in pulls if candidate.is_open), None)
             if pull is None:
                 title = f"Promote {branch} to {spec.branch}"
-                text = f"Asked for by {code(actor)}."
+                text = f"Requested by {code(actor)}."
                 pull = await forge.propose(branch, spec.branch, title, text)
         return Promotion(plan, url=pull.url)
 
 
 def _hindrance(spec: RepositorySpec, branch: str, *, merge: bool) -> Problem | None:
     if ref_of(branch) == ref_of(spec.branch):
-        return Problem("branch", f"{branch} is the branch itself", "say another one")
+        return Problem(
+            "branch",
+            f"{branch} is already the repository's synced branch",
+            "specify another branch",
+        )
     if merge and spec.signers:
-        return Problem("merge", "only signed commits count here", "merge and sign it yourself")
+        return Problem(
+            "merge",
+            "this repository accepts only signed commits, and Chronos cannot sign the merge",
+            "merge the branch and sign the commit yourself",
+        )
     if not merge and not spec.forge:
         return Problem("merge", "the repository names no forge for pull requests", "merge: true")
     return None
 
 
-def _merge(folder: Path, asked: Checkout, planned: str, message: str) -> str:
-    with opened(folder, asked) as git:
+def _merge(folder: Path, checkout: Checkout, planned: str, message: str) -> str:
+    with opened(folder, checkout) as git:
         if git.head() != planned:
-            reason = "the branch has moved on since it was planned"
-            raise Refused("CONFLICT", reason, (Problem("branch", reason, "look at it again"),))
+            reason = "the branch has new commits since the promotion was planned"
+            raise Refused(
+                "CONFLICT",
+                reason,
+                (Problem("branch", reason, "review the new plan and try again"),),
+            )
         return git.merge(message)

@@ -1,4 +1,4 @@
-"""Tells pull requests what they would change here, while this node leads."""
+"""Leader task that comments on pull requests with the changes they would make to the cluster."""
 
 from __future__ import annotations
 
@@ -29,21 +29,21 @@ log = structlog.get_logger(__name__)
 
 LOOK_S: Final = 1.0
 LINK_MAX: Final = 255
-"""GitLab takes no longer address in a status."""
+"""Maximum length of the URL in a commit status, which is GitLab's limit."""
 State = tuple[int, str]
-"""What a plan depends on beside its pull request: the repository's edition, and what was synced."""
+"""What a plan depends on besides its pull request: repository version and synced commit."""
 
 
 class PullPlans:
-    """See the module.
+    """Posts a sync plan as a comment and a commit status on each open pull request.
 
     Args:
-        view: the present.
-        clock: the cluster's time.
-        planner: makes the plans.
-        forges: opens where pull requests are.
-        offers: make pull requests of what others changed here.
-        console: the URL of the console, for links; empty where nobody said it.
+        view: the current state.
+        clock: the cluster's clock.
+        planner: creates the plans.
+        forges: opens the pull request API of a repository's hosting server.
+        offers: opens pull requests for changes that were made in the cluster.
+        console: the console's URL, for links, or "" if it is not configured.
     """
 
     def __init__(
@@ -63,19 +63,19 @@ class PullPlans:
         self._console = console
         self._looked: dict[str, tuple[Instant, State]] = {}
         self._told: dict[tuple[str, int], tuple[str, State]] = {}
-        """By repository and number: the commit, and of which state its plan is."""
+        """The commit and state of the last posted plan, by repository and pull request number."""
         self._faults: dict[str, str] = {}
 
     async def run(self) -> None:
-        """Look again and again, until cancelled; the next leader tells all of them once more."""
+        """Poll the repositories until cancelled. The next leader posts all plans again."""
         try:
             while True:
-                for one in self._view.resources(REPOSITORY):
+                for repository in self._view.resources(REPOSITORY):
                     try:
-                        if self._is_due(one) or await self._offers.is_due(one):
-                            await self.look(one)
+                        if self._is_due(repository) or await self._offers.is_due(repository):
+                            await self.look(repository)
                     except Exception as error:
-                        report_item_failure("repository", one.name, error)
+                        report_item_failure("repository", repository.name, error)
                 await asyncio.sleep(LOOK_S)
         finally:
             self._looked.clear()
@@ -84,77 +84,82 @@ class PullPlans:
             self._offers.forget()
 
     def alarms(self) -> Iterator[str]:
-        """What somebody should look at."""
-        for name, fault in sorted(self._faults.copy().items()):
+        """Yield an alarm for each repository whose pull requests cannot get a plan."""
+        for name, error in sorted(self._faults.copy().items()):
             if self._view.resource(f"{REPOSITORY}//{name}"):
-                yield f"pull requests of the repository {name} get no plan: {fault}"
+                yield f"cannot post plans on the pull requests of the repository {name}: {error}"
 
-    def _is_due(self, one: Resource) -> bool:
-        if not (self._view.is_active(one) and one.body.get("forge")):
-            self._faults.pop(one.name, None)
+    def _is_due(self, repository: Resource) -> bool:
+        if not (self._view.is_active(repository) and repository.body.get("forge")):
+            self._faults.pop(repository.name, None)
             return False
-        looked_us, state = self._looked.get(one.name, (0, None))
+        looked_us, state = self._looked.get(repository.name, (0, None))
         return (
-            state != self._state(one)
-            or self._view.synced(one.name).asked_us > looked_us
-            or self._clock.now_us() - looked_us >= parse_duration(one.body.get("interval", "1m"))
+            state != self._state(repository)
+            or self._view.synced(repository.name).asked_us > looked_us
+            or self._clock.now_us() - looked_us
+            >= parse_duration(repository.body.get("interval", "1m"))
         )
 
-    def _state(self, one: Resource) -> State:
-        return one.version, self._view.synced(one.name).commit
+    def _state(self, repository: Resource) -> State:
+        return repository.version, self._view.synced(repository.name).commit
 
-    async def look(self, one: Resource) -> None:
-        """Tell the open pull requests that are new, or whose plan is another by now."""
-        state = self._state(one)
-        self._looked[one.name] = self._clock.now_us(), state
-        spec = RepositorySpec.model_construct(None, **one.body)
-        faults = []
+    async def look(self, repository: Resource) -> None:
+        """Post a plan on each open pull request that is new or whose plan may have changed."""
+        state = self._state(repository)
+        self._looked[repository.name] = self._clock.now_us(), state
+        spec = RepositorySpec.model_construct(None, **repository.body)
+        errors = []
         try:
             async with await self._forges.open(spec) as forge:
-                await self._offers.look(one, spec, forge)
+                await self._offers.look(repository, spec, forge)
                 pulls = await forge.pulls(spec.branch)
                 are_open = {pull.number for pull in pulls}
                 for key in [*self._told]:
-                    if key[0] == one.name and key[1] not in are_open:
+                    if key[0] == repository.name and key[1] not in are_open:
                         del self._told[key]
                 for pull in pulls:
-                    known = self._told.get((one.name, pull.number))
-                    if known == (pull.head, state) or not pull.head:
+                    posted = self._told.get((repository.name, pull.number))
+                    if posted == (pull.head, state) or not pull.head:
                         continue
                     try:
-                        await self._tell(one, forge, pull)
+                        await self._tell(repository, forge, pull)
                     except Exception as error:  # the other pull requests still get their plans
                         if not isinstance(error, ChronosError | OSError):
-                            report_item_failure("pull request", f"{one.name}#{pull.number}", error)
-                        faults.append(f"{pull.number}: {words(error)}")
+                            report_item_failure(
+                                "pull request", f"{repository.name}#{pull.number}", error
+                            )
+                        errors.append(f"{pull.number}: {words(error)}")
                     else:
-                        self._told[one.name, pull.number] = pull.head, state
+                        self._told[repository.name, pull.number] = pull.head, state
         except (ChronosError, OSError) as error:
-            faults.append(words(error))
-        if faults:
-            log.warning("pull requests not told", repository=one.name, errors=faults)
-            self._faults[one.name] = faults[0]
+            errors.append(words(error))
+        if errors:
+            log.warning(
+                "posting plans on pull requests failed", repository=repository.name, errors=errors
+            )
+            self._faults[repository.name] = errors[0]
         else:
-            self._faults.pop(one.name, None)
+            self._faults.pop(repository.name, None)
 
-    async def _tell(self, one: Resource, forge: Forge, pull: Pull) -> None:
-        context = f"chronos/{one.name}"
-        link = page_at(self._console, "repositories", repository=one.name)
+    async def _tell(self, repository: Resource, forge: Forge, pull: Pull) -> None:
+        context = f"chronos/{repository.name}"
+        link = page_at(self._console, "repositories", repository=repository.name)
         link = link if len(link) <= LINK_MAX else ""
-        own = await forge.say(pull, PENDING, context, "The plan is being made", link)
-        plan = await self._planner.plan(one, pull.ref)
-        text = markdown(one.name, plan, link)
-        await forge.comment(pull, f"<!-- chronos:{one.name} -->", text, own)
+        own_user = await forge.say(pull, PENDING, context, "Computing the plan", link)
+        plan = await self._planner.plan(repository, pull.ref)
+        text = markdown(repository.name, plan, link)
+        await forge.comment(pull, f"<!-- chronos:{repository.name} -->", text, own_user)
         state = FAILURE if plan.faults else SUCCESS
         await forge.say(pull, state, context, summary(plan), link)
 
 
 class Forges:
-    """Opens where the pull requests of repositories are.
+    """Opens the pull request API of a repository's Git hosting server.
 
     Args:
-        egress: opens the connections that repositories name.
-        fetcher: knows by which address Git reads them.
+        egress: opens the connections that repositories refer to.
+        fetcher: provides the URL from which Git reads each repository.
     """
 
     def __init__(self, egress: Egress, fetcher: Fetcher):
@@ -162,19 +167,21 @@ class Forges:
         self._fetcher = fetcher
 
     async def open(self, spec: RepositorySpec) -> Forge:
-        """That of a repository.
+        """Return the pull request client for a repository.
 
         Raises:
-            ChronosError: its connection cannot be opened, or is none to an API.
+            ChronosError: the connection cannot be opened, or does not lead to an HTTP API.
         """
         name = spec.forge_connection or spec.connection
         server, route = await self._egress.open(name, check=False)
         if server.scheme not in ("http", "https"):
-            raise ChronosError(f"the connection {name} is not https://; write forge_connection")
+            raise ChronosError(
+                f"the connection {name} is not an https:// URL; set forge_connection to one that is"
+            )
         if not spec.forge_connection:
             server = server._replace(url=server.origin)
         url = (await self._fetcher.checkout(spec)).url
         try:
             return FORGES[spec.forge](server, project_of(url, server.url), route)
-        except ValueError as error:  # of its certificates, or of signs that no header takes
+        except ValueError as error:  # invalid certificates, or characters not allowed in a header
             raise ChronosError(f"the connection {name} cannot be used: {error}") from None

@@ -1,4 +1,4 @@
-"""Reads documents from Git repositories, in a process of its own: nothing in them is ever run."""
+"""Reads documents from Git repositories in a separate process, never running their content."""
 
 from __future__ import annotations
 
@@ -14,21 +14,21 @@ from app.gitops.git import Git, opened
 from engine.core.errors import InvalidDocument, Problem
 
 
-def head_of(folder: Path, asked: Checkout) -> str:
-    """The latest commit of a branch.
+def head_of(folder: Path, checkout: Checkout) -> str:
+    """Return the latest commit of a branch.
 
     Raises:
-        InvalidDocument: it cannot be read.
+        InvalidDocument: the branch cannot be read.
     """
-    with opened(folder, asked) as git:
+    with opened(folder, checkout) as git:
         return git.head()
 
 
 def read(folder: Path, asked: Checkout) -> Iterator[Found]:
-    """The documents of a branch, behind its commit.
+    """Yield a branch's latest commit, followed by its documents.
 
     Raises:
-        InvalidDocument: it cannot be read, or something in it is no document.
+        InvalidDocument: the branch cannot be read, or contains an invalid document.
     """
     with opened(folder, asked) as git:
         commit = git.head()
@@ -42,14 +42,14 @@ def read(folder: Path, asked: Checkout) -> Iterator[Found]:
         yield from _documents(git, commit, asked)
 
 
-def _documents(git: Git, tree: str, asked: Checkout) -> Iterator[Found]:
-    files, links, ignored = git.files(tree, asked.path)
-    known = {*asked.digests}
+def _documents(git: Git, tree: str, checkout: Checkout) -> Iterator[Found]:
+    files, links, ignored = git.files(tree, checkout.path)
+    known_digests = {*checkout.digests}
     problems = [Problem(path, "is a symbolic link", "commit the file itself") for path in links]
-    fresh = {path: digest for path, digest in files.items() if digest not in known}
+    fresh = {path: digest for path, digest in files.items() if digest not in known_digests}
     yield from (Found(path=path, ignored=reason) for path, reason in ignored.items())
     for path, digest in files.items():
-        if digest in known:
+        if digest in known_digests:
             yield Found(path=_printable(path), digest=digest)
     for path, data in git.contents(fresh):
         try:
@@ -69,5 +69,5 @@ def _documents_of(path: str, digest: str, data: bytes) -> Iterator[Found]:
 
 
 def _printable(path: str) -> str:
-    """A path that can be encoded as JSON even if it is not valid UTF-8."""
+    """Return a form of a path that can be encoded as JSON even if it is not valid UTF-8."""
     return os.fsencode(path).decode(errors="backslashreplace")

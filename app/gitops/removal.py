@@ -44,7 +44,7 @@ async def remove(view: View, gate: Gate, keys: Sequence[str], actor: str, commen
 
 
 def _in_deletion_order(live: dict[str, Job | Resource]) -> Iterator[tuple[str, tuple[JobId, ...]]]:
-    """Triggers, then jobs, then other resources; each key with its `DeleteJob.deleted_with`."""
+    """Yield each key with its `DeleteJob.deleted_with`: triggers, jobs, then other resources."""
     jobs = {key: item for key, item in live.items() if isinstance(item, Job)}
     resources = {key: item for key, item in live.items() if isinstance(item, Resource)}
     triggers = [key for key, resource in resources.items() if job_started_by(resource)]

@@ -1,4 +1,4 @@
-"""Files of a repository, made to say what is so here; all else in them stays as it was written."""
+"""Rewrites a repository's files to match the cluster, preserving all other text in them."""
 
 from __future__ import annotations
 
@@ -19,27 +19,31 @@ from engine.model.resource import Resource
 from engine.model.written import as_written
 
 _BETWEEN: Final = re.compile(r"(^---[ \t]*(?:#.*)?\r?\n)", re.MULTILINE)
-_BY_HAND: Final = Problem("", "cannot be written into its file", "edit the file")
+_BY_HAND: Final = Problem(
+    "", "cannot be written back to its file automatically", "edit the file by hand"
+)
 
 
-def rewritten(text: str, said: Document, live: Job | Resource | None, defaults: Defaults) -> str:
-    """The text of a file in which a document says what is so; where the thing is gone, it is, too.
+def rewritten(
+    text: str, document: Document, live: Job | Resource | None, defaults: Defaults
+) -> str:
+    """Update one document in a file's text to match the cluster, or remove it if deleted.
 
     Raises:
-        InvalidDocument: the text cannot be edited so.
+        InvalidDocument: the text cannot be edited to match.
     """
-    parts = _BETWEEN.split(text)  # between them, what separates them
-    for at in range(0, len(parts), 2):
-        if _read(parts[at]) == said:
+    parts = _BETWEEN.split(text)  # the odd indexes hold the separators
+    for index in range(0, len(parts), 2):
+        if _read(parts[index]) == document:
             break
     else:
         raise InvalidDocument([_BY_HAND])
     if live is None:
-        del parts[max(at - 1, 0) : at + 1 if at else 2]
+        del parts[max(index - 1, 0) : index + 1 if index else 2]
     elif isinstance(live, Job):
-        parts[at] = _of_job(parts[at], said, live, defaults)
+        parts[index] = _of_job(parts[index], document, live, defaults)
     else:
-        parts[at] = _of_resource(parts[at], said, live)
+        parts[index] = _of_resource(parts[index], document, live)
     return "".join(parts)
 
 
@@ -50,12 +54,12 @@ def _read(part: str) -> Document | None:
         return None
 
 
-def _of_job(part: str, said: Document, job: Job, defaults: Defaults) -> str:
-    if is_workflow := said["kind"] == workflow_document.KIND:
+def _of_job(part: str, original: Document, job: Job, defaults: Defaults) -> str:
+    if is_workflow := original["kind"] == workflow_document.KIND:
         now = workflow_document.as_workflow(as_written(job.spec, job.enabled))
         part = text_of({**now, SOURCE: part})
     else:
-        then = as_written(*_parsed(said, defaults))
+        then = as_written(*_parsed(original, defaults))
         part = brought(part, then, as_written(job.spec, job.enabled))
     document = read_object(part)
     if is_workflow:
@@ -70,13 +74,13 @@ def _of_job(part: str, said: Document, job: Job, defaults: Defaults) -> str:
 
 
 def _parsed(document: Document, defaults: Defaults) -> tuple[JobSpec, bool]:
-    without_kind = {name: one for name, one in document.items() if name != "kind"}
+    without_kind = {name: value for name, value in document.items() if name != "kind"}
     return parse_job(without_kind, defaults=defaults)
 
 
-def _of_resource(part: str, said: Document, resource: Resource) -> str:
+def _of_resource(part: str, original: Document, resource: Resource) -> str:
     kind = KINDS[resource.kind]
-    part = brought(part, kind.read(said).body, resource.body)
+    part = brought(part, kind.read(original).body, resource.body)
     if kind.read(read_object(part)).body != resource.body:
         raise InvalidDocument([_BY_HAND])
     return part

@@ -1,4 +1,4 @@
-"""All that keeps to Git, put together for a node."""
+"""Assembles a node's GitOps services."""
 
 from __future__ import annotations
 
@@ -23,22 +23,22 @@ from engine.raft.store import Store
 
 
 class GitOps:
-    """See the module.
+    """A node's GitOps services: sync, plan previews, promotions and pull request comments.
 
     Args:
-        config: of this node, whose id is `node`.
-        gate: writes what repositories say.
-        history: tells who changed what.
-        epoch: under which this node leads.
-        clock: the cluster's time.
-        egress: opens the connections that repositories name.
-        folder: where this node keeps what it fetched.
+        config: this node's settings.
+        gate: the write service, which applies the repositories' documents.
+        history: records who changed what.
+        epoch: returns this node's current leadership epoch.
+        clock: the cluster's clock.
+        egress: opens the connections that repositories refer to.
+        folder: where this node stores the fetched data.
 
     Attributes:
-        planner: says what a branch would change.
-        promoter: brings one branch to another.
-        pull_plans: tell pull requests what they would change.
-        beside: what runs while this node leads, by name.
+        planner: previews what a branch would change.
+        promoter: promotes one branch to another.
+        pull_plans: comments on pull requests with what they would change.
+        beside: the tasks that run while this node is the leader, by name.
     """
 
     def __init__(
@@ -63,7 +63,7 @@ class GitOps:
             egress=egress,
             folder=folder,
         )
-        # Apart from what is synced, which need not wait for plans.
+        # Use a separate cache, so that syncs never have to wait for previews.
         plans = Fetcher(egress, folder / "plans")
         forges = Forges(egress, plans)
         offers = Offers(view, Drift(view, history), job_defaults(config), plans)
