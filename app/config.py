@@ -1,7 +1,8 @@
-"""Settings of a node: YAML, then `CHRONOS_<SECTION>__<KEY>`, then flags; the last one wins.
+"""Loads a node's settings from a YAML file, the environment and command-line flags.
 
-Read once, at start, into the frozen sections of `app/settings`; every room receives its own section
-and nothing else. Only this module reads the environment.
+Flags override `CHRONOS_<SECTION>__<KEY>` variables, which override the file. Settings are read
+once, at startup, into immutable sections, and each package receives only its own section. Only this
+module reads the environment.
 """
 
 from __future__ import annotations
@@ -133,18 +134,18 @@ __all__ = [
 
 FILE_BYTES_MAX: Final = 1 << 20
 T = TypeVar("T")
-"""Unused here; released programs can import it."""
+"""Unused here, but kept because programs written for earlier releases may import it."""
 
 
 def load_config(path: Path | None = None, flags: Mapping[str, Any] | None = None) -> Config:
-    """Return the settings of a node, checked as a whole.
+    """Load and validate a node's settings.
 
     Args:
-        path: a YAML file; None for none.
-        flags: nested like the YAML, e.g. `{"cluster": {"node_id": "chronos-2"}}`.
+        path: the YAML file, or None to use no file.
+        flags: overrides nested like the YAML, such as `{"cluster": {"node_id": "chronos-2"}}`.
 
     Raises:
-        InvalidDocument: one Problem per fault, named by its dotted key, with a suggestion.
+        InvalidDocument: has one Problem per error, with its dotted key and a suggestion.
     """
     written = _sections(read_yaml(path), str(path)) if path is not None else {}
     document, problems = expand(written, os.environ)
@@ -165,9 +166,9 @@ def load_config(path: Path | None = None, flags: Mapping[str, Any] | None = None
     try:
         config: Config = _Loaded(**dict(flags or {}))
     except ValidationError as error:
-        told = {problem.field for problem in problems}
-        faults = [_problem(fault) for fault in error.errors()]
-        problems += [fault for fault in faults if fault.field not in told]
+        reported_fields = {problem.field for problem in problems}
+        invalid = [_problem(detail) for detail in error.errors()]
+        problems += [problem for problem in invalid if problem.field not in reported_fields]
     except SettingsError as error:
         problems.append(Problem("environment", str(error), "see docs/reference/configuration.md"))
     else:
@@ -181,19 +182,25 @@ def load_config(path: Path | None = None, flags: Mapping[str, Any] | None = None
 
 
 def read_yaml(path: Path) -> dict[str, Any]:
-    """Return the one mapping of a YAML file; an empty file is an empty mapping.
+    """Read a YAML file that contains one mapping. An empty file gives an empty mapping.
 
     Raises:
         InvalidDocument: the file cannot be read, is not YAML, or is not a mapping.
     """
     try:
         text = decode(read_bytes(path, FILE_BYTES_MAX), str(path))
-    except NotUnicode as error:  # here nobody can name an encoding
+    except NotUnicode as error:  # there is no option to specify this file's encoding
         (problem,) = error.problems
         raise InvalidDocument([replace(problem, hint="save it as UTF-8")]) from None
     documents = parse(text, str(path))
     if len(documents) > 1:
-        raise InvalidDocument([Problem(str(path), "holds several documents", "one is read")])
+        raise InvalidDocument(
+            [
+                Problem(
+                    str(path), "contains several YAML documents", "put all settings in one document"
+                )
+            ]
+        )
     document = documents[0] if documents else None
     if document is None:
         return {}
@@ -205,26 +212,31 @@ def read_yaml(path: Path) -> dict[str, Any]:
 
 
 def _sections(document: Mapping[str, Any], name: str) -> dict[str, Any]:
-    """The sections that say anything; pydantic knows them in any letter case.
+    """Return the non-empty settings sections, with their names in lower case.
+
+    pydantic matches section names case-insensitively.
 
     Raises:
-        InvalidDocument: one stands twice, of which pydantic would drop the first.
+        InvalidDocument: a section appears twice, in which case pydantic would drop the first.
     """
-    found: dict[str, Any] = {}
+    sections: dict[str, Any] = {}
     for key, section in document.items():
-        if key.lower() in found:
-            reason = f"the key {key.lower()!r} stands twice"
+        if key.lower() in sections:
+            reason = f"the key {key.lower()!r} appears twice"
             raise InvalidDocument([Problem(name, reason, "keep one of them")])
-        found[key.lower()] = section
+        sections[key.lower()] = section
     return {
         key: section
-        for key, section in found.items()
+        for key, section in sections.items()
         if section is not None or key not in Config.model_fields
     }
 
 
 def _stray_environment() -> list[Problem]:
-    """Refuse what would be ignored, such as `CHRONOS_CLUSTR__NODE_ID`, or taken at its letters."""
+    """Report environment variables that would be ignored or contain unexpanded references.
+
+    An example is the misspelled `CHRONOS_CLUSTR__NODE_ID`.
+    """
     sections = list(Config.model_fields)
     problems = mistaken_variables(os.environ, PREFIX, setting_paths(Config))
     problems += unexpanded(os.environ, PREFIX)
@@ -240,7 +252,7 @@ def _stray_environment() -> list[Problem]:
 def setting_paths(
     model: type[BaseModel], within: tuple[str, ...] = ()
 ) -> Iterator[tuple[str, ...]]:
-    """The path of every setting, as people write it."""
+    """Yield the path of every setting, using the keys that users write."""
     for name, field in model.model_fields.items():
         path = (*within, field.alias or name)
         section = field.annotation
@@ -250,43 +262,45 @@ def setting_paths(
             yield path
 
 
-def _problem(fault: Any) -> Problem:
-    """Turn a pydantic fault into a Problem under the key that the person wrote."""
-    location = [str(part) for part in fault["loc"]]
+def _problem(error: Any) -> Problem:
+    """Convert a pydantic error to a Problem, named by the key that the user wrote."""
+    location = [str(part) for part in error["loc"]]
     field = ".".join(location) or "config"
-    kind = fault["type"]
-    value = repr(fault.get("input"))
+    kind = error["type"]
+    value = repr(error.get("input"))
     shown = value if len(value) <= 60 else value[:57] + "..."
     if kind == "extra_forbidden":
         return Problem(field, "is not a known setting", _suggest(location[-1], _keys(location)))
     if kind == "value_error":
-        reason, _, hint = str(fault["ctx"]["error"]).partition("; ")
+        reason, _, hint = str(error["ctx"]["error"]).partition("; ")
         return Problem(field, reason, hint or "see docs/reference/configuration.md")
     if kind == "literal_error":
-        return Problem(field, f"{shown} is unknown", f"one of {fault['ctx']['expected']}")
+        return Problem(
+            field, f"{shown} is not an allowed value", f"use one of {error['ctx']['expected']}"
+        )
     if kind in ("model_type", "model_attributes_type", "dict_type"):
         return Problem(
             field, f"{shown} is not a section", f"keys: {', '.join(_keys([*location, '']))}"
         )
-    message = fault["msg"]
+    message = error["msg"]
     if field.endswith((".key", "secret")):
         shown = "the value"
-    return Problem(field, f"{shown} is refused", message[0].lower() + message[1:])
+    return Problem(field, f"{shown} is invalid", message[0].lower() + message[1:])
 
 
 def _keys(location: list[str]) -> list[str]:
-    """Return the keys that the section around the last part of `location` knows."""
+    """Return the valid keys of the settings section that contains `location`."""
     model: type[BaseModel] = Config
     for part in location[:-1]:
-        found = model.model_fields.get(part)
-        if found is None:
+        field_info = model.model_fields.get(part)
+        if field_info is None:
             continue
-        for candidate in (found.annotation, *get_args(found.annotation)):
+        for candidate in (field_info.annotation, *get_args(field_info.annotation)):
             if isinstance(candidate, type) and issubclass(candidate, BaseModel):
                 model = candidate
     return [field.alias or name for name, field in model.model_fields.items()]
 
 
-def _suggest(wrong: str, known: list[str]) -> str:
-    close = difflib.get_close_matches(wrong.lower(), known, n=1)
-    return f"did you mean {close[0]}?" if close else f"one of {', '.join(known)}"
+def _suggest(wrong: str, valid_keys: list[str]) -> str:
+    close = difflib.get_close_matches(wrong.lower(), valid_keys, n=1)
+    return f"did you mean {close[0]}?" if close else f"one of {', '.join(valid_keys)}"

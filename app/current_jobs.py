@@ -1,4 +1,4 @@
-"""The current jobs as the export of the history wants them."""
+"""Provides the current job definitions in the form that the history export needs."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from engine.state.view import View
 
 
 class CurrentJobs:
-    """The public documents of the jobs of a view, for the export."""
+    """Iterable over the public documents of a view's jobs, for the history export."""
 
     def __init__(self, view: View):
         self._view = view
@@ -20,7 +20,7 @@ class CurrentJobs:
 
     @property
     def changes(self) -> int:
-        """See `View.changes`."""
+        """The view's change counter; see `View.changes`."""
         return self._view.changes
 
     def __iter__(self) -> Iterator[Document]:

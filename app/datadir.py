@@ -1,4 +1,4 @@
-"""A node's data directory as a whole: held by one process at a time, copied, and put back."""
+"""Locks, backs up and restores a node's data directory."""
 
 from __future__ import annotations
 
@@ -28,15 +28,18 @@ LOCK: Final = "lock"
 MANIFEST: Final = "manifest.json"
 FORMAT: Final = 1
 KEYS: Final = "secrets.key"
-"""Opens the secrets of the log, and so is in no backup of it."""
-ADMIN_PASSWORD: Final = "admin-password"  # noqa: S105  # the name of a file
-"""Has what the first administrator logs in with, and so is in no backup either."""
+"""File with the key that decrypts the secrets in the Raft log. Backups leave it out."""
+ADMIN_PASSWORD: Final = "admin-password"  # noqa: S105  # a file name
+"""File with the first administrator's password. Backups leave it out."""
 AUDIT_ALARM: Final = "audit-alarm"
-"""Holds an alarm about the audit log until the cluster has recorded it."""
+"""File that holds an audit log alarm until the cluster has recorded it."""
 STAGING: Final = ".restoring"
 """The folder in which a restore builds the new files."""
 REPLACED: Final = ".replaced"
-"""Holds the old files while a restore moves the new ones in, so it marks an interrupted restore."""
+"""Folder that holds the old files while a restore moves the new ones in.
+
+If it exists afterwards, the restore was interrupted.
+"""
 NOT_REPLACED: Final = (LOCK, KEYS, STAGING, "lost+found")
 OWN: Final = (
     LOCK,
@@ -56,64 +59,69 @@ OWN: Final = (
     KEYS,
     ADMIN_PASSWORD,
 )
-"""What a node makes in its data directory, and what those that start it write beside."""
+"""Patterns of the files that a node, or whatever starts it, creates in the data directory."""
 OTHERS: Final = stat.S_IRWXG | stat.S_IRWXO
 
 
 class DataDirBusy(ChronosError):
-    """Another process holds the data directory; stop it first."""
+    """Raised when another process has locked the data directory. Stop that process first."""
 
 
 class DataDirRefused(ChronosError):
-    """No data can be kept there; name another place, or let the node's user write there."""
+    """Raised when the data directory is not writable. Choose another or fix its permissions."""
 
 
 class DataDirTaken(ChronosError):
-    """There is data where other data should go; name another place, or say that it may go."""
+    """Raised when the destination already has data. Choose another or allow replacing it."""
 
 
 def keep_private() -> None:
-    """Have this process, and those that it starts, make files that only their owner reads.
+    """Set the umask so that this process and its children create owner-only files.
 
-    A node's files hold the secrets of its jobs.
+    A node's files contain the secrets of its jobs.
     """
     os.umask(OTHERS)
 
 
 def close_to_others(data_dir: Path) -> None:
-    """Take a node's files from the group and from others, where that is allowed.
+    """Remove group and other permissions from a node's files, where that is permitted.
 
-    A volume may belong to another user, as Kubernetes mounts them: then that is said, once. Where
-    other files lie beside the node's, these and the folder stay as they are.
+    A volume may belong to another user, as in Kubernetes. In that case one warning is logged. If
+    the directory also contains unrelated files, those files and the directory itself are left
+    unchanged.
     """
     refused: list[str] = []
     entries = list(data_dir.iterdir())
-    own = [path for path in entries if any(fnmatch(path.name, name) for name in OWN)]
-    within = [inner for path in own if path.is_dir() for inner in path.rglob("*")]
-    for path in (*([data_dir] if len(own) == len(entries) else []), *own, *within):
+    node_files = [path for path in entries if any(fnmatch(path.name, name) for name in OWN)]
+    within = [inner for path in node_files if path.is_dir() for inner in path.rglob("*")]
+    for path in (*([data_dir] if len(node_files) == len(entries) else []), *node_files, *within):
         try:
             mode = path.lstat().st_mode
             if mode & OTHERS and not stat.S_ISLNK(mode):
                 path.chmod(stat.S_IMODE(mode) & ~OTHERS)
         except FileNotFoundError:
-            continue  # merged or renamed meanwhile
+            continue  # merged or renamed in the meantime
         except OSError as error:
             refused.append(f"{path}: {error.strerror}")
     if refused:
-        log.warning("others may read the jobs' secrets", files=len(refused), first=refused[0])
+        log.warning(
+            "cannot restrict file permissions; other users may read job secrets",
+            files=len(refused),
+            first=refused[0],
+        )
 
 
 @contextlib.contextmanager
 def held(data_dir: Path, address: str = "") -> Iterator[None]:
-    """Hold a data directory, made if missing, until the block ends or the process does.
+    """Lock a data directory, creating it if necessary, until the block or process ends.
 
     Args:
         data_dir: the directory.
-        address: where the node that holds it answers, for `holder`.
+        address: the address of the node that takes the lock, which `holder` reports.
 
     Raises:
-        DataDirBusy: a node runs on it, or a backup is being made of it.
-        DataDirRefused: it cannot be made, or written in.
+        DataDirBusy: a node is running on the directory, or it is being backed up.
+        DataDirRefused: the directory cannot be created or written to.
     """
     try:
         data_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -134,7 +142,7 @@ def held(data_dir: Path, address: str = "") -> Iterator[None]:
 
 
 def holder(data_dir: Path) -> str | None:
-    """Where the node answers that runs on a data directory; None if nobody holds it."""
+    """Return the address of the node that has locked a data directory, or None if unlocked."""
     try:
         with (data_dir / LOCK).open() as lock:
             try:
@@ -147,25 +155,25 @@ def holder(data_dir: Path) -> str | None:
 
 
 def back_up(data_dir: Path, archive: Path, version: str) -> int:
-    """Write all files of a stopped node into one archive; return how many.
+    """Write all files of a stopped node to one archive, and return the number of files.
 
-    The archive appears whole or not at all.
+    The archive is created atomically.
 
     Args:
-        data_dir: the directory of a node that does not run.
-        archive: the .tar.gz to write; what is there is replaced.
-        version: of this program, noted in the archive.
+        data_dir: the data directory of a node that is not running.
+        archive: the .tar.gz file to write. An existing file is replaced.
+        version: the version of this program, which is recorded in the archive.
 
     Raises:
-        DataDirBusy: a node runs on the directory.
-        DataDirTaken: there is no node's data in it.
+        DataDirBusy: a node is running on the directory.
+        DataDirTaken: the directory does not contain a node's data.
     """
     if not (data_dir / "raft").is_dir():
         raise DataDirTaken(f"{data_dir} is not the data directory of a node: it has no raft/")
     partial = archive.with_name(archive.name + ".partial")
     digests: dict[str, str] = {}
     with held(data_dir), partial.open("wb") as file:
-        partial.chmod(0o600)  # it holds the jobs' secrets
+        partial.chmod(0o600)  # the archive contains job secrets
         with tarfile.open(fileobj=file, mode="w:gz", compresslevel=1) as tar:
             for path in sorted(data_dir.rglob("*")):
                 name = str(path.relative_to(data_dir))
@@ -182,17 +190,17 @@ def back_up(data_dir: Path, archive: Path, version: str) -> int:
 
 
 def restore(archive: Path, data_dir: Path, *, replace: bool) -> dict[str, Any]:
-    """Put an archive's files in place, after every one was checked; return its manifest.
+    """Verify a backup archive, restore its files and return its manifest.
 
     Args:
-        archive: what `back_up` wrote.
-        data_dir: where the node will look.
-        replace: whether data that is there may go.
+        archive: an archive that `back_up` wrote.
+        data_dir: the node's data directory.
+        replace: whether existing data may be replaced.
 
     Raises:
-        CorruptData: the archive is damaged, incomplete, or none of ours.
-        DataDirBusy: a node runs on the directory.
-        DataDirTaken: there is data, and `replace` is false.
+        CorruptData: the archive is damaged, incomplete or not a Chronos backup.
+        DataDirBusy: a node is running on the directory.
+        DataDirTaken: the directory contains data, and `replace` is false.
     """
     with placed(data_dir, replace=replace) as fresh:
         return _extract(archive, fresh)
@@ -200,14 +208,14 @@ def restore(archive: Path, data_dir: Path, *, replace: bool) -> dict[str, Any]:
 
 @contextlib.contextmanager
 def placed(data_dir: Path, *, replace: bool) -> Iterator[Path]:
-    """A folder to fill, whose files replace those of a data directory if the block succeeds.
+    """Yield a staging folder whose files replace a data directory's if the block succeeds.
 
     Everything happens inside the directory, because it may be a mount point, and the node's user
-    usually cannot write to its parent. The key file stays.
+    usually cannot write to its parent. The key file is kept.
 
     Raises:
-        DataDirBusy: a node runs on the directory.
-        DataDirTaken: there is data, and `replace` is false.
+        DataDirBusy: a node is running on the directory.
+        DataDirTaken: the directory contains data, and `replace` is false.
     """
     fresh, old = data_dir / STAGING, data_dir / REPLACED
     with held(data_dir):
@@ -218,7 +226,7 @@ def placed(data_dir: Path, *, replace: bool) -> Iterator[Path]:
         fresh.mkdir(mode=0o700)
         try:
             yield fresh
-            close_to_others(fresh)  # an archive may be of a release that left them open
+            close_to_others(fresh)  # archives from older releases may have looser permissions
             if os.geteuid() == 0:
                 owner = data_dir.stat()
                 for path in (data_dir / LOCK, *fresh.rglob("*")):
@@ -271,20 +279,23 @@ def unpack(archive: Path, folder: Path) -> None:
 
 def _extract(archive: Path, folder: Path) -> dict[str, Any]:
     if not archive.is_file():
-        raise CorruptData(f"there is no file {archive}")
+        raise CorruptData(f"the backup file {archive} does not exist")
     try:
         unpack(archive, folder)
         manifest: dict[str, Any] = json.loads((folder / MANIFEST).read_text(encoding="utf-8"))
         files = dict(manifest["files"])
     except (tarfile.TarError, zlib.error, EOFError, OSError, ValueError, KeyError) as error:
-        raise CorruptData(f"{archive} is not a whole backup: {error}") from error
+        raise CorruptData(f"{archive} is not a complete backup: {error}") from error
     if manifest.get("format") != FORMAT:
         raise CorruptData(
-            f"{archive} has format {manifest.get('format')}, this build knows {FORMAT}"
+            f"{archive} has backup format {manifest.get('format')}, but this release "
+            f"supports only {FORMAT}"
         )
     for name, digest in files.items():
         if not (folder / name).is_file() or _digest(folder / name) != digest:
-            raise CorruptData(f"{archive}: {name} is not as it was written")
+            raise CorruptData(
+                f"{archive} is damaged: {name} is missing or does not match its checksum"
+            )
     (folder / MANIFEST).unlink()
     return manifest
 

@@ -1,4 +1,4 @@
-"""How many files and connections a node may have open, and who gets them."""
+"""Raises a node's open file limit, and divides it between outgoing and incoming connections."""
 
 from __future__ import annotations
 
@@ -6,20 +6,20 @@ import resource
 from typing import Final, NamedTuple
 
 WANTED: Final = 1 << 20
-"""More than any node needs; where there is no bound at all, this is it."""
+"""Open file limit to request: more than any node needs. Also used if there is no limit."""
 OWN: Final = 128
-"""The log, the history, other nodes, helper processes and their pipes."""
+"""File descriptors reserved for the Raft log, history, peers, helper processes and pipes."""
 
 
 class Share(NamedTuple):
-    """Connections to targets, and of callers."""
+    """Maximum numbers of connections to job targets and from API callers."""
 
     targets: int
     callers: int
 
 
 def raise_limit() -> int:
-    """Let this process open as many files as it may; return how many those are."""
+    """Raise this process's open file limit as far as permitted, and return the new limit."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     most = WANTED if hard == resource.RLIM_INFINITY else min(hard, WANTED)
     if soft != resource.RLIM_INFINITY and soft < most:
@@ -29,15 +29,15 @@ def raise_limit() -> int:
 
 
 def shared(limit: int, targets_max: int) -> Share:
-    """Divide what a node may open: targets come first, and callers get a quarter at least.
-
-    Args:
-        limit: open files that the process may have.
-        targets_max: attempts that are configured to be at targets at once.
+    """Divide the open file limit: targets come first, but callers get at least a quarter.
 
     >>> shared(1024, 1000), shared(20_000, 1000)
     (Share(targets=672, callers=224), Share(targets=1000, callers=18872))
+
+    Args:
+        limit: the number of files that the process may have open.
+        targets_max: the configured maximum of concurrent attempts at targets.
     """
-    left = max(8, limit - OWN)
-    targets = min(targets_max, left - left // 4)
-    return Share(targets, left - targets)
+    available = max(8, limit - OWN)
+    targets = min(targets_max, available - available // 4)
+    return Share(targets, available - targets)

@@ -1,4 +1,4 @@
-"""From the log to this node's worker: what leads here is sent, and what was ended is stopped."""
+"""Passes attempts from the Raft log to this node's dispatcher, and stops cancelled ones."""
 
 from __future__ import annotations
 
@@ -18,14 +18,15 @@ from engine.state.view import View
 
 
 class DispatchFeed:
-    """A subscriber of the log that tells the worker.
+    """Raft log subscriber that tells the dispatch worker which attempts to send or stop.
 
     Args:
-        view: where jobs are known.
-        worker: told.
-        epoch: under which this node leads now; 0 where it does not.
-        is_chosen: whether a run's trace is kept even if all goes well; None where all are.
-        expect_secrets: told which secrets are needed soon; it must not block.
+        view: the state in which jobs are looked up.
+        worker: the dispatch worker that sends the attempts.
+        epoch: returns this node's current leadership epoch, or 0 if it is not the leader.
+        is_chosen: returns whether a run's trace is kept even if the run succeeds. None keeps all
+            traces.
+        expect_secrets: called with the secrets that will be needed soon. It must not block.
     """
 
     def __init__(
@@ -43,7 +44,10 @@ class DispatchFeed:
         self._expect_secrets = expect_secrets
 
     def take(self, committed: Committed) -> None:
-        """Send what this leadership began, and stop what was ended; never on replayed entries."""
+        """Send the attempts that began in this leadership epoch, and stop cancelled ones.
+
+        Entries that are replayed from the log never send anything.
+        """
         epoch = self._epoch()
         requests: dict[ExecutionId, Request] = {}
         for event in committed.events:
@@ -58,15 +62,15 @@ class DispatchFeed:
                             self._worker.fail(Request(execution=event.execution, job=job), error)
             elif type(event) is ExecutionEnded:
                 if event.status is Status.CANCELLED:
-                    requests.pop(event.execution.id, None)  # begun and replaced in the same entry
+                    requests.pop(event.execution.id, None)  # started and replaced in the same entry
                     self._worker.cancel(event.execution.id)
             elif type(event) is LeadershipClaimed:
-                self._worker.forget()  # what waits here is lost to that leadership, which sends it
+                self._worker.forget()  # the new leadership sends the attempts queued here
         if requests:
             self._worker.submit(list(requests.values()))
 
     def ask(self, executions: Sequence[Execution]) -> None:
-        """Have targets asked how far these attempts are, on which they work on."""
+        """Poll the targets for the progress of attempts that they are still working on."""
         requests = []
         for execution in executions:
             if (job := self._view.sent_by(execution)) is not None:
@@ -75,7 +79,7 @@ class DispatchFeed:
         self._worker.submit(requests)
 
     def _request(self, execution: Execution, job: Job) -> Request:
-        # What is tried again has failed, and the traces of all failures are kept.
+        # A retry means that an attempt failed, and the traces of failures are always kept.
         if (
             self._is_chosen is None
             or execution.attempt > 1
@@ -85,10 +89,10 @@ class DispatchFeed:
         return Request(execution=execution, job=job, is_sampled=False)
 
     def expect(self, jobs: Sequence[JobId]) -> None:
-        """Have the worker make ready what it can of jobs that are about to fire."""
-        known = [job for job in map(self._view.job, jobs) if job is not None]
+        """Let the dispatch worker prepare for jobs that are about to fire."""
+        due_jobs = [job for job in map(self._view.job, jobs) if job is not None]
         # Heartbeats and workflows have no dispatcher; searching for one imports every protocol.
-        self._worker.expect([job for job in known if job.spec.has_target])
-        for secrets in {job.spec.secrets for job in known if job.spec.secrets}:
+        self._worker.expect([job for job in due_jobs if job.spec.has_target])
+        for secrets in {job.spec.secrets for job in due_jobs if job.spec.secrets}:
             with contained("secret", ", ".join(secrets)):
                 self._expect_secrets(secrets)

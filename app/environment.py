@@ -1,4 +1,4 @@
-"""What the environment says to clients of a node. A node's own settings are in `app/config.py`."""
+"""Environment variables that configure the clients of a node, as opposed to the node itself."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ USUAL_URL: Final = "http://127.0.0.1:8080"
 
 
 def client_environment() -> tuple[str, str | None]:
-    """Return the URL and the API key that a client of a node should use."""
+    """Return the node URL and the API key that a client should use."""
     return os.environ.get(URL, "").strip() or USUAL_URL, _client_key()
 
 
 def _client_key() -> str | None:
-    """The API key of a client: `CHRONOS_API_KEY`, or what the file `CHRONOS_API_KEY_FILE` holds."""
+    """Return the API key from `CHRONOS_API_KEY`, or from the file `CHRONOS_API_KEY_FILE`."""
     key, file = os.environ.get(KEY), os.environ.get(KEY_FILE)
     if key or not file:
         return key or None
@@ -35,32 +35,32 @@ def _client_key() -> str | None:
 
 
 def editor() -> list[str]:
-    """The command with which whoever sits here edits text: `$VISUAL`, `$EDITOR`, or vi."""
+    """Return the user's text editor command: `$VISUAL`, `$EDITOR` or vi."""
     return shlex.split(os.environ.get("VISUAL") or os.environ.get("EDITOR") or "vi")
 
 
 def names_a_node() -> bool:
-    """Whether `CHRONOS_URL` says which node a client should use."""
+    """Return whether `CHRONOS_URL` is set, which tells a client which node to use."""
     return bool(os.environ.get(URL, "").strip())
 
 
 def own_folder() -> Path:
-    """Where programs keep what is one person's."""
+    """Return the directory in which Chronos programs store the user's own configuration."""
     return Path(os.environ.get("XDG_CONFIG_HOME") or Path.home() / ".config") / "chronos"
 
 
 def has_browser() -> bool:
-    """Whether a browser can open here: not over SSH, nor where there is no screen."""
+    """Return whether a browser can be opened, which is not so over SSH or without a display."""
     if "SSH_CONNECTION" in os.environ:
         return False
     return sys.platform != "linux" or any(map(os.environ.get, ("DISPLAY", "WAYLAND_DISPLAY")))
 
 
 def node_environment(console_url: str) -> dict[str, str]:
-    """The environment for a node whose notifications link to the console at this URL."""
+    """Return the environment for a node whose notifications link to the given console URL."""
     return {**os.environ, "CHRONOS_NOTIFICATIONS__CONSOLE_URL": console_url}
 
 
 def use_node(url: str) -> None:
-    """Have this process, and those that it starts, be clients of a node from now on."""
+    """Point this process and its future child processes at the node with the given URL."""
     os.environ[URL] = url

@@ -1,8 +1,8 @@
-"""From the log to this node's history, with the hole that a peer's snapshot leaves filled first.
+"""Writes Raft log entries to this node's history, first filling any gap from a snapshot.
 
-A snapshot shipped by a peer skips entries that this node never applied. Their rows come from the
-peer's own history over HTTP; until they are here, later entries wait, so that the watermark never
-jumps over a hole.
+A snapshot from a peer skips entries that this node never applied. Their rows are fetched from a
+peer's history over HTTP. Later entries wait until then, so that the watermark never jumps over a
+gap.
 """
 
 from __future__ import annotations
@@ -32,16 +32,16 @@ PeerUrls = Callable[[], list[str]]
 
 
 class HistoryFeed:
-    """A subscriber of the log that keeps the history whole.
+    """Raft log subscriber that keeps this node's history complete.
 
     Args:
-        peers: base URLs of the other nodes' REST APIs, as far as they are known.
-        tokens: one of which they want to see before they hand out rows.
-        alone: whether there are none, and never will be: a hole stays one.
-        erased: names that were erased lately, as `View.erased`.
+        peers: returns the base URLs of the other nodes' REST APIs, as far as they are known.
+        tokens: the peer tokens to try. A peer requires one of them before it returns rows.
+        alone: whether this node has no peers and never will, so that a gap cannot be filled.
+        erased: returns the recently erased names, like `View.erased`.
 
     Attributes:
-        lost: the entries of a hole that nobody can fill; empty where there is none.
+        lost: the range of log entries in a gap that no node can fill, or "" if there is none.
     """
 
     def __init__(
@@ -68,11 +68,11 @@ class HistoryFeed:
 
     @property
     def filling(self) -> bool:
-        """Whether rows of a peer are being waited for."""
+        """Whether the history is waiting for rows from a peer to fill a gap."""
         return self._filling
 
     def take(self, committed: Committed) -> None:
-        """Project an entry, or keep it back while a hole is being filled."""
+        """Write a log entry to the history, or queue it while a gap is being filled."""
         with self._lock:
             if self._filling:
                 self._waiting.append(committed)
@@ -80,7 +80,7 @@ class HistoryFeed:
         self._history.project(committed)
 
     def gap(self, held: int, through: int) -> None:
-        """Entries (held, through] will not be applied here: fetch their rows from a peer."""
+        """Fetch from a peer the history of the log entries (held, through], which were skipped."""
         if self._alone:
             self.lost = f"{held + 1} to {through}"
             log.critical("the history lacks entries, and no other node has them", lost=self.lost)
@@ -94,7 +94,7 @@ class HistoryFeed:
         supervised_thread("history-backfill", self._fill).start()
 
     def stop(self) -> None:
-        """Finish the current write and give up; the next start finds the rest of the gap again.
+        """Finish the current write and stop. The next start detects the rest of the gap again.
 
         A thread that is still inside DuckDB or Arrow when Python exits aborts the process.
         """
@@ -118,18 +118,18 @@ class HistoryFeed:
                 self._stopped.wait(RETRY_S)
 
     def _forget(self) -> None:
-        """Older rows may name people who were erased by an entry of the hole."""
+        """Erase names from the history again, in case an entry in the gap erased a person."""
         while (erased := self._erased()) and not self._stopped.is_set():
             try:
                 self._write(partial(self._history.forget, erased))
             except duckdb.Error as error:
-                log.warning("names are not erased yet", error=str(error))
+                log.warning("erasing names from the history failed; retrying", error=str(error))
                 self._stopped.wait(RETRY_S)
             else:
                 return
 
     def _filled(self) -> bool:
-        """Whether the hole is closed; if so, what waited behind it goes on its way."""
+        """Return whether the gap is closed, and if so write the queued entries to the history."""
         with self._lock:
             if self._history.watermark < self._through:
                 return False
@@ -139,28 +139,28 @@ class HistoryFeed:
             return True
 
     def _fetch(self) -> bool:
-        """Take the next range that follows the watermark from the first peer that has it."""
+        """Import the next range after the watermark from the first peer that has it."""
         for url in self._peers():
             try:
-                answer = self._ask(url)
-                answer.raise_for_status()
-                self._write(partial(self._history.import_range, answer.content))
+                response = self._ask(url)
+                response.raise_for_status()
+                self._write(partial(self._history.import_range, response.content))
             except (httpx.HTTPError, CorruptData, duckdb.Error) as error:
-                log.warning("no history from this peer", url=url, error=str(error))
+                log.warning("fetching history from a peer failed", url=url, error=str(error))
             else:
                 return True
         return False
 
     def _ask(self, url: str) -> httpx.Response:
-        """The answer of a peer to the first token that it takes."""
+        """Request history rows from a peer, trying each token until one is accepted."""
         for token in self._tokens:
-            answer = httpx.get(
+            response = httpx.get(
                 f"{url}/internal/history",
                 params={"after": self._history.watermark, "upto": self._through, "schema": SCHEMA},
                 headers={"X-Chronos-Peer": token},
                 timeout=TIMEOUT_S,
                 **asking(url),
             )
-            if answer.status_code != httpx.codes.FORBIDDEN:
+            if response.status_code != httpx.codes.FORBIDDEN:
                 break
-        return answer
+        return response
