@@ -1,4 +1,4 @@
-"""Keeps the cluster to its Git repositories, while this node leads."""
+"""Leader task that keeps jobs and resources in sync with their Git repositories."""
 
 from __future__ import annotations
 
@@ -35,21 +35,21 @@ log = structlog.get_logger(__name__)
 
 LOOK_S: Final = 1.0
 AT_ONCE: Final = 50
-"""So many edits wait for the log together."""
+"""Maximum number of job updates that wait for the Raft log at the same time."""
 CREATED_AT_ONCE: Final = 5_000
 FROM_GIT: Final = "from Git"
 
 
 class Repositories:
-    """See the module.
+    """Polls Git repositories and applies the jobs and resources that they define.
 
     Args:
-        node: this node's id, the actor of its notes.
-        gate: writes what the repositories say, within their namespaces and all policies.
-        epoch: under which this node leads.
-        clock: the cluster's time.
-        egress: opens the connections that repositories name.
-        folder: where this node keeps what it fetched.
+        node: this node's ID, recorded as the actor of sync status updates.
+        gate: the write service, which enforces each repository's namespaces and all policies.
+        epoch: returns the epoch of this node's leadership.
+        clock: the cluster clock.
+        egress: opens the connections that repositories refer to.
+        folder: the directory in which this node caches fetched repositories.
     """
 
     def __init__(
@@ -70,20 +70,22 @@ class Repositories:
         self._clock = clock
         self._fetcher = Fetcher(egress, folder)
         self._looked: dict[str, tuple[Instant, int]] = {}
-        """When each was looked at last, and which edition of it."""
+        """Time of the last check and the resource version checked, by repository name."""
 
     async def run(self) -> None:
-        """Look again and again, until cancelled."""
+        """Sync every active repository whenever it is due, until cancelled."""
         self._looked.clear()
         while True:
-            for one in self._store.view.resources(REPOSITORY):
+            for repository in self._store.view.resources(REPOSITORY):
                 try:
-                    if self._store.view.is_active(one):
-                        await self._sync_if_due(one)
+                    if self._store.view.is_active(repository):
+                        await self._sync_if_due(repository)
                 except (NotReady, OutcomeUnknown) as error:
-                    log.warning("sync status not recorded", repository=one.name, error=str(error))
+                    log.warning(
+                        "sync status not recorded", repository=repository.name, error=str(error)
+                    )
                 except Exception as error:
-                    report_item_failure("repository", one.name, error)
+                    report_item_failure("repository", repository.name, error)
             await asyncio.sleep(LOOK_S)
 
     async def _sync_if_due(self, repository: Resource) -> None:
@@ -95,31 +97,33 @@ class Repositories:
         if reason:
             await self.look(repository, is_forced=reason != "time")
 
-    async def is_due(self, one: Resource) -> str:
-        """Why to look at a repository now; "" where there is no reason."""
+    async def is_due(self, repository: Resource) -> str:
+        """Return the reason to sync a repository now, or "" if no sync is due."""
         view, now = self._store.view, self._clock.now_us()
-        synced = view.synced(one.name)
-        looked_us, edition = self._looked.get(one.name, (0, 0))
-        if edition != one.version:
+        synced = view.synced(repository.name)
+        looked_us, edition = self._looked.get(repository.name, (0, 0))
+        if edition != repository.version:
             return "edited"
         if synced.asked_us > looked_us:
             return "asked"
-        interval = parse_duration(one.body.get("interval", "1m"))
+        interval = parse_duration(repository.body.get("interval", "1m"))
         if now - looked_us >= interval:
             return "time"
-        heals = one.body.get("drift", "heal") == "heal" and not (synced.fault or synced.removing)
+        heals = repository.body.get("drift", "heal") == "heal" and not (
+            synced.fault or synced.removing
+        )
         if heals and await asyncio.to_thread(drifted, view, synced.things):
             return "drift"
         return ""
 
-    async def look(self, one: Resource, *, is_forced: bool) -> None:
-        """Sync a repository, and note it where that fails."""
-        now, synced = self._clock.now_us(), self._store.view.synced(one.name)
-        self._looked[one.name] = now, one.version
+    async def look(self, repository: Resource, *, is_forced: bool) -> None:
+        """Sync a repository, and record any error in its sync status."""
+        now, synced = self._clock.now_us(), self._store.view.synced(repository.name)
+        self._looked[repository.name] = now, repository.version
         try:
-            await self.sync(one, synced, is_forced=is_forced)
+            await self.sync(repository, synced, is_forced=is_forced)
         except Exception as error:
-            await self._record_failure(one, synced, error)
+            await self._record_failure(repository, synced, error)
 
     async def _record_failure(self, repository: Resource, synced: Synced, error: Exception) -> None:
         if not isinstance(error, ChronosError | OSError):
@@ -129,77 +133,89 @@ class Repositories:
         if message != synced.fault:
             await self._note(repository, synced.tried, fault=message)
 
-    async def sync(self, one: Resource, synced: Synced, *, is_forced: bool) -> None:
-        """Bring the cluster to the latest commit.
+    async def sync(self, repository: Resource, synced: Synced, *, is_forced: bool) -> None:
+        """Apply the latest commit of a repository to the cluster.
 
         Raises:
-            ChronosError: it cannot be read, or something in it is refused.
+            ChronosError: the repository cannot be read, or one of its definitions is refused.
         """
-        spec = RepositorySpec.model_construct(None, **one.body)
-        asked = await self._fetcher.checkout(spec)
+        spec = RepositorySpec.model_construct(None, **repository.body)
+        fetch_request = await self._fetcher.checkout(spec)
         lost = drifted(self._store.view, synced.things) if spec.drift == "heal" else []
         if not (is_forced or lost or synced.fault) and (
-            await self._fetcher.head(asked) == synced.tried
+            await self._fetcher.head(fetch_request) == synced.tried
         ):
             return
         view, reverted = self._store.view, frozenset(lost)
         digests = await asyncio.to_thread(known_files, view, synced, reverted)
-        commit, found = await self._fetcher.read(structs.replace(asked, digests=digests))
-        plan = await asyncio.to_thread(plan_of, view, one.name, synced, commit, found, reverted)
+        commit, contents = await self._fetcher.read(structs.replace(fetch_request, digests=digests))
+        plan = await asyncio.to_thread(
+            plan_of, view, repository.name, synced, commit, contents, reverted
+        )
         if plan.needs_approval(synced, spec.removals) and synced.agreed != commit:
             if synced.removing != plan.gone or synced.tried != commit:
-                await self._note(one, commit, removing=plan.gone)
+                await self._note(repository, commit, removing=plan.gone)
             return
         kept_now = dict(plan.moved)
         try:
-            await self._apply(one, spec, plan, kept_now)
-            await remove(view, self._gate, plan.deleted, caller_of(one.name, spec), FROM_GIT)
+            await self._apply(repository, spec, plan, kept_now)
+            await remove(view, self._gate, plan.deleted, caller_of(repository.name, spec), FROM_GIT)
         except (ChronosError, ExceptionGroup) as error:
-            fault = words(error)
-            if (fault, commit) != (synced.fault, synced.tried) or any(
-                synced.things.get(key) != held for key, held in kept_now.items()
+            message = words(error)
+            if (message, commit) != (synced.fault, synced.tried) or any(
+                synced.things.get(key) != entry for key, entry in kept_now.items()
             ):
-                # What was written is the repository's from now on, also if it says otherwise next.
-                await self._note(one, commit, kept=kept_now, fault=fault)
+                # The repository manages whatever was already written, even if its next commit
+                # differs.
+                await self._note(repository, commit, kept=kept_now, fault=message)
             return
         ignored = plan.ignored if view.level() >= 4 and plan.ignored != synced.ignored else None
         is_changed = kept_now or plan.gone or ignored is not None or synced.commit != commit
         if is_changed or synced.fault or synced.removing:
-            await self._note(one, commit, kept=kept_now, gone=plan.gone, ignored=ignored)
+            await self._note(repository, commit, kept=kept_now, gone=plan.gone, ignored=ignored)
 
     # ---- writing ----------------------------------------------------------------------------
 
     async def _apply(
-        self, one: Resource, spec: RepositorySpec, plan: Plan, kept: dict[str, Held]
+        self, repository: Resource, spec: RepositorySpec, plan: Plan, applied: dict[str, Held]
     ) -> None:
-        """Write what differs, and note in `kept` what is here."""
-        actor, view = caller_of(one.name, spec), self._store.view
-        jobs = [thing for thing in plan.wanted.values() if thing.is_job]
-        others = [thing for thing in plan.wanted.values() if not thing.is_job]
+        """Write the changed jobs and resources, and record their new versions in `applied`."""
+        actor, view = caller_of(repository.name, spec), self._store.view
+        jobs = [definition for definition in plan.wanted.values() if definition.is_job]
+        resources = [definition for definition in plan.wanted.values() if not definition.is_job]
 
-        async def do(things: Sequence[Thing], work: Coroutine[Any, Any, Any]) -> None:
+        async def do(definitions: Sequence[Thing], work: Coroutine[Any, Any, Any]) -> None:
             try:
                 await work
             except InvalidDocument as error:
-                raise InvalidDocument([placed(fault, things) for fault in error.problems]) from None
-            kept.update(
-                (thing.key, Held(version_of(view, thing.key), thing.digest)) for thing in things
+                raise InvalidDocument(
+                    [placed(problem, definitions) for problem in error.problems]
+                ) from None
+            applied.update(
+                (definition.key, Held(version_of(view, definition.key), definition.digest))
+                for definition in definitions
             )
 
-        if others:
-            told = [(KINDS[thing.document["kind"]], thing.document) for thing in others]
+        if resources:
+            resource_documents = [
+                (KINDS[definition.document["kind"]], definition.document)
+                for definition in resources
+            ]
             await do(
-                others,
+                resources,
                 self._gate.resources.apply(
-                    told, actor=actor, request_id=new_request_id(), jobs=[job.name for job in jobs]
+                    resource_documents,
+                    actor=actor,
+                    request_id=new_request_id(),
+                    jobs=[job.name for job in jobs],
                 ),
             )
-        new = [thing for thing in jobs if view.job(thing.name) is None]
+        new = [definition for definition in jobs if view.job(definition.name) is None]
         if len(new) > CREATED_AT_ONCE:
             new = await asyncio.to_thread(_referenced_first, new)
         for first in range(0, len(new), CREATED_AT_ONCE):
             part = new[first : first + CREATED_AT_ONCE]
-            documents = [thing.as_job() for thing in part]
+            documents = [definition.as_job() for definition in part]
             await do(
                 part,
                 self._gate.jobs.create(documents, actor=actor, request_id=new_request_id()),
@@ -216,25 +232,25 @@ class Repositories:
             )
             await do([thing], edit)
 
-        async def try_update(thing: Thing) -> None:
+        async def try_update(definition: Thing) -> None:
             async with at_once:
                 try:
-                    await update(thing)
+                    await update(definition)
                 except Refused as error:
                     if error.code != "CONFLICT":
                         raise
-                    conflicting.append(thing)
+                    conflicting.append(definition)
 
         async with asyncio.TaskGroup() as tasks:
-            for thing in jobs:
-                if thing.key not in kept:
-                    tasks.create_task(try_update(thing))
+            for definition in jobs:
+                if definition.key not in applied:
+                    tasks.create_task(try_update(definition))
         # A reversed dependency forms a cycle until the other job is updated.
-        for thing in _referenced_first(conflicting):
-            await update(thing)
+        for definition in _referenced_first(conflicting):
+            await update(definition)
 
-    async def _note(self, one: Resource, commit: str, **how: Any) -> None:
-        command = NoteSync(epoch=self._epoch(), repository=one.name, commit=commit, **how)
+    async def _note(self, repository: Resource, commit: str, **fields: Any) -> None:
+        command = NoteSync(epoch=self._epoch(), repository=repository.name, commit=commit, **fields)
         await self._store.propose(command, actor=self._node)
 
 
