@@ -1,4 +1,7 @@
-"""Collects what a check observes, and decides its status. Nothing else can pass a check."""
+"""Collects the observations of a compliance check and derives its outcome from them.
+
+This is the only way for a check to pass.
+"""
 
 from __future__ import annotations
 
@@ -16,83 +19,88 @@ NAMES_SHOWN: Final = 5
 
 
 class Outcome(IntEnum):
-    """The result of a check. A control has the highest outcome of its checks."""
+    """The result of a compliance check. A control has the worst outcome of its checks."""
 
     PASSED = 0
     MANUAL = 1
-    """Chronos cannot observe it."""
+    """Chronos cannot observe the requirement, so a person has to supply evidence."""
     UNKNOWN = 2
-    """Chronos could observe it, but there was nothing to check or the check raised an error."""
+    """The requirement is observable, but there was nothing to check or the check raised."""
     FAILED = 3
 
     @property
     def status(self) -> str:
-        """The status in the API and in reports."""
+        """The name of this outcome in the API and in reports."""
         return "unknown" if self is Outcome.MANUAL else self.name.lower()
 
 
 class Verdict(NamedTuple):
-    """The outcome of a check, and its evidence as sentences."""
+    """The outcome of a compliance check, and its evidence as sentences."""
 
     outcome: Outcome
     evidence: tuple[str, ...]
 
 
 class Findings:
-    """The observations of one check. Each is a sentence, optionally with the names it concerns."""
+    """The observations of one compliance check.
+
+    Each observation is a sentence, optionally with the names that it concerns.
+    """
 
     def __init__(self) -> None:
         self._found: defaultdict[tuple[Outcome, str], set[str]] = defaultdict(set)
         self._has_logged = False
 
     def passed(self, text: str, *names: str) -> None:
-        """Record what was verified. It is reported only if nothing else was found."""
+        """Record a verified requirement. It is reported only if the whole check passes."""
         self._found[Outcome.PASSED, text].update(names)
 
     def manual(self, text: str, *names: str) -> None:
-        """Record something that needs manual evidence."""
+        """Record a requirement that needs manual evidence."""
         self._found[Outcome.MANUAL, text].update(names)
 
     def unknown(self, text: str, *names: str) -> None:
-        """Record why something could not be checked."""
+        """Record why a requirement could not be checked."""
         self._found[Outcome.UNKNOWN, text].update(names)
 
     def failed(self, text: str, *names: str) -> None:
-        """Record a violation."""
+        """Record a violated requirement."""
         self._found[Outcome.FAILED, text].update(names)
 
     @contextmanager
     def checking(self, subject: str) -> Iterator[None]:
-        """Record an error as `unknown`, so that the remaining subjects are still checked."""
+        """Catch any error and record `subject` as `unknown`, so that the check can continue."""
         try:
             yield
         except Exception as error:
             if not self._has_logged:
                 self._has_logged = True
                 log.exception("compliance check failed", subject=subject)
-            # The message of an error can quote a job's request, so only the log has it.
+            # An error message can quote a job's request, so it is only written to the log.
             self.unknown(f"Not checked because of {type(error).__name__} (see the log)", subject)
 
     def verdict(self) -> Verdict:
-        """The highest outcome and its evidence; `unknown` if nothing was recorded."""
+        """Return the worst recorded outcome and its evidence, or `unknown` if there is none."""
         if not self._found:
             return Verdict(Outcome.UNKNOWN, ("There was nothing to check.",))
-        found = sorted(self._found.items(), key=lambda item: -item[0][0])
-        worst = found[0][0][0]
+        observations = sorted(self._found.items(), key=lambda item: -item[0][0])
+        worst = observations[0][0][0]
         evidence = (
             f"{text}: {listed(names)}." if names else f"{text}."
-            for (outcome, text), names in found
+            for (outcome, text), names in observations
             if outcome is not Outcome.PASSED or worst is Outcome.PASSED
         )
         return Verdict(worst, tuple(evidence))
 
 
 def listed(names: Iterable[str]) -> str:
-    """The first few names in alphabetical order.
+    """Format the first few names in alphabetical order, followed by a count of the rest.
 
     >>> listed("gfedcba"), listed([])
     ('a, b, c, d, e and 2 more', 'none')
     """
-    found = sorted(names)
-    rest = len(found) - NAMES_SHOWN
-    return (", ".join(found[:NAMES_SHOWN]) or "none") + (f" and {rest:,} more" if rest > 0 else "")
+    sorted_names = sorted(names)
+    omitted = len(sorted_names) - NAMES_SHOWN
+    return (", ".join(sorted_names[:NAMES_SHOWN]) or "none") + (
+        f" and {omitted:,} more" if omitted > 0 else ""
+    )

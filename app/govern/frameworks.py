@@ -1,4 +1,4 @@
-"""Loads the frameworks, and evaluates their controls."""
+"""Loads compliance frameworks and evaluates their controls."""
 
 from __future__ import annotations
 
@@ -22,21 +22,24 @@ STATUSES: Final = ("passed", "failed", "unknown")
 
 
 class Control(Checked):
-    """A control. Each check is a name, or a mapping from the name to its parameters."""
+    """One control of a compliance framework.
+
+    Each of its checks is either a name, or a mapping from the name to its parameters.
+    """
 
     id: str
     name: str
     checks: tuple[str | dict[str, dict[str, Any]], ...] = Field(min_length=1)
 
     def calls(self) -> Iterator[tuple[Check, dict[str, Any]]]:
-        """Each check with its parameters."""
+        """Yield each of the control's checks with its parameters."""
         for entry in self.checks:
             ((name, parameters),) = (entry if isinstance(entry, dict) else {entry: {}}).items()
             yield CHECKS[name], parameters
 
 
 class Framework(Checked):
-    """An edition of a framework, with those of its controls that concern a scheduler."""
+    """An edition of a compliance framework, with the controls that apply to a scheduler."""
 
     title: str
     edition: str
@@ -45,7 +48,7 @@ class Framework(Checked):
 
 @lru_cache(maxsize=1)
 def frameworks() -> dict[str, Framework]:
-    """All frameworks by name."""
+    """Return all compliance frameworks by name."""
     read = TypeAdapter(Framework).validate_python
     return {
         path.stem: read(read_yaml(path.read_text(encoding="utf-8"), path.name)[0])
@@ -54,10 +57,11 @@ def frameworks() -> dict[str, Framework]:
 
 
 class Evaluation:
-    """Evaluates frameworks for one request. A check that several controls use runs once.
+    """Evaluates compliance frameworks for one request, running each shared check once.
 
     Args:
-        services: those of the node. A caller's restricted view would hide violations.
+        services: the node's unrestricted services. A caller's restricted view would hide
+            violations.
     """
 
     def __init__(self, services: Services):
@@ -66,7 +70,10 @@ class Evaluation:
         self._verdicts: dict[str, Verdict] = {}
 
     def result(self, name: str) -> Document:
-        """A framework's controls and their totals. Every output format is made from this."""
+        """Evaluate a framework, and return the status of each control and the totals.
+
+        Every output format is rendered from this result.
+        """
         framework = frameworks()[name]
         controls = [self._control(control) for control in framework.controls]
         statuses = [control["status"] for control in controls]

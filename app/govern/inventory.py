@@ -1,4 +1,4 @@
-"""Everything that checks have to count: all who can call the cluster, and all that it can run."""
+"""Lists what compliance checks inspect: all principals, jobs and workflow steps."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ from engine.state.view import View
 
 
 class Principal(NamedTuple):
-    """A source of permissions. An API key with only its owner's permissions counts as that user."""
+    """A user, API key or group that holds permissions.
+
+    An API key that has only its owner's permissions counts as that user.
+    """
 
     kind: Literal["user", "key", "group"]
     name: str
@@ -24,7 +27,7 @@ class Principal(NamedTuple):
 
 
 def principals(services: Services) -> Iterator[Principal]:
-    """Users, API keys, keys from the settings file, and single sign-on users and groups."""
+    """Yield all users, API keys, keys in the settings file, and SSO users and groups."""
     auth, directory = services.config.auth, services.callers.directory
     for key in auth.keys:
         yield Principal("key", f"{key.name} (settings file)", FULL)
@@ -43,7 +46,7 @@ def principals(services: Services) -> Iterator[Principal]:
 
 
 def valid_keys(services: Services) -> dict[str, KeySpec]:
-    """The API keys that are enabled and have not expired, by name."""
+    """Return the API keys that are enabled and have not expired, by name."""
     now = services.clock.now_us()
     keys = {key.name: KeySpec.model_validate(key.body) for key in services.view.resources("key")}
     return {
@@ -54,7 +57,7 @@ def valid_keys(services: Services) -> dict[str, KeySpec]:
 
 
 def job_versions(view: View) -> Iterator[Job]:
-    """All jobs and workflows; during a canary, both versions.
+    """Yield all jobs and workflows, including both versions of a job during a canary.
 
     Disabled jobs are included, because a user or a workflow can still run them.
     """
@@ -66,12 +69,12 @@ def job_versions(view: View) -> Iterator[Job]:
 
 
 def jobs_and_steps(view: View) -> Iterator[Job]:
-    """The same as `job_versions`, with each workflow followed by its own steps."""
+    """Yield the same jobs as `job_versions`, with each workflow followed by its steps."""
     for job in job_versions(view):
         yield job
         yield from filter(None, (step_job(job, node) for node in job.spec.steps))
 
 
 def full_name(job: Job) -> str:
-    """The name of a job or step in the evidence."""
+    """Return `namespace/name` of a job or step, as shown in compliance evidence."""
     return f"{job.namespace}/{job.name}"

@@ -1,4 +1,4 @@
-"""Turns the result of a framework into a report, which can be rendered in any format."""
+"""Converts a compliance evaluation into a report that can be rendered in any format."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ NEEDS_EVIDENCE: Final = "Needs manual evidence."
 
 
 def report_of(result: Document, node: str, now_us: Instant) -> Report:
-    """The report of a result of `Evaluation` on this node."""
+    """Build the compliance report for an `Evaluation` result from this node."""
     controls = [
         control | {"remediation": NEEDS_EVIDENCE} if control["needs_manual_evidence"] else control
         for control in result["controls"]
     ]
     rows = [tuple(control[column.name] for column in COLUMNS) for control in controls]
-    at = str(rfc3339(now_us))
+    evaluated_at = str(rfc3339(now_us))
     scope = (
         f"Evaluated on node {node}; the settings of other nodes may differ. This report is "
         "evidence for an auditor. It is not a certification, and it does not cover the whole "
@@ -37,8 +37,8 @@ def report_of(result: Document, node: str, now_us: Instant) -> Report:
         kind=result["framework"],
         title=f"{result['title']}: scheduler controls",
         summary=f"{result['passed']} of {len(rows)} controls passed. {result['edition']}.",
-        since=at,
-        until=at,
+        since=evaluated_at,
+        until=evaluated_at,
         zone="UTC",
         upto=None,
         filters={},

@@ -16,14 +16,14 @@ from engine.core.registry import import_all
 
 
 class Check(NamedTuple):
-    """A check, and the remediation to show when it fails."""
+    """A compliance check, and the remediation to show when it fails."""
 
     name: str
     remediation: str
     function: Callable[..., None]
 
     def run(self, services: Services, parameters: Mapping[str, Any]) -> Verdict:
-        """Evaluate the check. An error makes it `unknown` and is not raised."""
+        """Evaluate the compliance check. An error gives `unknown` instead of being raised."""
         findings = Findings()
         with findings.checking(f"check {self.name}"):
             self.function(services, findings, **parameters)
@@ -35,7 +35,7 @@ CHECKS: Final[dict[str, Check]] = {}
 
 
 def check(remediation: str = "") -> Callable[[F], F]:
-    """Register a check under the name of its function."""
+    """Register a compliance check under the name of its function."""
 
     def register(function: F) -> F:
         CHECKS[function.__name__] = Check(function.__name__, remediation, function)

@@ -1,4 +1,4 @@
-"""Checks of who can call the cluster, and with which permissions."""
+"""Compliance checks of who can access the cluster, and with which permissions."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ _WRITE: Final = ("job:create", "job:update", "workflow:create", "workflow:update
 
 @check("Set auth.type to api_key, and give users accounts or single sign-on.")
 def login(services: Services, findings: Findings) -> None:
-    """Callers have to authenticate."""
+    """Check that callers have to authenticate."""
     if _is_authenticated(services, findings):
         findings.passed("This node requires authentication (auth.type is api_key)")
 
 
 @check("Give each user and program its own key, and remove auth.keys from the settings file.")
 def named_callers(services: Services, findings: Findings) -> None:
-    """Every credential belongs to one user."""
+    """Check that every credential belongs to one named user."""
     if not _is_authenticated(services, findings):
         return
     for key in services.config.auth.keys:
@@ -44,19 +44,19 @@ def named_callers(services: Services, findings: Findings) -> None:
 
 @check("Remove admin:roles from users, keys and groups that do not need it every day.")
 def few_administrators(services: Services, findings: Findings, most: int = 5) -> None:
-    """Few users and keys can give themselves any permission."""
+    """Check that at most `most` users and keys can grant themselves any permission."""
     _limit(services, findings, "are administrators", _is_administrator, most)
 
 
 @check("Remove command:run from users, keys and groups that do not need it.")
 def few_run_commands(services: Services, findings: Findings, most: int = 5) -> None:
-    """Few users and keys can run commands, whether on a node, on a worker or over SSH."""
+    """Check that at most `most` users and keys can run commands (node, worker or SSH)."""
     _limit(services, findings, "can run commands", lambda access: access.where("command:run"), most)
 
 
 @check("Set expires_at on every API key, and remove auth.keys from the settings file.")
 def keys_expire(services: Services, findings: Findings, days: int = 365) -> None:
-    """Every key expires within `days`."""
+    """Check that every API key expires within `days` days."""
     for key in services.config.auth.keys:
         findings.failed("Keys in the settings file, which never expire", key.name)
     limit = services.clock.now_us() + days * DAY_US
@@ -75,22 +75,22 @@ def keys_expire(services: Services, findings: Findings, days: int = 365) -> None
     "and not_own, and remove auth.keys from the settings file."
 )
 def four_eyes(services: Services, findings: Findings) -> None:
-    """Nobody can enable their own change, except users who are administrators."""
+    """Check that only administrators can enable their own changes to jobs and workflows."""
     if not _is_authenticated(services, findings):
         return
     everyone = list(principals(services))
     exempt = {
         user.name for user in everyone if user.kind == "user" and _is_administrator(user.access)
     }
-    others = [
+    non_admins = [
         (kind, name, access)
         for kind, name, access in everyone
         if not (kind == "user" and name in exempt)
         and not (kind == "group" and _is_administrator(access))
     ]
-    written_by_any = union(_writes(access) for *_, access in others)
-    enabled_by_any = union(_enables_own(access) for *_, access in others)
-    for kind, name, access in others:
+    written_by_any = union(_writes(access) for *_, access in non_admins)
+    enabled_by_any = union(_enables_own(access) for *_, access in non_admins)
+    for kind, name, access in non_admins:
         if _can_skip_review(access):
             label = f"group {name}" if kind == "group" else name
             findings.failed("Users, keys and groups that can enable their own changes", label)
@@ -110,7 +110,10 @@ def four_eyes(services: Services, findings: Findings) -> None:
 
 
 def _is_authenticated(services: Services, findings: Findings) -> bool:
-    """Whether this node checks credentials. If it does not, no permission limits anyone."""
+    """Return whether this node checks credentials, and record a failure if it does not.
+
+    Without authentication, permissions restrict no caller.
+    """
     if services.config.auth.type == "none":
         findings.failed("Anyone who can reach this node has every permission (auth.type is none)")
         return False
@@ -118,20 +121,26 @@ def _is_authenticated(services: Services, findings: Findings) -> bool:
 
 
 def _limit(
-    services: Services, findings: Findings, what: str, has: Callable[[Access], object], most: int
+    services: Services,
+    findings: Findings,
+    description: str,
+    has_permission: Callable[[Access], object],
+    most: int,
 ) -> None:
     """Check that at most `most` users and keys have a permission."""
     if not _is_authenticated(services, findings):
         return
     everyone = list(principals(services))
-    holders = [principal for principal in everyone if has(principal.access)]
+    holders = [principal for principal in everyone if has_permission(principal.access)]
     names = {holder.name for holder in holders if holder.kind != "group"}
     if len(names) > most:
-        findings.failed(f"{len(names):,} users and keys {what}, and the limit is {most}", *names)
+        findings.failed(
+            f"{len(names):,} users and keys {description}, and the limit is {most}", *names
+        )
     elif everyone:
-        findings.passed(f"Users and keys that {what} (at most {most}): {listed(names)}")
+        findings.passed(f"Users and keys that {description} (at most {most}): {listed(names)}")
     for group in (holder.name for holder in holders if holder.kind == "group"):
-        findings.manual(f"Chronos cannot count the members of groups that {what}", group)
+        findings.manual(f"Chronos cannot count the members of groups that {description}", group)
 
 
 def _is_administrator(access: Access) -> bool:
@@ -147,7 +156,10 @@ def _enables_own(access: Access) -> Places:
 
 
 def _can_skip_review(access: Access) -> bool:
-    """Whether a caller can save an enabled job or workflow. That does not need `job:enable`."""
+    """Return whether a caller can save an enabled job or workflow without a review.
+
+    Saving one does not by itself require `job:enable`.
+    """
     return any(
         not access.requires_review(Need("job:enable", namespace, tags), "author")
         for namespace, tags in access.scopes()

@@ -1,4 +1,4 @@
-"""Checks that failures reach someone."""
+"""Compliance checks that job failures trigger notifications."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from engine.state.view import View
     "jobs to it, and repair channels whose deliveries fail."
 )
 def failures_reported(services: Services, findings: Findings) -> None:
-    """The first failure of every job and step is routed to a channel that works."""
+    """Check that the first failure of every job and step is routed to a working channel."""
     view = services.view
     router = Router(view, rules_of(view), services.clock.now_us())
     latest = _latest_attempts(view)
@@ -49,7 +49,7 @@ def failures_reported(services: Services, findings: Findings) -> None:
 
 
 def _latest_attempts(view: View) -> dict[str, Message]:
-    """By channel, the last message that Chronos tried to send since the channel was edited."""
+    """Return the last message attempted on each channel since the channel was edited."""
     edited = {channel.key: channel.updated_us for channel in view.resources("channel")}
     messages = [
         message

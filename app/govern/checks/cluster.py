@@ -1,4 +1,4 @@
-"""Checks of the nodes: redundancy, clocks and alarms."""
+"""Compliance checks of the cluster's redundancy, clocks and alarms."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from app.services import Services
 
 @check("Run three or five nodes on separate machines, and restart those that are down.")
 def several_nodes(services: Services, findings: Findings) -> None:
-    """A majority of the nodes remains if any one machine fails."""
+    """Check that a majority of the nodes remains if any one machine fails."""
     nodes = services.node.status()["nodes"]
     addresses = [node["address"] for node in nodes if node.get("connected")]
     hosts = Counter(
@@ -28,7 +28,7 @@ def several_nodes(services: Services, findings: Findings) -> None:
 
 @check("Synchronize all nodes with one time source, for example with chrony.")
 def clocks_agree(services: Services, findings: Findings) -> None:
-    """The clocks of all nodes were compared, and agree."""
+    """Check that the clocks of all nodes have been measured and agree."""
     nodes = services.node.status()["nodes"]
     if len(nodes) < 2:
         findings.manual("A single node has no other clock to compare its own with")
@@ -45,7 +45,7 @@ def clocks_agree(services: Services, findings: Findings) -> None:
 
 @check("Resolve the alarms that the Cluster page lists.")
 def no_alarm(services: Services, findings: Findings) -> None:
-    """No alarm is active."""
+    """Check that this node reports no active alarm."""
     if alarms := services.node.status()["alarms"]:
         findings.failed("Active alarms", *alarms)
     else:

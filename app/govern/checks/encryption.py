@@ -1,4 +1,4 @@
-"""Checks of encryption, in transit and at rest."""
+"""Compliance checks of encryption in transit and at rest."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ _UNENCRYPTED: Final = "Sent to another machine without encryption"
 _ENCRYPTED: Final = "Encrypted, or sent only within the machine"
 _UNOBSERVED: Final = "Chronos cannot see whether these encrypt what they send"
 _LOCAL_PROTOCOLS: Final = ("report", "notification", COMMAND)
-"""They have no server of their own. The channel of a notification is checked as a resource."""
+"""Protocols that connect to no server. Notification channels are checked as resources."""
 
 
 @check("Set server.http.tls.")
 def encrypted_api(services: Services, findings: Findings) -> None:
-    """Traffic between callers and the REST API is encrypted."""
+    """Check that traffic between callers and the REST API is encrypted."""
     http = services.config.server.http
     if http.tls.files is not None:
         findings.passed(f"This node's API at {http.address} uses TLS")
@@ -45,7 +45,7 @@ def encrypted_api(services: Services, findings: Findings) -> None:
 
 @check("Set cluster.raft.secret on every node.")
 def sealed_log(services: Services, findings: Findings) -> None:
-    """Replication between nodes is encrypted."""
+    """Check that Raft replication between nodes is encrypted."""
     raft = services.config.cluster.raft
     if not raft.peers:
         findings.passed("This node has no peers, so it replicates nothing")
@@ -57,13 +57,16 @@ def sealed_log(services: Services, findings: Findings) -> None:
 
 @check()
 def encrypted_disks(services: Services, findings: Findings) -> None:
-    """Run history and the log are encrypted at rest, which only the operating system can do."""
+    """Ask for manual evidence that run history and the Raft log are encrypted at rest.
+
+    Only the operating system can encrypt them.
+    """
     findings.manual("Chronos cannot see whether the disks of its nodes and backups are encrypted")
 
 
 @check("Use TLS addresses, such as https://, amqps://, or a database URL with ?sslmode=require.")
 def encrypted_targets(services: Services, findings: Findings) -> None:
-    """Jobs, workflow steps and integrations send nothing to other machines unencrypted."""
+    """Check that jobs, workflow steps and integrations encrypt traffic to other machines."""
     view, config = services.view, services.config
     http = http_settings(config)
     traffic = _Traffic(view, findings)
@@ -91,7 +94,7 @@ class _Traffic:
         self._findings = findings
 
     def check_job(self, name: str, spec: JobSpec, http: HttpSettings) -> None:
-        """Check the request of a job or step."""
+        """Check whether the request that a job or step sends is encrypted."""
         if not spec.has_target:
             return
         if spec.connection:
@@ -109,7 +112,7 @@ class _Traffic:
             self._findings.manual(_UNOBSERVED, name)
 
     def check_resource(self, name: str, resource: Resource) -> None:
-        """Check a resource that connects to a server, such as a channel, a vault or a backup."""
+        """Check whether a resource, such as a channel, vault or backup, encrypts its traffic."""
         body = resource.body
         if resource.kind == "channel":
             self._check_channel(name, body["where"])
@@ -119,13 +122,16 @@ class _Traffic:
             self._check_connection(name, qualified)
 
     def check_url(self, name: str, url: str) -> None:
-        """Check a URL if it is one of HTTP. A path belongs to a server that is checked already."""
+        """Record whether an HTTP URL is encrypted or local, and ignore other URLs.
+
+        A bare path is skipped, because its server has already been checked.
+        """
         scheme = url.partition("://")[0].lower()
         if scheme in WEB:
             self._record(name, scheme == "https" or is_this_machine(url))
 
-    def _check_channel(self, name: str, where: str) -> None:
-        url = where.partition(" ")[0]
+    def _check_channel(self, name: str, destination: str) -> None:
+        url = destination.partition(" ")[0]
         scheme, separator, host = url.partition("://")
         transport = scheme.rpartition("+")[2]
         if separator and transport in WEB:

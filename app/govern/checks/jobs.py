@@ -1,4 +1,4 @@
-"""Checks of job definitions: credentials in them, and the policies that govern them."""
+"""Compliance checks of job definitions: embedded credentials and policy coverage."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from engine.model.workflow_document import secret_fields
     "value with ${secret:NAME}."
 )
 def secrets_apart(services: Services, findings: Findings) -> None:
-    """No job, workflow or step contains a credential."""
+    """Check that no job, workflow or step contains a credential."""
     if not services.view.jobs():
         findings.unknown("There are no jobs to check")
     for job in jobs_and_steps(services.view):
@@ -40,7 +40,7 @@ def secrets_apart(services: Services, findings: Findings) -> None:
 
 
 def _has_credential(spec: JobSpec) -> bool:
-    """Whether a request has a literal value in a field that the API masks."""
+    """Return whether a job's request has a literal value in a field that the API redacts."""
     values: list[object] = []
 
     def collect(_field: str, value: str) -> str:
@@ -63,7 +63,7 @@ def _has_credential(spec: JobSpec) -> bool:
     "that violate one."
 )
 def policies_hold(services: Services, findings: Findings) -> None:
-    """A policy can refuse changes to every job and step, and none that violates one still runs."""
+    """Check that a deny policy covers every job and step, and that no violator can run."""
     view, now = services.view, services.clock.now_us()
     policies = Book(view.resources, lambda: 0).policies
     can_deny = cache(_can_deny)
@@ -98,7 +98,7 @@ def _check_subject(
 
 
 def _can_deny(policy: Policy) -> bool:
-    """Whether a policy refuses some changes, at any time of day."""
+    """Return whether a policy is active at all times and can refuse at least some changes."""
     conditions = (rule.condition for rule in policy.spec.rules)
     return (
         policy.spec.action is Action.DENY

@@ -1,4 +1,4 @@
-"""Checks of what is kept: the audit log, run history, backups and attestations."""
+"""Compliance checks of stored records: audit log, run history, backups, attestations."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _ACTIVITIES: Final = {
 
 @check("Run chronosctl audit verify to see which records differ.")
 def audit_proven(services: Services, findings: Findings) -> None:
-    """The audit log matches its signatures."""
+    """Check that the audit log matches its signatures."""
     status = audit_status(services)
     record = {True: findings.passed, False: findings.failed, None: findings.unknown}
     record[status.verified]("Audit log", status.reason.rstrip("."))
@@ -35,7 +35,7 @@ def audit_proven(services: Services, findings: Findings) -> None:
 
 @check("Increase history.retention.keep and its rules, or remove them to keep all runs.")
 def history_kept(services: Services, findings: Findings, days: int) -> None:
-    """Runs are kept for at least `days`."""
+    """Check that run history is retained for at least `days` days."""
     policy = retention(services.config)
     shortest = min((limit for limit in _limits(policy) if limit is not None), default=None)
     if shortest is None:
@@ -55,7 +55,7 @@ def history_kept(services: Services, findings: Findings, days: int) -> None:
 
 @check("Set history.retention.keep and history.retention.incidents, and remove keep: forever.")
 def history_ends(services: Services, findings: Findings) -> None:
-    """Runs and incidents have a retention period, and expired runs are gone."""
+    """Check that runs and incidents have a retention period and expired runs are deleted."""
     policy = retention(services.config)
     limits = _limits(policy)
     if None in limits:
@@ -78,7 +78,7 @@ def history_ends(services: Services, findings: Findings) -> None:
 
 @check("See chronosctl backup status. Without online backups, restore one and attest it.")
 def restore_tested(services: Services, findings: Findings, days: int) -> None:
-    """Backups work, and were restored within `days`."""
+    """Check that backups work and have been restored within the last `days` days."""
     view, now = services.view, services.clock.now_us()
     backups = [backup for backup in view.resources(BACKUP) if view.is_active(backup)]
     if not backups:
@@ -97,13 +97,16 @@ def restore_tested(services: Services, findings: Findings, days: int) -> None:
 
 @check("Carry out the activity, then attest it on the Compliance page.")
 def attested(services: Services, findings: Findings, deed: str, days: int) -> None:
-    """An activity was attested within `days`. That is a claim, so it never passes."""
+    """Check that a user attested an activity within the last `days` days.
+
+    Chronos cannot verify an attestation, so the best outcome is that manual evidence is needed.
+    """
     activity, today = _ACTIVITIES[Deed(deed)], to_datetime(services.clock.now_us()).date()
     attestations = [
         (spec.done_on, resource.updated_by, spec.evidence)
         for resource in services.view.resources("attestation")
         if (spec := AttestationSpec.model_validate(resource.body)).deed == deed
-        # What was attested in advance does not count. The extra day allows for time zones.
+        # Ignore attestations made before the activity. The extra day allows for time zones.
         and spec.done_on <= to_datetime(resource.updated_us + DAY_US).date()
     ]
     if not attestations:
@@ -124,7 +127,7 @@ def _limits(policy: Retention) -> list[int | None]:
 
 
 def _count_expired(services: Services, policy: Retention) -> int:
-    """The number of runs that retention should have deleted by now."""
+    """Return the number of runs that retention should have deleted by now."""
     expired = condition(*policy.outlived(services.clock.now_us() - GRACE_US))
     query = f"SELECT count(*) FROM executions WHERE {expired.sql}"  # noqa: S608  # no user input
     with services.history.cursor() as cursor:
