@@ -1,4 +1,4 @@
-"""Things that were imported before: what their source changed since, and what people did. Pure."""
+"""Three-way merge for re-imported jobs: source changes against local edits. No I/O."""
 
 from __future__ import annotations
 
@@ -16,26 +16,26 @@ from engine.model.job import Document, Job, JobSpec
 from engine.model.redaction import HIDDEN
 
 AGAIN: Final = "imported again"
-"""The comment of versions that an import makes: by it the next one knows what was imported."""
+"""Comment on job versions written by a re-import, so the next import can recognize them."""
 _HIDDEN: Final = ("url", "headers", "auth")
-"""Where calls have secrets that documents hide."""
+"""Webhook fields that can contain secrets, which are redacted in job documents."""
 _ANOTHER: Final = "another value"
 
 
 Version: TypeAlias = tuple[Document, bool]
-"""What a job was, and whether an import made it that."""
+"""A past version of a job's document, and whether an import wrote it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Again:
-    """What a further import does to a job.
+    """The effect of importing a job again.
 
     Attributes:
-        document: what it becomes; None where it stays as it is.
-        said: what of that its source says.
-        changes: what is taken from the source.
-        conflicts: what people changed here, and its source there.
-        kept: the fields that people changed, and the source did not.
+        document: the job's new definition, or None if the job does not change.
+        said: the part of the new definition that comes from the source.
+        changes: the changes taken from the source.
+        conflicts: the fields that were changed both in Chronos and in the source.
+        kept: the fields that users changed in Chronos and the source did not.
     """
 
     document: Document | None = None
@@ -48,18 +48,21 @@ class Again:
 def imported_as(
     jobs: Iterable[Job], versions: Mapping[JobId, Sequence[Version]]
 ) -> dict[JobId, Document]:
-    """What was imported of jobs, by their recorded versions; of those that have some."""
-    found = {}
+    """Reconstruct each job's definition as last imported, from its recorded versions.
+
+    Edited jobs that have no recorded versions are left out.
+    """
+    baselines = {}
     for job in jobs:
         if job.version == 1:
-            found[job.id] = job_document(job)
-        elif known := versions.get(job.id):
-            found[job.id] = _imported(known)
-    return found
+            baselines[job.id] = job_document(job)
+        elif job_versions := versions.get(job.id):
+            baselines[job.id] = _imported(job_versions)
+    return baselines
 
 
 def _imported(versions: Sequence[Version]) -> Document:
-    """The first version, with what later imports changed; people's edits are left out."""
+    """Return a job's first version with later imports applied, ignoring edits by users."""
     base = versions[0][0]
     for (before, _), (after, is_import) in pairwise(versions):
         if is_import:
@@ -77,45 +80,47 @@ def compared_again(
     overwrite: bool,
     has_place: bool = True,
 ) -> Again:
-    """Compare a job with what was imported, and with what its source says today.
+    """Compare a job with its last imported definition and with its current source.
 
     Args:
-        job: as it is here.
-        base: what was imported; None where nobody knows it, so that each difference is a conflict.
-        document: what the source says.
-        spec: the same, as it is read.
-        now: what was to begin before then has begun.
-        overwrite: take conflicts from the source, too.
-        has_place: whether it is known where the job is to run; else what it does is not compared.
+        job: the job as it exists in Chronos.
+        base: the last imported definition. If None (unknown), every difference is a conflict.
+        document: the definition that the source gives now.
+        spec: `document`, parsed.
+        now: the current time. Start times before it are ignored.
+        overwrite: resolve conflicts in favour of the source.
+        has_place: whether it is known where the job should run. If not, its target is not compared.
     """
-    here = job_document(job)
-    there = job_document(_of(job, spec))
+    local = job_document(job)
+    incoming = job_document(_of(job, spec))
     if not has_place:
-        there, spec = with_target_of(there, here), job.spec
+        incoming, spec = with_target_of(incoming, local), job.spec
     secrets: tuple[Change, ...] = ()
     if not overwrite:
-        document, there, secrets = _as_named_here(document, there, here)
-    mine, theirs = _begun(here, now), _begun(there, now)
-    taken, conflicts = merged(_begun(base, now) if base else None, theirs, mine)
-    hidden = _hidden(job.spec, spec, here, there)
+        document, incoming, secrets = _as_named_here(document, incoming, local)
+    local_now, incoming_now = _begun(local, now), _begun(incoming, now)
+    accepted, conflicts = merged(_begun(base, now) if base else None, incoming_now, local_now)
+    hidden = _hidden(job.spec, spec, local, incoming)
     if job.version == 1:
-        taken += hidden
-    else:  # nobody can tell who changed them
+        accepted += hidden
+    else:  # there is no way to know which side changed them
         conflicts += hidden
     if overwrite:
-        taken, conflicts = taken + conflicts, ()
+        accepted, conflicts = accepted + conflicts, ()
     conflicts += secrets
-    decided = {change.path for change in (*taken, *conflicts)}
-    kept = tuple(one.field for one in changes_of(theirs, mine) if one.path not in decided)
-    if not taken:
-        return Again(conflicts=conflicts, kept=kept)
-    written = tuple(_revealed(change, document) for change in taken)
+    decided = {change.path for change in (*accepted, *conflicts)}
+    local_edits = tuple(
+        edit.field for edit in changes_of(incoming_now, local_now) if edit.path not in decided
+    )
+    if not accepted:
+        return Again(conflicts=conflicts, kept=local_edits)
+    written = tuple(_revealed(change, document) for change in accepted)
     return Again(
-        document=with_changes(here, written),
+        document=with_changes(local, written),
         said=with_changes({}, written),
-        changes=taken,
+        changes=accepted,
         conflicts=conflicts,
-        kept=kept,
+        kept=local_edits,
     )
 
 
@@ -133,30 +138,32 @@ def _of(job: Job, spec: JobSpec) -> Job:
 
 
 def _begun(document: Document, now: Instant) -> Document:
-    """A document without a beginning that is over: it says nothing any more."""
+    """Clear a job document's `starts_at` if it has passed and so has no effect any more."""
     begins = document.get("starts_at")
     return document | {"starts_at": None} if begins and begins <= str(rfc3339(now)) else document
 
 
 def _as_named_here(
-    document: Document, there: Document, here: Document
+    document: Document, incoming: Document, local: Document
 ) -> tuple[Document, Document, tuple[Change, ...]]:
-    """What a source says, with the secrets of the job where these have another value by now.
+    """Make an imported definition use the job's own secrets where their values differ.
 
-    Whoever changed the value here would lose it to an old file.
+    Otherwise, importing an old file would undo a change that a user made to a secret's value.
     """
-    mine, names = {*names_in(here)}, {}
-    for name in {*names_in(there)} - mine:
+    local_names, names = {*names_in(local)}, {}
+    for name in {*names_in(incoming)} - local_names:
         plain = _plain(name)
-        same = [one for one in mine if _plain(one) == plain]
+        same = [candidate for candidate in local_names if _plain(candidate) == plain]
         if len(same) == 1:
             names[name] = same[0]
-    changes = tuple(Change(("secret", one), HIDDEN, _ANOTHER) for one in sorted(names.values()))
-    return named_otherwise(document, names), named_otherwise(there, names), changes
+    changes = tuple(
+        Change(("secret", secret), HIDDEN, _ANOTHER) for secret in sorted(names.values())
+    )
+    return named_otherwise(document, names), named_otherwise(incoming, names), changes
 
 
 def _plain(name: str) -> str:
-    """A secret's name without the number behind it.
+    """Return a secret's name without its numeric suffix.
 
     >>> _plain("pg-password-2"), _plain("pg-password")
     ('pg-password', 'pg-password')
@@ -165,25 +172,27 @@ def _plain(name: str) -> str:
     return first if first and number.isdecimal() else name
 
 
-def _hidden(mine: JobSpec, theirs: JobSpec, here: Document, there: Document) -> tuple[Change, ...]:
-    """Parts of a call that differ although their documents, which hide secrets, are equal."""
-    if not (mine.calls_a_url and theirs.calls_a_url):
+def _hidden(
+    local_spec: JobSpec, incoming_spec: JobSpec, local: Document, incoming: Document
+) -> tuple[Change, ...]:
+    """Return the webhook fields that differ between two specs only in redacted secrets."""
+    if not (local_spec.calls_a_url and incoming_spec.calls_a_url):
         return ()
     return tuple(
-        Change(("target", "webhook", name), here["webhook"][name], there["webhook"][name])
+        Change(("target", "webhook", name), local["webhook"][name], incoming["webhook"][name])
         for name in _HIDDEN
-        if getattr(mine.webhook, name) != getattr(theirs.webhook, name)
-        and here["webhook"][name] == there["webhook"][name]
+        if getattr(local_spec.webhook, name) != getattr(incoming_spec.webhook, name)
+        and local["webhook"][name] == incoming["webhook"][name]
     )
 
 
 def _revealed(change: Change, document: Document) -> Change:
-    """A change with its secrets, as the source wrote them."""
+    """Return a change with its redacted value replaced by the source's original value."""
     if HIDDEN not in str(change.there):
         return change
     return change._replace(there=at(document, change.path))
 
 
 def shown(change: Change) -> dict[str, Any]:
-    """A change as people see it."""
+    """Return a change in the form that is shown to users."""
     return {"field": change.field, "here": change.here, "there": change.there}

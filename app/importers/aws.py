@@ -1,4 +1,4 @@
-"""Targets of Amazon EventBridge as calls of the AWS API."""
+"""Converts Amazon EventBridge targets into jobs that call the AWS API."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ _PLACEHOLDER: Final = "<aws.scheduler."
 
 
 class Unsupported(ValueError):
-    """A target that no job can call."""
+    """An EventBridge target that cannot be converted into a job."""
 
 
 class Call(NamedTuple):
-    """What a job does, and the connection that it needs for that."""
+    """The job fields that call an AWS target, and the connection that they require."""
 
     does: Document
     connection: str
@@ -27,7 +27,7 @@ class Call(NamedTuple):
 
 
 class Arn(NamedTuple):
-    """The name of a thing in AWS."""
+    """A parsed Amazon Resource Name (ARN)."""
 
     text: str
     service: str
@@ -37,21 +37,24 @@ class Arn(NamedTuple):
 
 
 def call_of(target: Document) -> Call:
-    """What calls the target of a schedule.
+    """Convert the target of an EventBridge schedule into an AWS API call.
 
     Raises:
-        Unsupported: it is of a service, or an action, that is not known here.
+        Unsupported: the importer does not support the target's service or action.
     """
     parts = str(target.get("Arn", "")).split(":", 5)
     if len(parts) != 6:
-        raise Unsupported(f"its target {target.get('Arn')!r} has no name of AWS")
+        raise Unsupported(f"its target {target.get('Arn')!r} is not a valid ARN")
     arn = Arn(":".join(parts), parts[2], parts[3], parts[4], parts[5])
     sent = str(target.get("Input") or "")
     differs = []
     if _PLACEHOLDER in sent:
-        differs.append(f"sends {_PLACEHOLDER}*> as it stands, and there what it stands for")
+        differs.append(
+            f"sends {_PLACEHOLDER}*> placeholders literally, whereas EventBridge substitutes "
+            "their values"
+        )
     if target.get("InputPath") or target.get("InputTransformer"):
-        differs.append("sends an empty event, and there parts of the rule's")
+        differs.append("sends an empty event, whereas EventBridge sends parts of the rule's event")
     if arn.service == "lambda":
         function = {"function": arn.text, "body": sent, "wait": False}
         config = {"connection": _connection(arn), **function}
@@ -83,7 +86,7 @@ def _url(arn: Arn) -> str:
 
 
 class _Action(NamedTuple):
-    """An action of an API: its name, how it is written, and what it is told."""
+    """An AWS API action: its name, content type, and the function that builds its body."""
 
     name: str
     media: str
@@ -93,8 +96,8 @@ class _Action(NamedTuple):
 def _message(arn: Arn, target: Document, sent: str) -> str:
     group = (target.get("SqsParameters") or {}).get("MessageGroupId")
     queue = f"{_url(arn)}/{arn.account}/{arn.name}"
-    told = {"QueueUrl": queue, "MessageBody": sent or "{}"}
-    return json.dumps(told | ({"MessageGroupId": group} if group else {}))
+    body = {"QueueUrl": queue, "MessageBody": sent or "{}"}
+    return json.dumps(body | ({"MessageGroupId": group} if group else {}))
 
 
 def _execution(arn: Arn, _target: Document, sent: str) -> str:
@@ -102,8 +105,8 @@ def _execution(arn: Arn, _target: Document, sent: str) -> str:
 
 
 def _build(arn: Arn, _target: Document, sent: str) -> str:
-    told = json.loads(sent) if sent else {}
-    return json.dumps({"projectName": arn.name.removeprefix("project/"), **told})
+    overrides = json.loads(sent) if sent else {}
+    return json.dumps({"projectName": arn.name.removeprefix("project/"), **overrides})
 
 
 def _event(arn: Arn, target: Document, sent: str) -> str:
@@ -120,26 +123,29 @@ def _record(arn: Arn, target: Document, sent: str) -> str:
 
 
 def _task(arn: Arn, target: Document, sent: str) -> str:
-    """A task of ECS: schedules write the names of its fields with capital letters."""
+    """Build the body of an ECS RunTask request.
+
+    Schedules capitalize the field names, whereas the ECS API does not.
+    """
     about = _small(target.get("EcsParameters") or {})
-    told = {
+    body = {
         "cluster": arn.text,
         "taskDefinition": about.pop("taskDefinitionArn", ""),
         "count": about.pop("taskCount", 1),
         **about,
     }
-    return json.dumps(told | ({"overrides": json.loads(sent)} if sent else {}))
+    return json.dumps(body | ({"overrides": json.loads(sent)} if sent else {}))
 
 
 def _small(value: Any) -> Any:
     if isinstance(value, dict):
-        return {name[:1].lower() + name[1:]: _small(one) for name, one in value.items()}
+        return {name[:1].lower() + name[1:]: _small(item) for name, item in value.items()}
     return [*map(_small, value)] if isinstance(value, list) else value
 
 
 def _notice(arn: Arn, _target: Document, sent: str) -> str:
-    told = {"Action": "Publish", "Version": "2010-03-31", "TopicArn": arn.text}
-    return urlencode(told | {"Message": sent or "{}"})
+    params = {"Action": "Publish", "Version": "2010-03-31", "TopicArn": arn.text}
+    return urlencode(params | {"Message": sent or "{}"})
 
 
 _FIRST: Final = "application/x-amz-json-1.0"

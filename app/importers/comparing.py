@@ -1,4 +1,4 @@
-"""Whether a job starts when the thing did that it was made of."""
+"""Checks that an imported job fires at the same times as it did in its source system."""
 
 from __future__ import annotations
 
@@ -13,13 +13,16 @@ from engine.timing.zones import find_zone
 
 COUNT: Final = 5
 _CHANGES: Final = 2
-"""Of the clocks: schedulers agree on most days, and not on these."""
+"""Number of upcoming daylight saving changes to test, where schedulers tend to disagree."""
 _DAY_US: Final = 86_400 * SECOND_US
 _FAR_US: Final = 30 * 366 * 86_400 * SECOND_US
 
 
 class Compared(NamedTuple):
-    """The next fire times here and there, and how they differ; "" where they do not."""
+    """The next fire times in Chronos (`here`) and in the source system (`there`).
+
+    `how` describes the difference, and is "" if there is none.
+    """
 
     here: list[Instant]
     there: list[Instant]
@@ -30,46 +33,50 @@ NEVER: Final = Compared([], [])
 
 
 def compared(schedule: Schedule, fires: Fires | None, timezone: str, now: Instant) -> Compared:
-    """Compare a schedule with what starts there: from now on, and after the next clock changes."""
-    here = fires_of(schedule)
+    """Compare a schedule's fire times with the source's, now and around clock changes."""
+    chronos_fires = fires_of(schedule)
     if fires is None:
-        coming = here(now, COUNT)
+        coming = chronos_fires(now, COUNT)
         return Compared(coming, coming)
-    result = Compared(here(now, COUNT), fires(now, COUNT))
+    result = Compared(chronos_fires(now, COUNT), fires(now, COUNT))
     pairs = [(now, result.here, result.there)]
-    at = now
+    instant = now
     for _ in range(_CHANGES):
-        if (change := next_change(schedule, at)) is None:
+        if (change := next_change(schedule, instant)) is None:
             break
-        at = change.at_us
+        instant = change.at_us
         pairs += [
-            (before, here(before, COUNT), fires(before, COUNT))
-            for before in (at - _DAY_US, at - SECOND_US)
+            (before, chronos_fires(before, COUNT), fires(before, COUNT))
+            for before in (instant - _DAY_US, instant - SECOND_US)
         ]
-    for _, mine, theirs in pairs:
-        if mine != theirs:
-            return result._replace(how=_words(mine, theirs, timezone))
+    for _, chronos_times, source_times in pairs:
+        if chronos_times != source_times:
+            return result._replace(how=_words(chronos_times, source_times, timezone))
     return result
 
 
 def fires_of(schedule: Schedule) -> Fires:
-    """The fire times of a schedule, asked for as those of other systems are."""
+    """Wrap a Chronos schedule in the interface used for other systems' fire times."""
     return lambda at, count: schedule.between(at, at + _FAR_US, count)
 
 
-def _words(mine: list[Instant], theirs: list[Instant], timezone: str) -> str:
-    """The first time that only one of the two has."""
-    at = min(set(mine) ^ set(theirs))
-    shown = _shown(at, timezone)
-    return f"starts at {shown}, and there not" if at in mine else f"does not start at {shown}"
+def _words(chronos_times: list[Instant], source_times: list[Instant], timezone: str) -> str:
+    """Describe the earliest fire time that only one of two schedules has."""
+    instant = min(set(chronos_times) ^ set(source_times))
+    local_time = _shown(instant, timezone)
+    return (
+        f"starts at {local_time}, but the original does not"
+        if instant in chronos_times
+        else f"does not start at {local_time}"
+    )
 
 
-def _shown(at: Instant, timezone: str) -> str:
-    """A moment on the clock of a zone.
+def _shown(instant: Instant, timezone: str) -> str:
+    """Format an instant as local time in a time zone.
 
     >>> _shown(1_767_571_200_000_000, "Europe/Berlin")
     '2026-01-05 01:00 Europe/Berlin'
     """
-    offset = find_zone(timezone).offset_at(at // SECOND_US)
-    local = to_datetime(at + offset * SECOND_US)
+    offset = find_zone(timezone).offset_at(instant // SECOND_US)
+    local = to_datetime(instant + offset * SECOND_US)
     return f"{local:%Y-%m-%d %H:%M{':%S' if local.second else ''}} {timezone}"

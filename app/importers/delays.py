@@ -1,4 +1,4 @@
-"""Schedulers that start things up to so long after their time: here that is a job's window."""
+"""Converts the random start delay of other schedulers into a job's `window`."""
 
 from __future__ import annotations
 
@@ -13,20 +13,22 @@ from engine.timing.parse import Timing, schedule_of
 
 
 class Window(NamedTuple):
-    """A window as a job's document has it, and how it differs from the delay there."""
+    """A job's `window` value, and how it differs from the source system's start delay."""
 
     window: str
     differs: tuple[str, ...] = ()
 
 
 def window_of(timing: Timing, delay_us: Instant) -> Window:
-    """The window for a delay; it ends before the next fire."""
+    """Return the `window` for a start delay, shortened to end before the next fire time."""
     delay = format_duration(delay_us)
     try:
         shortest = shortest_interval(schedule_of(timing))
-    except InvalidDocument:  # which is said where the job is read
+    except InvalidDocument:  # reported later, when the job is parsed
         return Window(delay)
     if shortest is None or delay_us < shortest:
         return Window(delay)
     window = format_duration(shortest - SECOND_US)
-    return Window(window, (f"starts up to {window} later, and there up to {delay}",))
+    return Window(
+        window, (f"starts up to {window} late, whereas the original starts up to {delay} late",)
+    )

@@ -1,4 +1,4 @@
-"""The files in what somebody hands over: one, or an archive of a folder."""
+"""Unpacks an uploaded export, which is either a single file or an archive."""
 
 from __future__ import annotations
 
@@ -15,32 +15,32 @@ from app.files.text import decode, size
 from engine.core.errors import InvalidDocument, Problem
 
 BYTES_MAX: Final = 8 << 20
-"""Of all files together; 1,500 CronJobs are so much, as kubectl writes them."""
+"""Maximum total size of an import's files, about 1,500 CronJobs as kubectl exports them."""
 FILES_MAX: Final = 20_000
 _GZIP: Final = b"\x1f\x8b"
 _ZIP: Final = b"PK\x03\x04"
 
 
 class File(NamedTuple):
-    """A file, as it came."""
+    """The name and raw content of one uploaded file."""
 
     name: str
     data: bytes
 
     def text(self, encoding: str = "") -> str:
-        """What it says; `encoding` counts where the bytes tell none.
+        """Decode the file, using `encoding` if the content does not indicate one.
 
         Raises:
-            InvalidDocument: it is no text.
+            InvalidDocument: the file is not text.
         """
         return decode(self.data, self.name, encoding)
 
 
 def files_of(data: bytes, name: str) -> list[File]:
-    """The files in some bytes: those of an archive, or one.
+    """Return the files in an uploaded archive, or the upload itself if it is not one.
 
     Raises:
-        InvalidDocument: they are too many or too long.
+        InvalidDocument: there are too many files, or they are too large.
     """
     _check(len(data), name)
     if data.startswith(_GZIP):
@@ -52,17 +52,17 @@ def files_of(data: bytes, name: str) -> list[File]:
 
 
 def named(files: Sequence[File], *endings: str) -> list[File]:
-    """The files of a folder that have such names; one that was handed over alone may have any."""
-    return [one for one in files if len(files) == 1 or one.name.endswith(endings)]
+    """Return the files with one of these suffixes. A lone file is accepted with any name."""
+    return [file for file in files if len(files) == 1 or file.name.endswith(endings)]
 
 
 def documents_of(files: Sequence[File], encoding: str) -> Iterator[Any]:
-    """All documents of files in YAML or JSON, in order; those of lists one by one.
+    """Yield the YAML or JSON documents in the files, in order, flattening top-level lists.
 
-    In a folder may be others, which are passed over.
+    In an archive, files with other extensions are skipped.
 
     Raises:
-        InvalidDocument: a file is neither.
+        InvalidDocument: a file is neither valid YAML nor valid JSON.
     """
     for file in named(files, ".yaml", ".yml", ".json"):
         for document in parse(file.text(encoding), file.name):
@@ -71,7 +71,7 @@ def documents_of(files: Sequence[File], encoding: str) -> Iterator[Any]:
 
 def _check(length: int, name: str) -> None:
     if length > BYTES_MAX:
-        hint = "divide it; what was taken already is known the next time"
+        hint = "import it in parts; jobs that were already imported are recognized"
         raise InvalidDocument([Problem(name, f"is longer than {size(BYTES_MAX)}", hint)])
 
 
@@ -82,21 +82,21 @@ def _is_tar(data: bytes) -> bool:
 def _unzipped(data: bytes, name: str) -> bytes:
     try:
         with gzip.open(io.BytesIO(data)) as file:
-            found = file.read(BYTES_MAX + 1)
+            content = file.read(BYTES_MAX + 1)
     except (OSError, EOFError, zlib.error) as error:
         raise _broken(name, error) from None
-    _check(len(found), name)
-    return found
+    _check(len(content), name)
+    return content
 
 
 def _zipped(data: bytes, name: str) -> Iterator[tuple[str, bytes]]:
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
-            members = [one for one in archive.infolist() if not one.is_dir()]
-            _check_members(name, [one.file_size for one in members])
-            for one in members:
-                with archive.open(one) as file:
-                    yield one.filename, file.read(one.file_size)
+            members = [member for member in archive.infolist() if not member.is_dir()]
+            _check_members(name, [member.file_size for member in members])
+            for member in members:
+                with archive.open(member) as file:
+                    yield member.filename, file.read(member.file_size)
     except (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError, RuntimeError) as error:
         raise _broken(name, error) from None
 
@@ -104,22 +104,24 @@ def _zipped(data: bytes, name: str) -> Iterator[tuple[str, bytes]]:
 def _tarred(data: bytes, name: str) -> Iterator[tuple[str, bytes]]:
     try:
         with tarfile.open(fileobj=io.BytesIO(data), mode="r:") as archive:
-            members = [one for one in archive.getmembers() if one.isfile()]
-            _check_members(name, [one.size for one in members])
-            for one in members:
-                file = archive.extractfile(one)
-                assert file is not None  # it is one
-                yield one.name.removeprefix("./"), file.read()
+            members = [member for member in archive.getmembers() if member.isfile()]
+            _check_members(name, [member.size for member in members])
+            for member in members:
+                file = archive.extractfile(member)
+                assert file is not None  # only regular files were selected
+                yield member.name.removeprefix("./"), file.read()
     except tarfile.TarError as error:
         raise _broken(name, error) from None
 
 
 def _check_members(name: str, sizes: list[int]) -> None:
     if len(sizes) > FILES_MAX:
-        reason = f"has {len(sizes)} files, and {FILES_MAX} are the most"
+        reason = f"has {len(sizes)} files, but at most {FILES_MAX} are allowed"
         raise InvalidDocument([Problem(name, reason, "divide it")])
     _check(sum(sizes), name)
 
 
 def _broken(name: str, error: Exception) -> InvalidDocument:
-    return InvalidDocument([Problem(name, f"is a broken archive: {error}", "pack it anew")])
+    return InvalidDocument(
+        [Problem(name, f"is a corrupt archive: {error}", "create the archive again")]
+    )

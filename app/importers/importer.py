@@ -1,7 +1,7 @@
-"""What an importer is: one system's name, what it exports, and a reader of that.
+"""The importer interface: a source system's name, export commands and reader.
 
-A reader says of each thing what job it becomes, and what differs. Fire times, names, doubles, the
-report and the writing are the same for all (`report.py`).
+A reader converts each scheduled item into a job and lists the differences in behaviour. Comparing
+fire times, naming, handling duplicates, reporting and writing are shared by all importers.
 """
 
 from __future__ import annotations
@@ -18,22 +18,22 @@ from engine.core.registry import Registry
 from engine.model.job import Document
 
 SOURCE: Final = "source"
-"""The tag that names the system of an imported job."""
+"""Tag that names the system from which a job was imported."""
 ORIGIN: Final = "origin"
-"""The tag that names the thing there: by it the next import knows the job again."""
+"""Tag with a job's name in its source system, by which a later import recognizes it."""
 Fires: TypeAlias = Callable[[Instant, int], list[Instant]]
-"""The next fire times after an instant, so many of them."""
+"""A function that returns a given number of fire times after an instant."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Options:
-    """How the things of a file become jobs.
+    """Options for converting the items of an export into jobs.
 
     Attributes:
-        timezone: of schedules that name none.
-        place: where what they run is to run.
-        encoding: of files that are not Unicode.
-        secrets: what readers keep apart.
+        timezone: the time zone for schedules that specify none.
+        place: where the imported jobs run.
+        encoding: the encoding of files that are not Unicode.
+        secrets: collects the secrets that readers extract from the export.
     """
 
     timezone: str = "UTC"
@@ -44,19 +44,20 @@ class Options:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Found:
-    """One thing that the other system starts, and the job that it becomes.
+    """A scheduled item in another system, and the job that it is converted into.
 
     Attributes:
-        name: as that system names it; equal in each export, and another thing's never.
-        schedule: as it stands there.
-        document: of the job, without its namespace; None where it cannot be carried over.
-        reason: then why, and `hint` what to do.
-        differs: how the job behaves otherwise than the thing did.
-        notes: what to know or do that changes no behaviour.
-        fires: when it starts there, by that system's own rules; None where these are ours, too.
-        needs: the names of other things that the document has where it means their jobs.
-        is_off: whether it is switched off there.
-        connection: the name of one that the job needs, and `connect` the flags that make it.
+        name: its name in the source system, which is unique and the same in every export.
+        schedule: its schedule as written in the source system.
+        document: the job definition without a namespace, or None if it cannot be imported.
+        reason: why it cannot be imported; `hint` says what to do about it.
+        differs: how the job behaves differently from the original.
+        notes: remarks for the user that do not concern a change in behaviour.
+        fires: its fire times by the source system's rules, or None if Chronos has the same rules.
+        needs: the source names of other items, used in `document` in place of their job names.
+        is_off: whether it is disabled in the source system.
+        connection: the name of a connection that the job needs; `connect` has the flags to create
+            it.
     """
 
     name: str
@@ -75,19 +76,20 @@ class Found:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Importer:
-    """A system that jobs come from.
+    """Describes a system from which jobs can be imported.
 
     Attributes:
-        title: its name.
-        things: what is read, such as "CronJobs".
-        export: commands that write the file there.
-        read: finds all things in some files, in their order.
-        runs_by: what says where jobs run: a connection of this scheme, a place for commands, or
-            nothing, as each thing says so itself.
-        remarks: what holds for all jobs of the system, and not worth a line at each.
-        origin: the name of the thing that a job was made of, by what was imported; "" for none.
-        stays: where names are what things do, and stand in descriptions: what stays of a name when
-            the thing is changed, the surest first.
+        title: the system's display name.
+        things: the plural noun for what is imported, such as "CronJobs".
+        export: the commands that produce an export file in that system.
+        read: yields all scheduled items in the files, in order.
+        runs_by: what the user must choose for the jobs to run: a connection, a location for
+            commands, or nothing if each item has its own target.
+        remarks: notes that apply to all of the system's jobs, and so are shown only once.
+        origin: returns the source name of an imported job from its document, or "" if it has none.
+        stays: for systems whose items are named by their content and recorded in the job
+            description, functions that return the part of a name that survives an edit, most
+            reliable first.
     """
 
     title: str
@@ -106,22 +108,24 @@ importers: Final = Registry[Importer](
     group="chronos.importers",
     has=Importer.__slots__,
 )
-"""All of them by the name that people type."""
+"""Registry of all importers, by the name that users type."""
 
 
 def each(name: str, read: Callable[[], Found | Iterator[Found]]) -> list[Found]:
-    """What a reader makes of one thing; refused where it is written as no export is.
+    """Convert one item of an export, marking it as refused if it is malformed.
 
-    So it holds up no other.
+    This prevents one malformed item from blocking the others.
     """
     try:
-        found = read()
-        return [found] if isinstance(found, Found) else [*found]
+        converted = read()
+        return [converted] if isinstance(converted, Found) else [*converted]
     except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
-        reason = f"is not written as it is exported ({type(error).__name__}: {str(error)[:100]})"
-        return [refused(name, reason, "export it anew")]
+        reason = (
+            f"is not in the expected export format ({type(error).__name__}: {str(error)[:100]})"
+        )
+        return [refused(name, reason, "export it again")]
 
 
 def refused(name: str, reason: str, hint: str, schedule: str = "") -> Found:
-    """A thing that cannot be carried over."""
+    """Return the result for an item that cannot be imported."""
     return Found(name=name, schedule=schedule, reason=reason, hint=hint)

@@ -1,7 +1,7 @@
-"""Three ways to say a job: as it was imported, as its source says it today, as it is here. Pure.
+"""Three-way merge of a job's last import, current source and current definition.
 
-What only the source changed is taken, and what only people changed here stays. What both changed
-is a conflict.
+Fields that only the source changed are updated, and fields that only users changed are kept. A
+field that both changed is a conflict. This module does no I/O.
 """
 
 from __future__ import annotations
@@ -15,15 +15,17 @@ from engine.model.written import FIELDS
 Path: TypeAlias = tuple[str, ...]
 
 _TARGET: Final = "target"
-"""A job has one, as `webhook` or as `dispatch`: so they are compared as one field."""
+"""Pseudo-field under which `webhook` and `dispatch` are compared, since a job has one."""
 _TARGETS: Final = ("webhook", "dispatch")
-_FIELDS: Final = frozenset({"schedule", *(one.parts[0] for one in FIELDS)}.difference(_TARGETS))
+_FIELDS: Final = frozenset(
+    {"schedule", *(job_field.parts[0] for job_field in FIELDS)}.difference(_TARGETS)
+)
 _NOTHING: Final[Any] = None
-"""What is missing, and what is said to be nothing."""
+"""Stands for both a missing field and a field that is set to null."""
 
 
 class Change(NamedTuple):
-    """A field in which two documents of a job differ; `here` and `there` are its values."""
+    """A field that differs between two job documents, with its values `here` and `there`."""
 
     path: Path
     here: Any
@@ -31,7 +33,7 @@ class Change(NamedTuple):
 
     @property
     def field(self) -> str:
-        """As people write it.
+        """The dotted name of the changed field, as users write it.
 
         >>> Change(("target", "webhook", "url"), "a", "b").field
         'webhook.url'
@@ -40,77 +42,86 @@ class Change(NamedTuple):
 
 
 class Merged(NamedTuple):
-    """What only the source changed, and what people changed, too."""
+    """The changes made only in the source, and those that conflict with edits by users."""
 
     taken: tuple[Change, ...]
     conflicts: tuple[Change, ...]
 
 
-def merged(base: Document | None, there: Document, here: Document) -> Merged:
-    """Compare what was imported, what the source says, and what is here: documents of a job.
+def merged(base: Document | None, incoming: Document, local: Document) -> Merged:
+    """Merge three job documents: the last import, the source and the current definition.
 
-    Where nobody knows what was imported, each difference is a conflict.
+    If the last import (`base`) is unknown, every difference is a conflict.
     """
     if base is None:
-        return Merged((), changes_of(here, there))
-    there, here = _parts(there), _parts(here)
-    base = {**there, **_parts(base)}  # an earlier release did not know all fields
-    taken, conflicts = [], []
-    for change in _changes((), here, there):
+        return Merged((), changes_of(local, incoming))
+    incoming, local = _parts(incoming), _parts(local)
+    base = {**incoming, **_parts(base)}  # documents from earlier releases lack some fields
+    accepted, conflicts = [], []
+    for change in _changes((), local, incoming):
         imported = _at(base, change.path)
         if imported == change.here:
-            taken.append(change)
+            accepted.append(change)
         elif imported != change.there:
             conflicts.append(change)
-    return Merged(tuple(taken), tuple(conflicts))
+    return Merged(tuple(accepted), tuple(conflicts))
 
 
 def changes_of(before: Document, after: Document) -> tuple[Change, ...]:
-    """The fields in which a document differs from an earlier one."""
+    """Return the fields that differ between an earlier and a later job document."""
     return tuple(_changes((), _parts(before), _parts(after)))
 
 
 def with_changes(document: Document, changes: tuple[Change, ...]) -> Document:
-    """A job's document with the values of its source."""
+    """Return a job document with the source's value applied for each change."""
     parts = _parts(document)
     for change in changes:
         parts = _with(parts, change.path, change.there)
-    left = {name: one for name, one in document.items() if name not in (*_FIELDS, *_TARGETS)}
-    return {**left, **parts.pop(_TARGET), **parts}
+    untouched = {
+        name: value for name, value in document.items() if name not in (*_FIELDS, *_TARGETS)
+    }
+    return {**untouched, **parts.pop(_TARGET), **parts}
 
 
 def at(document: Document, path: Path) -> Any:
-    """The value of a field; None where there is none."""
+    """Return the value at a field path in a job document, or None if there is none."""
     return _at(_parts(document), path)
 
 
 def _parts(document: Mapping[str, Any]) -> Document:
-    """What a source has a say in; whether a job is enabled is no part of it, nor is its name."""
+    """Return the job fields that an import controls, which exclude the name and `enabled`."""
     return {name: document[name] for name in document if name in _FIELDS} | {
         _TARGET: {name: document[name] for name in _TARGETS if document.get(name)}
     }
 
 
-def _changes(path: Path, here: Document, there: Document) -> Iterator[Change]:
-    for name in dict.fromkeys((*here, *there)):
-        at, mine, theirs = (*path, name), here.get(name), there.get(name)
-        if mine == theirs:
+def _changes(path: Path, local: Document, incoming: Document) -> Iterator[Change]:
+    for name in dict.fromkeys((*local, *incoming)):
+        field_path, local_value, incoming_value = (*path, name), local.get(name), incoming.get(name)
+        if local_value == incoming_value:
             continue
-        if isinstance(mine, dict) and isinstance(theirs, dict) and _kind(mine) == _kind(theirs):
-            yield from _changes(at, mine, theirs)
+        if (
+            isinstance(local_value, dict)
+            and isinstance(incoming_value, dict)
+            and _kind(local_value) == _kind(incoming_value)
+        ):
+            yield from _changes(field_path, local_value, incoming_value)
         else:
-            yield Change(at, mine, theirs)
+            yield Change(field_path, local_value, incoming_value)
 
 
 def _kind(value: Document) -> Any:
-    """Values of another kind are no variant of each other, such as two steps of a workflow."""
+    """Return a value's type. Values of different types are not merged field by field.
+
+    An example is two workflow steps of different types.
+    """
     return [name for name in _TARGETS if name in value] or value.get("type")
 
 
-def with_target_of(document: Document, other: Document) -> Document:
-    """A document that does what another one does."""
-    left = {name: one for name, one in document.items() if name not in _TARGETS}
-    return {**left, **_parts(other)[_TARGET]}
+def with_target_of(document: Document, target_source: Document) -> Document:
+    """Return a job document with its target replaced by the target of another document."""
+    untouched = {name: value for name, value in document.items() if name not in _TARGETS}
+    return {**untouched, **_parts(target_source)[_TARGET]}
 
 
 def _at(document: Any, path: Path) -> Any:
@@ -125,8 +136,8 @@ def _with(document: Any, path: Path, value: Any) -> Any:
     if not path:
         return value
     first, *rest = path
-    known = document if isinstance(document, dict) else {}
-    inner = _with(known.get(first), tuple(rest), value)
+    mapping = document if isinstance(document, dict) else {}
+    inner = _with(mapping.get(first), tuple(rest), value)
     if inner is _NOTHING:
-        return {name: one for name, one in known.items() if name != first}
-    return {**known, first: inner}
+        return {name: item for name, item in mapping.items() if name != first}
+    return {**mapping, first: inner}

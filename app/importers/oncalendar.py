@@ -1,6 +1,6 @@
-"""systemd's calendar events: what `OnCalendar=` says, when that is, and the same as cron.
+"""Parses systemd `OnCalendar=` events, computes their times and converts them to cron.
 
-The grammar is that of systemd.time(7); `tests/contract/test_oncalendar.py` has systemd judge it.
+The grammar is that of systemd.time(7). A contract test compares the results with systemd's own.
 """
 
 from __future__ import annotations
@@ -39,24 +39,24 @@ _TERM: Final = re.compile(r"(\d+)(?:\.\.(\d+))?(?:/(\d+))?")
 _FRACTION: Final = re.compile(r"(?<=\d)\.\d+")
 YEARS: Final = (1970, 2199)
 _LOOKED_AT: Final = 30 * 366
-"""Days ahead; the 29th of February on one day of the week comes every 28 years."""
+"""Days to search ahead. February 29 falls on a given weekday only every 28 years."""
 _WEEKS: Final = 4
 
 
 class NoEvent(ValueError):
-    """A text is no calendar event."""
+    """A systemd calendar event is invalid, or cannot be expressed as a job schedule."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CalendarEvent:
-    """When a timer elapses: all parts must match.
+    """A parsed systemd calendar event. A time matches only if all of its parts match.
 
     Attributes:
-        weekdays: 0 is Monday.
-        days: of the month; counted from its end where `from_end`, 1 is the last.
-        seconds: whole ones.
-        timezone: an IANA name; "" is that of the machine.
-        has_fraction: whether parts of a second were left out.
+        weekdays: days of the week, where 0 is Monday.
+        days: days of the month. If `from_end` is set, 1 is the last day.
+        seconds: whole seconds.
+        timezone: an IANA name, or "" for the machine's time zone.
+        has_fraction: whether fractions of a second were dropped.
     """
 
     weekdays: Values
@@ -71,9 +71,9 @@ class CalendarEvent:
     has_fraction: bool = False
 
     def after(self, instant: Instant, count: int, timezone: str) -> list[Instant]:
-        """The next times after an instant, on the clock of a zone."""
+        """Return the event's next `count` times after an instant, in the given time zone."""
         zone = ZoneInfo(self.timezone or timezone)
-        found: list[Instant] = []
+        instants: list[Instant] = []
         day = to_datetime(instant).astimezone(zone).date()
         times = sorted(
             3600 * hour + 60 * minute + second
@@ -85,13 +85,13 @@ class CalendarEvent:
             if self._has(day):
                 start = datetime(day.year, day.month, day.day)  # noqa: DTZ001 - a wall clock's
                 for time in times:
-                    at = _moment(start + timedelta(seconds=time), zone)
-                    if at is not None and at > instant:
-                        found.append(at)
-                        if len(found) == count:
-                            return found
+                    candidate = _moment(start + timedelta(seconds=time), zone)
+                    if candidate is not None and candidate > instant:
+                        instants.append(candidate)
+                        if len(instants) == count:
+                            return instants
             day += timedelta(days=1)
-        return found
+        return instants
 
     def _has(self, day: date) -> bool:
         if day.year not in self.years or day.month not in self.months:
@@ -100,15 +100,15 @@ class CalendarEvent:
         return number in self.days and day.weekday() in self.weekdays
 
     def cron(self) -> str:
-        """The same as an expression of cron, without its years.
-
-        Raises:
-            NoEvent: cron cannot say it.
+        """Convert the calendar event to a cron expression, ignoring its years.
 
         >>> read_event("Mon..Fri *-*-* 9..17:0/20").cron(), read_event("Mon *-*-1..7").cron()
         ('0-59/20 9-17 * * 1-5', '0 0 * * 1#1')
         >>> read_event("Sat *-*~7/1 6:00").cron(), read_event("*-*~1").cron()
         ('0 6 * * 6L', '0 0 L * *')
+
+        Raises:
+            NoEvent: cron cannot express the event.
         """
         day, weekday = self._day_fields()
         fields = [
@@ -123,7 +123,10 @@ class CalendarEvent:
         return " ".join(fields)
 
     def _day_fields(self) -> tuple[str, str]:
-        """The fields for days; where both choose, cron takes either, and systemd both."""
+        """Return the day-of-month and day-of-week fields of the cron expression.
+
+        If both are restricted, cron fires when either matches, whereas systemd requires both.
+        """
         numbers = sorted((day + 1) % 7 for day in self.weekdays)
         weekday = _field(frozenset(numbers), 0, 6)
         is_any_day = self.days >= frozenset(range(1, 32))
@@ -134,20 +137,26 @@ class CalendarEvent:
                 ), "*"
             if self.days == frozenset(range(1, 8)):
                 return "*", ",".join(f"{number}L" for number in numbers)
-            raise NoEvent("is for days of the week that are so far from the end of the month")
+            raise NoEvent(
+                "combines weekdays with days counted from the end of the month, which cron "
+                "cannot express"
+            )
         if is_any_day or weekday == "*":
             return _field(self.days, 1, 31), weekday
         weeks = [number for number in range(_WEEKS) if self.days >= _week(number)]
         if weeks and self.days == frozenset().union(*map(_week, weeks)):
             return "*", ",".join(f"{number}#{week + 1}" for number in numbers for week in weeks)
-        raise NoEvent("is for a day of the week and one of the month at once; cron takes either")
+        raise NoEvent(
+            "requires both a weekday and a day of the month to match, but cron fires when "
+            "either matches"
+        )
 
 
 def read_event(text: str) -> CalendarEvent:
-    """What a calendar event says.
+    """Parse a systemd calendar event.
 
     Raises:
-        NoEvent: the text is none.
+        NoEvent: the text is not a valid calendar event.
     """
     parts = text.split()
     timezone = parts.pop() if parts and _is_zone(parts[-1]) else ""
@@ -162,15 +171,15 @@ def read_event(text: str) -> CalendarEvent:
     if parts:
         time = parts.pop(0)
     if parts or (not text.split()):
-        raise NoEvent(f"{text!r} is no calendar event")
+        raise NoEvent(f"{text!r} is not a valid calendar event")
     from_end = "~" in day
     dates = day.replace("~", "-").split("-")
     clock = time.split(":")
     if len(dates) not in (2, 3) or len(clock) not in (2, 3):
-        raise NoEvent(f"{text!r} is no calendar event")
+        raise NoEvent(f"{text!r} is not a valid calendar event")
     year, month, number = dates if len(dates) == 3 else ("*", *dates)
     hour, minute, second = clock if len(clock) == 3 else (*clock, "0")
-    whole = _FRACTION.sub("", second)
+    whole_second = _FRACTION.sub("", second)
     return CalendarEvent(
         weekdays=weekdays,
         years=_values(year, *YEARS),
@@ -179,21 +188,21 @@ def read_event(text: str) -> CalendarEvent:
         from_end=from_end,
         hours=_values(hour, 0, 23),
         minutes=_values(minute, 0, 59),
-        seconds=_values(whole, 0, 59),
+        seconds=_values(whole_second, 0, 59),
         timezone=timezone,
-        has_fraction=whole != second,
+        has_fraction=whole_second != second,
     )
 
 
 def timing_of(event: CalendarEvent, timezone: str) -> Document:
-    """When an event elapses, as a job's document says it.
+    """Convert a calendar event to the schedule fields of a job document.
 
     Raises:
-        NoEvent: none can.
+        NoEvent: no job schedule can express the event.
     """
     cron, first, last = event.cron(), min(event.years), max(event.years)
     if len(event.years) != last - first + 1:
-        raise NoEvent("is for years that do not follow each other")
+        raise NoEvent("specifies years that are not consecutive")
     timing: Document = {"schedule": cron, "timezone": timezone}
     if first > YEARS[0]:
         timing["starts_at"] = _new_year(first, timezone)
@@ -203,80 +212,80 @@ def timing_of(event: CalendarEvent, timezone: str) -> Document:
 
 
 def _new_year(year: int, timezone: str) -> str | None:
-    """When a year begins on the clock of a zone."""
+    """Return the start of a year in a time zone, as an RFC 3339 timestamp."""
     wall = from_datetime(datetime(year, 1, 1, tzinfo=UTC)) // SECOND_US
     return rfc3339(find_zone(timezone).instant_at(wall) * SECOND_US)
 
 
-def _is_zone(word: str) -> bool:
-    """Whether a word names a time zone, and no day or date."""
-    if not word[0].isalpha() or word.lower() in _WORDS:
+def _is_zone(token: str) -> bool:
+    """Return whether a word of a calendar event is a time zone rather than a day or date."""
+    if not token[0].isalpha() or token.lower() in _WORDS:
         return False
     try:
-        find_zone(word)
+        find_zone(token)
     except InvalidDocument:
         return False
     return True
 
 
 def _weekdays(text: str) -> Values:
-    """Days of the week: `mon..fri,sun`."""
-    found: set[int] = set()
+    """Parse a list of weekdays such as `mon..fri,sun`."""
+    weekdays: set[int] = set()
     for term in text.rstrip(",").split(","):
         first, _, last = term.replace("..", "-").partition("-")
         low = _weekday(first)
         high = _weekday(last) if last else low
         if low > high:
-            raise NoEvent(f"{term!r} runs backwards")
-        found |= set(range(low, high + 1))
-    return frozenset(found)
+            raise NoEvent(f"the range {term!r} ends before it starts")
+        weekdays |= set(range(low, high + 1))
+    return frozenset(weekdays)
 
 
-def _weekday(word: str) -> int:
+def _weekday(token: str) -> int:
     for names in (_DAYS, _LONG):
-        if word in names:
-            return names.index(word)
-    raise NoEvent(f"{word!r} is no day of the week")
+        if token in names:
+            return names.index(token)
+    raise NoEvent(f"{token!r} is not a day of the week")
 
 
 def _terms(text: str, low: int, high: int) -> Iterator[tuple[int, int | None, int]]:
-    """The terms of a field: from, to where it is said, and the step."""
+    """Yield (first, last, step) for each term of a field. `last` is None if not given."""
     for term in text.split(","):
-        found = _TERM.fullmatch(term)
-        if found is None or not low <= int(found[1]) <= high or found[3] == "0":
-            raise NoEvent(f"{term!r} does not fit its place")
-        first, step = int(found[1]), int(found[3] or 0)
-        last = int(found[2]) if found[2] else None
+        match = _TERM.fullmatch(term)
+        if match is None or not low <= int(match[1]) <= high or match[3] == "0":
+            raise NoEvent(f"{term!r} is not valid in this field")
+        first, step = int(match[1]), int(match[3] or 0)
+        last = int(match[2]) if match[2] else None
         if (first + step if last is None else last) > high or (last or high) < first:
-            raise NoEvent(f"{term!r} does not fit its place")
+            raise NoEvent(f"{term!r} is out of range for this field")
         yield first, last, step
 
 
 def _values(text: str, low: int, high: int) -> Values:
     if text == "*":
         return frozenset(range(low, high + 1))
-    found: set[int] = set()
+    values: set[int] = set()
     for first, last, step in _terms(text, low, high):
         end = last if last is not None else high if step else first
-        found |= set(range(first, end + 1, step or 1))
-    return frozenset(found)
+        values |= set(range(first, end + 1, step or 1))
+    return frozenset(values)
 
 
 def _from_end(text: str) -> Values:
-    """Days counted from the end of the month; a step goes towards it."""
-    found: set[int] = set()
+    """Parse days counted from the end of the month. A step moves towards the month's end."""
+    days: set[int] = set()
     for first, last, step in _terms(text, 1, 31):
         if last is not None or step >= first:
-            raise NoEvent(f"{text!r} does not count days from the end of the month")
-        found |= set(range(first, 0, -step)) if step else {first}
-    return frozenset(found)
+            raise NoEvent(f"{text!r} is not a valid day counted from the end of the month")
+        days |= set(range(first, 0, -step)) if step else {first}
+    return frozenset(days)
 
 
 def _moment(wall: datetime, zone: ZoneInfo) -> Instant | None:
-    """When a clock shows this first; None where it leaves that out."""
+    """Return the first instant with this local time, or None if a clock change skips it."""
     moment = wall.replace(tzinfo=zone).astimezone(UTC)
-    shown = moment.astimezone(zone).replace(tzinfo=None)
-    return from_datetime(moment) if shown == wall else None
+    local_time = moment.astimezone(zone).replace(tzinfo=None)
+    return from_datetime(moment) if local_time == wall else None
 
 
 def _week(number: int) -> Values:
@@ -284,7 +293,7 @@ def _week(number: int) -> Values:
 
 
 def _field(values: Values, low: int, high: int) -> str:
-    """Values as a field of cron.
+    """Format a set of values as a cron field.
 
     >>> _field(frozenset(range(0, 60, 20)), 0, 59), _field(frozenset({1, 2, 3, 9}), 1, 31)
     ('0-59/20', '1-3,9')

@@ -1,4 +1,4 @@
-"""Where what another system ran is to run."""
+"""Describes where imported jobs run: on the leader, on a worker or over a connection."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from engine.model.job import COMMAND, Document
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Place:
-    """Where jobs run, and as whom.
+    """Where imported jobs run, and as which user.
 
     Attributes:
-        connection: to a cluster, a cloud or, for commands, a host with SSH.
-        labels: of the worker that runs commands; without any, the leading node does.
-        user: as whom commands run that name nobody.
-        is_here: whether somebody chose the leading node.
+        connection: a connection to a cluster, a cloud or, for commands, an SSH host.
+        labels: labels of the worker that runs commands. If empty, the leader runs them.
+        user: the user for commands that name none.
+        is_here: whether the user explicitly chose the leader.
     """
 
     connection: str = ""
@@ -28,11 +28,11 @@ class Place:
 
     @property
     def is_said(self) -> bool:
-        """Whether somebody chose a place."""
+        """Whether the user chose where the imported jobs run."""
         return bool(self.connection or self.labels or self.is_here)
 
     def runs(self, job: Document) -> bool | None:
-        """Whether a job runs here; None where it does not say where."""
+        """Return whether a job runs at this location, or None if the job specifies none."""
         dispatch = job.get("dispatch") or {}
         options = dispatch.get(dispatch.get("type")) or {}
         if connection := options.get("connection"):
@@ -42,17 +42,17 @@ class Place:
         return None
 
     def target(self, run: str, options: Mapping[str, Any] = MappingProxyType({})) -> Document:
-        """What a job does that runs a line for the shell, as a part of its document."""
+        """Return the `dispatch` and `guarantee` fields of a job that runs a shell command."""
         kind, config = self.step(run, options)
         return {"dispatch": {"type": kind, kind: config}, "guarantee": "at_most_once"}
 
     def step(
         self, run: str, options: Mapping[str, Any] = MappingProxyType({})
     ) -> tuple[str, Document]:
-        """The protocol that runs a line there, and what it wants to know."""
+        """Return the protocol and options that run a shell command at this location."""
         config = {"run": run, **{name: value for name, value in options.items() if value}}
         if self.connection:
-            config.pop("user", None)  # whoever the connection logs in as
+            config.pop("user", None)  # the connection determines the user
             return "ssh", config | {"connection": self.connection}
         if self.user:
             config.setdefault("user", self.user)
@@ -60,5 +60,5 @@ class Place:
 
 
 def _within(connection: str, job: Document) -> str:
-    """A connection as the namespace of a job names it."""
+    """Return a connection's name without the job's own namespace as a prefix."""
     return connection.removeprefix(f"{job['namespace']}/")

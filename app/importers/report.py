@@ -1,4 +1,4 @@
-"""What becomes of each thing that another system exports: the same for all systems."""
+"""Plans an import: decides the outcome of each exported item, for any source system."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from engine.model.job import Document, Job
 from engine.timing.parse import MANUALLY, is_reboot
 
 ITEMS_MAX: Final = 5_000
-"""All become jobs in one entry of the log."""
+"""Maximum number of items in an import. All jobs are created in one Raft log entry."""
 _NOT_IN_NAMES: Final = re.compile(r"[^A-Za-z0-9._-]+")
 _NAME_MAX: Final = 120
 
@@ -38,17 +38,18 @@ GONE: Final = "gone"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Item:
-    """One thing, and what becomes of it.
+    """One item of an export, and the outcome of importing it.
 
     Attributes:
-        found: as the reader found it.
-        outcome: `equal` and `differs` become jobs. The others are jobs: `known` as they are,
-            `changed` there since, in `conflict` with what people changed here, or `gone` there.
-        job: the name of the job within its namespace.
-        document: of a job that is to be created.
-        times: when it starts here and there.
-        differs: how the job behaves otherwise.
-        same: the job that was made of it before, and `again` what becomes of that.
+        found: the item as the importer read it.
+        outcome: `equal` and `differs` create a job. For an existing job it is `known` (unchanged),
+            `changed` (in the source), `conflict` (with edits in Chronos) or `gone` (from the
+            source).
+        job: the job's name within its namespace.
+        document: the definition of the job to create.
+        times: the next fire times in Chronos and in the source system.
+        differs: how the job behaves differently from the original.
+        same: the job from an earlier import of the item; `again` says how it is updated.
     """
 
     found: Found
@@ -61,40 +62,40 @@ class Item:
     again: Again = field(default_factory=Again)
 
     def refused(self, problem: Problem) -> Item:
-        """The same as a thing that the cluster does not take."""
+        """Return a copy of this import item marked as refused because of `problem`."""
         reason = f"{problem.field}: {problem.reason}" if problem.field else problem.reason
-        found = replace(self.found, reason=reason, hint=problem.hint)
-        return Item(found=found, outcome=REFUSED)
+        source_job = replace(self.found, reason=reason, hint=problem.hint)
+        return Item(found=source_job, outcome=REFUSED)
 
 
 def things_of(importer: Importer, files: Sequence[File], options: Options) -> list[Found]:
-    """All things in some files.
+    """Read all scheduled items from the files of an export.
 
     Raises:
-        InvalidDocument: a file cannot be read, or there are none, or too many.
+        InvalidDocument: a file cannot be read, or the files have no items or too many.
     """
-    found = list(islice(importer.read(files, options), ITEMS_MAX + 1))
-    if len(found) > ITEMS_MAX:
+    source_jobs = list(islice(importer.read(files, options), ITEMS_MAX + 1))
+    if len(source_jobs) > ITEMS_MAX:
         reason = f"has more than {ITEMS_MAX} {importer.things}"
         raise InvalidDocument([Problem(files[0].name, reason, "divide it")])
-    if not found:
-        hint = f"export it there: {importer.export[0]}"
+    if not source_jobs:
+        hint = f"create the export with: {importer.export[0]}"
         name = files[0].name if files else "file"
         raise InvalidDocument([Problem(name, f"has no {importer.things}", hint)])
-    return found
+    return source_jobs
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Present:
-    """What a namespace has before an import.
+    """The contents of the target namespace before an import, and the import's settings.
 
     Attributes:
-        jobs: all of them.
-        imported: what was imported of those that were, by their ids; see `imported_as`.
-        place: where the things run, if somebody said it.
-        has_place: whether nobody need say it any more.
-        overwrite: whether the source decides where people changed the same.
-        defaults: what a job gets where its document says nothing.
+        jobs: all jobs in the namespace.
+        imported: the last imported definition of each imported job, by ID; see `imported_as`.
+        place: where the imported jobs run, if the user specified it.
+        has_place: whether the location is settled, so that the user need not specify it.
+        overwrite: whether the source wins when users changed the same field.
+        defaults: the values for fields that a job document leaves out.
     """
 
     jobs: Sequence[Job] = ()
@@ -105,151 +106,167 @@ class Present:
     defaults: Defaults = field(default_factory=Defaults)
 
     def before(self, job: Job) -> Document:
-        """What was imported of a job; where nobody knows that, what it is."""
+        """Return a job's last imported definition, or its current one if that is unknown."""
         return self.imported.get(job.id) or job_document(job)
 
     def runs_there(self, job: Job) -> bool | None:
-        """Whether a job was imported to run where these things do; None if that is not known."""
+        """Return whether a job was imported for this import's location, or None if unknown."""
         return True if self.place is None else self.place.runs(self.before(job))
 
 
 def report_of(
     system: str,
-    things: Sequence[Found],
+    source_jobs: Sequence[Found],
     *,
     namespace: str,
     enabled: bool,
     present: Present,
     now: Instant,
 ) -> list[Item]:
-    """What becomes of each thing, and then what is gone.
+    """Return the outcome of each exported item, followed by jobs no longer in the export.
 
     Args:
-        system: the name of the importer that found them.
-        things: in their order.
-        namespace: of the jobs.
-        enabled: whether these fire at once, where the things did.
-        present: what the namespace has already.
-        now: from when on fire times are compared.
+        system: the name of the importer that read the items.
+        source_jobs: the items, in order.
+        namespace: the namespace for the jobs.
+        enabled: whether to enable the jobs that are enabled in the source system.
+        present: the current contents of the namespace.
+        now: the instant from which fire times are compared.
     """
-    importer, known = importers.get(system), defaultdict[str, list[Job]](list)
+    importer, jobs_by_origin = importers.get(system), defaultdict[str, list[Job]](list)
     for job in present.jobs:
-        # An equal line of another machine is another thing.
+        # An identical line from another machine is a different job.
         if job.spec.tags.get(SOURCE) == system and present.runs_there(job) is not False:
-            known[importer.origin(present.before(job))].append(job)
-    names = {thing: same[0].name for thing, same in known.items()}
-    taken, chosen = {job.name for job in present.jobs}, list[tuple[Found, Job | None]]()
-    for one, same in zip(things, _matched(things, known, importer, present), strict=True):
-        if one.document is None:
-            chosen.append((one, same))
+            jobs_by_origin[importer.origin(present.before(job))].append(job)
+    names = {origin: same[0].name for origin, same in jobs_by_origin.items()}
+    used_names, chosen = {job.name for job in present.jobs}, list[tuple[Found, Job | None]]()
+    for original, same in zip(
+        source_jobs, _matched(source_jobs, jobs_by_origin, importer, present), strict=True
+    ):
+        if original.document is None:
+            chosen.append((original, same))
             continue
-        name = same.name if same else _free(str(one.document["name"]), taken)
-        names[one.name] = name
-        needs = tuple(other for other in one.needs if other not in known)
-        found = replace(one, document=one.document | {"name": name}, needs=needs)
-        chosen.append((found, same))
+        name = same.name if same else _free(str(original.document["name"]), used_names)
+        names[original.name] = name
+        needs = tuple(
+            dependency for dependency in original.needs if dependency not in jobs_by_origin
+        )
+        source_job = replace(original, document=original.document | {"name": name}, needs=needs)
+        chosen.append((source_job, same))
     items: list[Item] = []
-    for found, same in chosen:
-        if found.document is None:
-            items.append(Item(found=found, outcome=REFUSED))
+    for source_job, same in chosen:
+        if source_job.document is None:
+            items.append(Item(found=source_job, outcome=REFUSED))
             continue
         document = {
-            "tags": {SOURCE: system, ORIGIN: found.name},
-            **_renamed(found.document, names),
+            "tags": {SOURCE: system, ORIGIN: source_job.name},
+            **_renamed(source_job.document, names),
             "namespace": namespace,
-            "enabled": enabled and not found.is_off,
+            "enabled": enabled and not source_job.is_off,
         }
         if str(document.get("starts_at") or "9") <= str(rfc3339(now)):
-            del document["starts_at"]  # it says nothing any more
-        if same and importer.stays and found.name == importer.origin(present.before(same)):
-            document["description"] = same.spec.description  # only its place there is another
-        items.append(_judged(found, document, same, present, now))
-    return items + [_gone(name, job) for name, jobs in known.items() for job in jobs]
+            del document["starts_at"]  # a start time in the past has no effect
+        if same and importer.stays and source_job.name == importer.origin(present.before(same)):
+            # only its position in the file has changed
+            document["description"] = same.spec.description
+        items.append(_judged(source_job, document, same, present, now))
+    return items + [_gone(name, job) for name, jobs in jobs_by_origin.items() for job in jobs]
 
 
 def _matched(
-    things: Sequence[Found], known: dict[str, list[Job]], importer: Importer, present: Present
+    source_jobs: Sequence[Found],
+    jobs_by_origin: dict[str, list[Job]],
+    importer: Importer,
+    present: Present,
 ) -> list[Job | None]:
-    """The job that was made of each thing, which is no more among the `known` ones then.
+    """Return the existing job for each exported item, and remove it from `jobs_by_origin`.
 
-    One that does not say where it runs may be of another machine, and only an equal thing is it.
+    A job that does not specify where it runs may come from another machine, so it only matches an
+    identical item.
     """
-    found = [known[one.name].pop(0) if known.get(one.name) else None for one in things]
+    matches = [
+        jobs_by_origin[source_job.name].pop(0) if jobs_by_origin.get(source_job.name) else None
+        for source_job in source_jobs
+    ]
     for stays in importer.stays:
         alike = defaultdict[str, list[tuple[str, Job]]](list)
-        for name, jobs in known.items():
+        for name, jobs in jobs_by_origin.items():
             alike[stays(name)] += [(name, job) for job in jobs if present.runs_there(job)]
-        for at, one in enumerate(things):
-            if found[at] is None and one.document and (same := alike.get(stays(one.name))):
+        for index, source_job in enumerate(source_jobs):
+            if (
+                matches[index] is None
+                and source_job.document
+                and (same := alike.get(stays(source_job.name)))
+            ):
                 name, job = same.pop(0)
-                known[name].remove(job)
-                found[at] = job
-    return found
+                jobs_by_origin[name].remove(job)
+                matches[index] = job
+    return matches
 
 
 def _gone(name: str, job: Job) -> Item:
-    found = Found(
+    source_job = Found(
         name=name,
         schedule=job.spec.schedule,
-        reason="is a job, and the export has it no more",
-        hint=f"if it is over: chronosctl job delete {job.namespace}/{job.name}",
+        reason="was imported earlier, but is no longer in the export",
+        hint=f"if it is no longer needed: chronosctl job delete {job.namespace}/{job.name}",
     )
-    return Item(found=found, outcome=GONE, job=job.name)
+    return Item(found=source_job, outcome=GONE, job=job.name)
 
 
 def settled(items: Sequence[Item]) -> list[Item]:
-    """The same, with what needs a thing that is not carried over refused, too."""
-    left = list(items)
+    """Return the items, also refusing those that depend on an item that is not imported."""
+    result = list(items)
     while True:
-        there = {item.found.name for item in left if item.job}
+        available = {item.found.name for item in result if item.job}
         lost = {
-            place: lacking
-            for place, item in enumerate(left)
-            if item.document and (lacking := [*{*item.found.needs}.difference(there)])
+            index: missing
+            for index, item in enumerate(result)
+            if item.document and (missing := [*{*item.found.needs}.difference(available)])
         }
         if not lost:
-            return left
-        for place, lacking in lost.items():
-            reason = f"needs {lacking[0]}, which is not carried over"
-            left[place] = left[place].refused(Problem("", reason, "mend that first"))
+            return result
+        for index, missing in lost.items():
+            reason = f"depends on {missing[0]}, which is not imported"
+            result[index] = result[index].refused(Problem("", reason, "fix that item first"))
 
 
 def _renamed(document: Document, names: Mapping[str, str]) -> Document:
-    """A document whose dependencies and steps name jobs, and not the things that they were."""
-    given = dict(document)
-    if waits := given.get("dependencies"):
-        given["dependencies"] = [names.get(one, one) for one in waits]
-    steps = (given.get("dispatch") or {}).get("workflow")
+    """Replace the source names in a document's dependencies and steps with job names."""
+    updated = dict(document)
+    if waits := updated.get("dependencies"):
+        updated["dependencies"] = [names.get(dependency, dependency) for dependency in waits]
+    steps = (updated.get("dispatch") or {}).get("workflow")
     for node in steps["nodes"].values() if steps else ():
         if node["type"] == "job":
             node["config"]["job"] = names.get(node["config"]["job"], node["config"]["job"])
-    return given
+    return updated
 
 
-def _free(wanted: str, taken: set[str]) -> str:
-    """A name for a job, with a number behind it where it is taken; it is taken from here on."""
-    name = _NOT_IN_NAMES.sub("-", wanted).strip("-._")[:_NAME_MAX] or "job"
+def _free(preferred: str, used_names: set[str]) -> str:
+    """Reserve and return a valid job name, adding a numeric suffix if the name is taken."""
+    name = _NOT_IN_NAMES.sub("-", preferred).strip("-._")[:_NAME_MAX] or "job"
     names = (name if number == 1 else f"{name}-{number}" for number in count(1))
-    chosen = next(one for one in names if one not in taken)
-    taken.add(chosen)
+    chosen = next(candidate for candidate in names if candidate not in used_names)
+    used_names.add(chosen)
     return chosen
 
 
 def _judged(
-    found: Found, document: Document, job: Job | None, present: Present, now: Instant
+    source_job: Found, document: Document, job: Job | None, present: Present, now: Instant
 ) -> Item:
-    """Compare what a thing did with what its job will do."""
+    """Decide an item's outcome by comparing its original behaviour with the new job's."""
     try:
         spec, _ = parse_job(document, defaults=present.defaults)
         schedule = spec.fires("", None)
     except InvalidDocument as error:
-        return Item(found=found, outcome=REFUSED).refused(error.problems[0])
-    times = compared(schedule, found.fires, spec.timezone, now)
+        return Item(found=source_job, outcome=REFUSED).refused(error.problems[0])
+    times = compared(schedule, source_job.fires, spec.timezone, now)
     if not times.here and spec.schedule != MANUALLY and not is_reboot(spec.schedule):
-        over = Problem("", "is over: it does not start any more", "nothing is to be done")
-        return Item(found=found, outcome=REFUSED).refused(over)
+        over = Problem("", "has no future fire times", "no action is needed")
+        return Item(found=source_job, outcome=REFUSED).refused(over)
     if job is not None:
-        again = compared_again(
+        reimport = compared_again(
             job,
             present.imported.get(job.id),
             document,
@@ -258,20 +275,26 @@ def _judged(
             overwrite=present.overwrite,
             has_place=present.has_place,
         )
-        outcome: Outcome = CONFLICT if again.conflicts else CHANGED if again.changes else KNOWN
-        kept = f"was changed here, and stays: {', '.join(again.kept)}" if again.kept else ""
+        outcome: Outcome = (
+            CONFLICT if reimport.conflicts else CHANGED if reimport.changes else KNOWN
+        )
+        kept_note = (
+            f"these edits made in Chronos are kept: {', '.join(reimport.kept)}"
+            if reimport.kept
+            else ""
+        )
         return Item(
-            found=found,
+            found=source_job,
             outcome=outcome,
             job=job.name,
             times=times,
-            differs=(kept,) if kept else (),
+            differs=(kept_note,) if kept_note else (),
             same=job,
-            again=again,
+            again=reimport,
         )
-    differs = (times.how, *found.differs) if times.how else found.differs
+    differs = (times.how, *source_job.differs) if times.how else source_job.differs
     return Item(
-        found=found,
+        found=source_job,
         outcome=DIFFERS if differs else EQUAL,
         job=document["name"],
         document=document,
@@ -281,8 +304,8 @@ def _judged(
 
 
 def counts_of(items: Iterable[Mapping[str, str]]) -> dict[str, int]:
-    """How many have each outcome, in the order in which people read them."""
-    found = dict.fromkeys((EQUAL, DIFFERS, REFUSED, KNOWN, CHANGED, CONFLICT, GONE), 0)
+    """Count the import items with each outcome, in display order."""
+    counts = dict.fromkeys((EQUAL, DIFFERS, REFUSED, KNOWN, CHANGED, CONFLICT, GONE), 0)
     for item in items:
-        found[item["outcome"]] += 1
-    return found
+        counts[item["outcome"]] += 1
+    return counts

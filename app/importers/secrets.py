@@ -1,4 +1,4 @@
-"""Secrets that stand in another system's export: each is kept apart, and named by the jobs."""
+"""Extracts secret values from an export, and replaces them with secret references."""
 
 from __future__ import annotations
 
@@ -14,23 +14,30 @@ _NOT_IN_NAMES: Final = re.compile(r"[^a-z0-9.-]+")
 
 
 class Secrets:
-    """The secrets of one import by their names; the same value of the same variable is one."""
+    """The secrets extracted during one import, by name.
+
+    A variable that occurs several times with the same value becomes one secret.
+    """
 
     def __init__(self) -> None:
         self.values: dict[str, str] = {}
 
     def keep(self, variable: str, value: str) -> str:
-        """Keep a value; how a job names it.
+        """Store a variable's secret value, and return the reference that a job uses for it.
 
         >>> Secrets().keep("PG_PASSWORD", "x")
         '${secret:pg-password}'
         """
-        name = next(one for one in names_for(variable) if self.values.get(one, value) == value)
+        name = next(
+            candidate
+            for candidate in names_for(variable)
+            if self.values.get(candidate, value) == value
+        )
         self.values[name] = value
         return reference(name)
 
     def kept_apart(self, env: Mapping[str, str]) -> dict[str, str]:
-        """An environment that names its secrets."""
+        """Return an environment with its secret values stored and replaced by references."""
         return {
             name: self.keep(name, value) if holds_secret(name, value) else value
             for name, value in env.items()
@@ -38,35 +45,35 @@ class Secrets:
 
 
 def names_for(variable: str) -> Iterator[str]:
-    """Names that a secret can have, the first that is free is taken."""
+    """Yield candidate secret names for a variable, in order of preference."""
     name = _NOT_IN_NAMES.sub("-", variable.lower()).strip("-.") or "secret"
     return (name if number == 1 else f"{name}-{number}" for number in count(1))
 
 
 def reference(name: str) -> str:
-    """How a job names a secret."""
+    """Return the `${secret:NAME}` reference to a secret."""
     return f"${{secret:{name}}}"
 
 
 def named_otherwise(value: Any, names: Mapping[str, str]) -> Any:
-    """A document with other names of its secrets.
+    """Return a document with its secret references renamed according to `names`.
 
     >>> named_otherwise({"a": ["${secret:pg}"]}, {"pg": "pg-2"})
     {'a': ['${secret:pg-2}']}
     """
     if isinstance(value, str):
-        return _REFERENCE.sub(lambda found: reference(names.get(found[1], found[1])), value)
+        return _REFERENCE.sub(lambda match: reference(names.get(match[1], match[1])), value)
     if isinstance(value, dict):
-        return {key: named_otherwise(one, names) for key, one in value.items()}
+        return {key: named_otherwise(item, names) for key, item in value.items()}
     if isinstance(value, list):
-        return [named_otherwise(one, names) for one in value]
+        return [named_otherwise(item, names) for item in value]
     return value
 
 
 def names_in(value: Any) -> Iterator[str]:
-    """The secrets that a document names."""
+    """Yield the names of the secrets that a document refers to."""
     if isinstance(value, str):
         yield from _REFERENCE.findall(value)
     elif isinstance(value, dict | list):
-        for one in value.values() if isinstance(value, dict) else value:
-            yield from names_in(one)
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from names_in(item)

@@ -1,4 +1,4 @@
-"""Schedules and tasks of Airflow's DAGs, as its database keeps them."""
+"""Converts the schedules and tasks of serialized Airflow DAGs."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from engine.timing.dialects import Dialect, takers
 from engine.timing.fields import DESCRIPTORS
 from engine.timing.parse import MANUALLY
 
-try:  # Airflow's own engine: it says when a DAG runs there
+try:  # the cron library that Airflow uses, needed to compute its fire times
     from croniter import croniter
 except ImportError:
     croniter = None
 
 IS_COMPARED: Final = croniter is not None
-"""Whether Airflow's own engine says when a DAG starts there."""
+"""Whether croniter is installed, so that fire times can be compared with Airflow's."""
 _NODE_SIGNS: Final = re.compile(r"[^A-Za-z0-9_-]+")
 _RULES: Final = {
     "all_success": "all_success",
@@ -44,17 +44,20 @@ _INTERVALS: Final = (
     (re.compile(r"\S+ \d+ \* \* \w+"), "7 days ago"),
     (re.compile(r"\S+ \d+ \d+ \* \*"), "1 month ago"),
 )
-"""How long before a run the interval began that it is about, and after which it is called."""
+"""The length of the data interval for common cron patterns.
+
+Airflow's logical date is the start of the interval, which is this long before the run.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Timetable:
-    """When a DAG runs.
+    """One schedule of an Airflow DAG, converted to the fields of a job.
 
     Attributes:
-        shown: as people know it from there.
-        logical: the date that a run is called by, for a shell.
-        shift: how that differs from the date there, for whoever sees it.
+        shown: the schedule as Airflow displays it.
+        logical: a shell expression for the run's logical date.
+        shift: a note for the user on how that differs from Airflow's logical date.
     """
 
     shown: str = "None"
@@ -69,7 +72,7 @@ class Timetable:
 
 
 class Steps(NamedTuple):
-    """A graph as a workflow has it."""
+    """The nodes and edges of a workflow, and how it behaves differently from the DAG."""
 
     nodes: dict[str, Document]
     edges: list[Document]
@@ -77,41 +80,46 @@ class Steps(NamedTuple):
 
 
 def timetables_of(dag: Document) -> list[Timetable]:
-    """The schedules of a DAG; none where the file says nothing of them."""
+    """Return the schedules of a DAG, or an empty list if the export has none."""
     zone = str(dag.get("timezone") or "UTC")
     if isinstance(timetable := dag.get("timetable"), dict):
         kind = str(timetable.get("__type", "")).rpartition(".")[2]
         return _by_kind(kind, timetable.get("__var") or {}, zone)
-    if "timetable_summary" in dag:  # as the command and the REST API tell it
+    if "timetable_summary" in dag:  # the format of Airflow's CLI and REST API
         return [_by_text(dag["timetable_summary"], zone)]
     return [_by_text(dag["schedule_interval"], zone)] if "schedule_interval" in dag else []
 
 
-def _by_kind(kind: str, known: Document, zone: str) -> list[Timetable]:
+def _by_kind(kind: str, params: Document, zone: str) -> list[Timetable]:
     if kind == "MultipleCronTriggerTimetable":
         return [
-            _cron(str(one["__var"]["expression"]), str(one["__var"].get("timezone", zone)))
-            for one in known["timetables"]
+            _cron(str(entry["__var"]["expression"]), str(entry["__var"].get("timezone", zone)))
+            for entry in params["timetables"]
         ]
-    if "expression" in known:
+    if "expression" in params:
         is_interval = kind == "CronDataIntervalTimetable"
-        zone = str(known.get("timezone") or zone)
-        return [_cron(str(known["expression"]), zone, is_interval=is_interval)]
-    if isinstance(delta := known.get("delta"), int | float):
+        zone = str(params.get("timezone") or zone)
+        return [_cron(str(params["expression"]), zone, is_interval=is_interval)]
+    if isinstance(delta := params.get("delta"), int | float):
         return [_every(delta)]
     if kind in ("NullTimetable", "OnceTimetable"):
         return [Timetable(shown="@once" if kind == "OnceTimetable" else "None")]
     if kind == "ContinuousTimetable":
-        why = "runs when it is asked to, and there again as soon as it is over"
+        note = "runs only on request, whereas Airflow restarts it as soon as it ends"
     elif "Asset" in kind or "Dataset" in kind:
-        why = "runs when it is asked to, and there when assets change: let a trigger start it"
+        note = (
+            "runs only on request, whereas Airflow runs it when assets change: add a trigger "
+            "to start it"
+        )
     else:
-        why = f"runs when it is asked to: {kind} is a timetable in Python, so give it a schedule"
-    return [Timetable(shown=kind, differs=(why,))]
+        note = (
+            f"runs only on request: {kind} is a custom Python timetable, so give the job a schedule"
+        )
+    return [Timetable(shown=kind, differs=(note,))]
 
 
 def _by_text(written: Any, zone: str) -> Timetable:
-    """A schedule as it is shown, or as releases before 2.2 wrote it."""
+    """Convert a schedule as Airflow displays it, or as releases before 2.2 stored it."""
     if written in (None, "", "None", "Never, external triggers only"):
         return Timetable()
     if isinstance(written, int | float):
@@ -120,19 +128,25 @@ def _by_text(written: Any, zone: str) -> Timetable:
     if text.lower() == "@once":
         return Timetable(shown=text)
     if not takers(text):
-        why = f"runs when it is asked to: {text!r} is no schedule, so give it one"
-        return Timetable(shown=text, differs=(why,))
+        note = f"runs only on request: {text!r} is not a valid schedule, so give the job one"
+        return Timetable(shown=text, differs=(note,))
     return _cron(text, zone, is_interval=True)
 
 
 def _every(seconds: float) -> Timetable:
     period = format_duration(int(seconds * SECOND_US))
-    differs = f"runs every {period} at fixed times, and there {period} after the run before"
+    differs = (
+        f"runs every {period} at fixed times, whereas Airflow runs it {period} after the "
+        "previous run"
+    )
     return Timetable(shown=period, schedule=f"@every {period}", differs=(differs,))
 
 
 def _cron(expression: str, zone: str, *, is_interval: bool = False) -> Timetable:
-    """Go's dialect takes the two day fields and open steps as croniter does."""
+    """Convert an Airflow cron expression, preferring the robfig (Go) dialect.
+
+    That dialect treats the two day fields and open-ended steps as croniter does.
+    """
     is_hourly = expression.split()[1:2] == ["*"]
     dialect = Dialect.ROBFIG if Dialect.ROBFIG in takers(expression) else Dialect.DEBIAN
     logical, shift = "$CHRONOS_SCHEDULED_TIME", ""
@@ -141,7 +155,10 @@ def _cron(expression: str, zone: str, *, is_interval: bool = False) -> Timetable
         if before:
             logical = f'$(date -u +%FT%TZ -d "$CHRONOS_SCHEDULED_TIME {before}")'
         else:
-            shift = "its logical date is when it runs, and there when its interval began"
+            shift = (
+                "its logical date is the time of the run, whereas Airflow uses the start of "
+                "the data interval"
+            )
     return Timetable(
         shown=expression,
         schedule=expression,
@@ -155,29 +172,33 @@ def _cron(expression: str, zone: str, *, is_interval: bool = False) -> Timetable
 
 
 def _fires(
-    expression: str, timezone: str, is_hourly: bool, at: Instant, count: int
+    expression: str, timezone: str, is_hourly: bool, instant: Instant, count: int
 ) -> list[Instant]:
-    """When Airflow runs: croniter on the wall clock, and what comes twice the second time.
+    """Return the next fire times as Airflow computes them: croniter on local time.
 
-    What runs each hour does so by the time that passed.
+    A repeated local time fires at its second occurrence. Hourly schedules follow elapsed time
+    instead.
     """
-    zone, cron, found = ZoneInfo(timezone), croniter(expression), []
+    zone, cron, instants = ZoneInfo(timezone), croniter(expression), []
     for _ in range(count):
-        wall = to_datetime(at).astimezone(zone).replace(tzinfo=None)
+        wall = to_datetime(instant).astimezone(zone).replace(tzinfo=None)
         following = cron.get_next(datetime, start_time=wall)
         if is_hourly:
-            at += int((following - wall).total_seconds()) * SECOND_US
+            instant += int((following - wall).total_seconds()) * SECOND_US
         else:
-            at = _moment(following, zone)
-        found.append(at)
-    return found
+            instant = _moment(following, zone)
+        instants.append(instant)
+    return instants
 
 
 def _moment(wall: datetime, zone: ZoneInfo) -> Instant:
-    """When a clock shows this: the second time of two, and later where it leaves it out."""
+    """Convert a local time to an instant the way that Airflow does.
+
+    A repeated time resolves to its second occurrence, and a skipped time to a later one.
+    """
     second = wall.replace(tzinfo=zone, fold=1)
-    shown = second.astimezone(UTC).astimezone(zone).replace(tzinfo=None)
-    return from_datetime(second if shown == wall else wall.replace(tzinfo=zone))
+    local_time = second.astimezone(UTC).astimezone(zone).replace(tzinfo=None)
+    return from_datetime(second if local_time == wall else wall.replace(tzinfo=zone))
 
 
 # ---- tasks --------------------------------------------------------------------------------------
@@ -185,14 +206,14 @@ def _moment(wall: datetime, zone: ZoneInfo) -> Instant:
 
 @dataclass(slots=True)
 class _Graph:
-    """Nodes by the ids of tasks, while they are gathered."""
+    """Collects the workflow nodes of a DAG, and maps task IDs to node IDs."""
 
     nodes: dict[str, Document] = field(default_factory=dict)
     names: dict[str, str] = field(default_factory=dict)
     by_airflow: list[str] = field(default_factory=list)
 
     def add(self, task: str, node: Document) -> None:
-        """Take a node under an id that fits here."""
+        """Add a task's node under a valid, unique workflow node ID."""
         name = _NODE_SIGNS.sub("-", task).lstrip("-")[:60] or "task"
         while name in self.nodes:
             name += "_"
@@ -203,10 +224,13 @@ class _Graph:
 def steps_of(
     dag_id: str, dag: Document, defaults: Document, timetable: Timetable, options: Options
 ) -> Steps:
-    """The tasks of a DAG as steps; one step that runs it whole, where steps could not."""
+    """Convert a DAG's tasks to workflow steps.
+
+    If the tasks cannot run separately, return a single step that runs the whole DAG.
+    """
     usual = defaults.get("tasks") or {}
-    tasks = [{**usual, **(one.get("__var") or one)} for one in dag.get("tasks") or ()]
-    reason = next((why for task in tasks if (why := _only_there(task))), "")
+    tasks = [{**usual, **(entry.get("__var") or entry)} for entry in dag.get("tasks") or ()]
+    reason = next((obstacle for task in tasks if (obstacle := _only_there(task))), "")
     if reason or not tasks:
         run = f'airflow dags test {shlex.quote(dag_id)} "{timetable.logical}"'
         kind, config = options.place.step(run)
@@ -216,8 +240,11 @@ def steps_of(
             "timeout": "24h",
             "retry_policy": {"max_attempts": 1},
         }
-        said = f"is one step, `airflow dags test`, as {reason or 'the file does not say its tasks'}"
-        return Steps({"dag": node}, [], (said, *filter(None, [timetable.shift])))
+        note = (
+            "runs as a single step, `airflow dags test`, because "
+            f"{reason or 'the file does not list its tasks'}"
+        )
+        return Steps({"dag": node}, [], (note, *filter(None, [timetable.shift])))
     graph = _Graph()
     for task in tasks:
         graph.add(str(task["task_id"]), _node(dag_id, task, timetable, options, graph))
@@ -233,13 +260,15 @@ def steps_of(
                 edge["condition"] = "complete"
             edges.append(edge)
     differs = []
-    if timetable.shift and any(timetable.logical in str(one) for one in graph.nodes.values()):
+    if timetable.shift and any(timetable.logical in str(step) for step in graph.nodes.values()):
         differs.append(timetable.shift)
     if graph.by_airflow:
         names = ", ".join(graph.by_airflow[:5]) + (", ..." if len(graph.by_airflow) > 5 else "")
-        differs.append(f"what {names} took from XComs of other tasks is not handed on")
+        differs.append(f"{names} will not receive XCom values from other tasks")
     if any(rule.endswith("_complete") for rule in rules.values()):
-        differs.append("fails if any task fails, and there only if one of the last does")
+        differs.append(
+            "fails if any task fails, whereas in Airflow it fails only if a leaf task does"
+        )
     return Steps(graph.nodes, edges, tuple(differs))
 
 
@@ -248,15 +277,15 @@ def _rule(task: Document) -> str:
 
 
 def _only_there(task: Document) -> str:
-    """Why a task cannot run apart from its DAG; "" where it can."""
+    """Return why an Airflow task cannot run separately from its DAG, or "" if it can."""
     name = task.get("task_id")
     if task.get("_is_mapped") or task.get("is_mapped"):
         return f"{name} runs once for each entry of a list"
     if task.get("_can_skip_downstream") or "Branch" in _type(task) or "ShortCircuit" in _type(task):
         return f"{name} chooses which tasks run"
     if "xcom" in json.dumps(task, default=str).lower():
-        return f"{name} takes what other tasks return"
-    return "" if _rule(task) else f"{name} runs by the rule {task['trigger_rule']}"
+        return f"{name} uses the return values of other tasks"
+    return "" if _rule(task) else f"{name} uses the trigger rule {task['trigger_rule']}"
 
 
 def _type(task: Document) -> str:
@@ -266,7 +295,7 @@ def _type(task: Document) -> str:
 def _node(
     dag_id: str, task: Document, timetable: Timetable, options: Options, graph: _Graph
 ) -> Document:
-    """A task as a step: a command where it is one, else run by Airflow."""
+    """Convert a task to a workflow step: a plain command, or else `airflow tasks test`."""
     node: Document = {}
     if rule := _rule(task).removeprefix("all_success"):
         node["condition"] = rule
@@ -274,21 +303,21 @@ def _node(
         return node | {"type": "join"}
     command = str(task.get("bash_command") or "")
     env = {str(name): str(value) for name, value in (task.get("env") or {}).items()}
-    has_template = any("{{" in one or "{%" in one for one in (command, *env.values()))
+    has_template = any("{{" in text or "{%" in text for text in (command, *env.values()))
     if (
         _type(task) == "BashOperator"
         and not has_template
         and not command.endswith((".sh", ".bash"))
     ):
         env = options.secrets.kept_apart(env)
-        given = {"shell": "/bin/bash", "directory": task.get("cwd"), "env": env}
-        kind, config = options.place.step(command, given)
+        command_options = {"shell": "/bin/bash", "directory": task.get("cwd"), "env": env}
+        kind, config = options.place.step(command, command_options)
     else:
         name = str(task["task_id"])
         if _type(task) != "BashOperator":
             graph.by_airflow.append(name)
-        what = f"{shlex.quote(dag_id)} {shlex.quote(name)}"
-        kind, config = options.place.step(f'airflow tasks test {what} "{timetable.logical}"')
+        arguments = f"{shlex.quote(dag_id)} {shlex.quote(name)}"
+        kind, config = options.place.step(f'airflow tasks test {arguments} "{timetable.logical}"')
     return node | {
         "type": kind,
         "config": config,

@@ -1,4 +1,4 @@
-"""Unit files of systemd: with their drop-ins, from a folder or as `systemctl cat` prints them."""
+"""Parses systemd unit files and drop-ins, from an archive or `systemctl cat` output."""
 
 from __future__ import annotations
 
@@ -30,53 +30,60 @@ _TIMERS: Final = re.compile(r"On[A-Z]\w+")
 
 
 class Unit:
-    """What a unit's files say; a later value stands behind an earlier one."""
+    """The settings of a systemd unit, with each setting's values in the order read."""
 
     def __init__(self) -> None:
         self._values: defaultdict[tuple[str, str], list[str]] = defaultdict(list)
 
     def add(self, section: str, name: str, value: str) -> None:
-        """Take a line; an empty value forgets those before it, and of a timer all its times."""
+        """Add a value to a unit setting.
+
+        An empty value resets the setting. For a timer's `On...` settings, it resets all of them.
+        """
         if value:
             self._values[section, name].append(value)
             return
-        for known in [*self._values]:
-            is_time = _TIMERS.fullmatch(name) and _TIMERS.fullmatch(known[1])
-            if known[0] == section and (known[1] == name or is_time):
-                del self._values[known]
+        for key in [*self._values]:
+            is_time = _TIMERS.fullmatch(name) and _TIMERS.fullmatch(key[1])
+            if key[0] == section and (key[1] == name or is_time):
+                del self._values[key]
 
     def all(self, section: str, name: str) -> list[str]:
-        """All values of a setting."""
+        """Return all values of a unit setting."""
         return self._values.get((section, name), [])
 
     def last(self, section: str, name: str, default: str = "") -> str:
-        """The one that holds where a setting has one value."""
+        """Return the last value of a unit setting, which applies if it is single-valued."""
         return (self.all(section, name) or [default])[-1]
 
     def flag(self, section: str, name: str) -> bool:
-        """Whether a setting is true."""
+        """Return whether a boolean unit setting is true."""
         return self.last(section, name).lower() in ("1", "yes", "y", "true", "t", "on")
 
 
 def units_of(files: Sequence[File], encoding: str) -> dict[str, Unit]:
-    """The units in some files, by name; drop-ins count after the unit's own file."""
+    """Parse the units in the files, by name. Drop-ins apply after the unit's own file."""
     chosen = named(files, ".timer", ".service", ".conf")
     texts = [part for file in chosen for part in _parts(file, encoding)]
     units: defaultdict[str, Unit] = defaultdict(Unit)
     for path, text in sorted(texts, key=lambda part: part[0].endswith(".conf")):
-        where = PurePosixPath(path)
-        name = where.parent.name.removesuffix(".d") if where.suffix == ".conf" else where.name
+        file_path = PurePosixPath(path)
+        name = (
+            file_path.parent.name.removesuffix(".d")
+            if file_path.suffix == ".conf"
+            else file_path.name
+        )
         _read(text, units[name])
     return dict(units)
 
 
 def _parts(file: File, encoding: str) -> Iterator[tuple[str, str]]:
-    """Each unit file in a file, and its path: several in what `systemctl cat` prints."""
+    """Yield the path and text of each unit in a file; `systemctl cat` prints several."""
     path, lines = file.name, list[str]()
     for line in file.text(encoding).splitlines():
-        if found := _SHOWN_PATH.fullmatch(line):
+        if match := _SHOWN_PATH.fullmatch(line):
             yield path, "\n".join(lines)
-            path, lines = found[1], []
+            path, lines = match[1], []
         else:
             lines.append(line)
     yield path, "\n".join(lines)
@@ -88,8 +95,8 @@ def _read(text: str, unit: Unit) -> None:
         stripped = line.strip()
         if not stripped or stripped[0] in "#;":
             continue
-        if found := _SECTION.fullmatch(stripped):
-            section = found[1]
+        if match := _SECTION.fullmatch(stripped):
+            section = match[1]
             continue
         name, equals, value = stripped.partition("=")
         if equals:
@@ -97,24 +104,26 @@ def _read(text: str, unit: Unit) -> None:
 
 
 def span(text: str) -> str:
-    """A time span of systemd as durations are written here.
+    """Convert a systemd time span to a Chronos duration string.
 
     >>> span("1h 30min"), span("90"), span("2w")
     ('1h30m', '1m30s', '14d')
 
     Raises:
-        InvalidDocument: it is none.
+        InvalidDocument: the text is not a valid time span.
     """
     return format_duration(span_us(text))
 
 
 def span_us(text: str) -> int:
-    """The same in microseconds."""
-    total, at = 0.0, 0
-    while at < len(text):
-        found = _SPAN.match(text, at)
-        if found is None or found[2] not in _UNITS_US:
-            raise InvalidDocument([Problem("", f"{text!r} is no time span", "such as 1h 30min")])
-        total += float(found[1]) * _UNITS_US[found[2]]
-        at = found.end()
+    """Parse a systemd time span into microseconds."""
+    total, offset = 0.0, 0
+    while offset < len(text):
+        match = _SPAN.match(text, offset)
+        if match is None or match[2] not in _UNITS_US:
+            raise InvalidDocument(
+                [Problem("", f"{text!r} is not a valid time span", "such as 1h 30min")]
+            )
+        total += float(match[1]) * _UNITS_US[match[2]]
+        offset = match.end()
     return int(total)

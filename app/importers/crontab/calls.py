@@ -1,7 +1,7 @@
-"""Lines that call a URL with curl or wget, as the requests that they send. Pure.
+"""Converts crontab lines that run curl or wget into HTTP requests. No I/O.
 
-A line comes over only if a request says all that it does: none that pipes, expands variables, reads
-or writes files, or runs something else besides.
+A line is converted only if one request captures everything that it does. Lines that use pipes,
+expand variables, read or write files, or run other commands are not converted.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ _IGNORED_VALUES: Final = frozenset(
     {
         *("connect-timeout", "retry", "retry-delay", "retry-max-time", "tries", "waitretry"),
         *("write-out", "wait", "dns-timeout", "read-timeout"),
-        *("output-file", "append-output"),  # wget's messages, not the answer
+        *("output-file", "append-output"),  # wget's log messages, not the response
     }
 )
 _NAMES: Final = {
@@ -76,7 +76,10 @@ _NOWHERE: Final = frozenset({"-", "/dev/null"})
 _SIGN: Final = r"[^\s;|&<>()'\"]"
 _LOG: Final = rf"&\d|/dev/null|/var/log/{_SIGN}+|{_SIGN}+\.log"
 _ENDS: Final = re.compile(rf"(?:\|\|\s*(?:true|:)|(?:\s\d|&)?>>?\s*(?:{_LOG}))\s*\Z")
-"""What may follow a call and is left out; any other file that it writes is its purpose."""
+"""Suffixes that can be dropped from a command: log redirections and `|| true`.
+
+A redirection to any other file is the purpose of the command, so it cannot be dropped.
+"""
 
 _SHELL: Final = re.compile(r"[$`\\\n]")
 _FORM: Final = {"Content-Type": "application/x-www-form-urlencoded"}
@@ -85,7 +88,7 @@ _JSON: Final = {"Content-Type": "application/json", "Accept": "application/json"
 
 @dataclass(slots=True)
 class Call:
-    """A request, as a job's document has it, and how long it may take, if the line says."""
+    """An HTTP request parsed from a curl or wget command, with its timeout if it has one."""
 
     url: str = ""
     method: str = ""
@@ -95,44 +98,44 @@ class Call:
     timeout: str = ""
 
     def webhook(self) -> dict[str, Any]:
-        """The part of a job's document."""
+        """Return the request as the `webhook` field of a job document."""
         method = self.method or "GET"
-        asked = {"url": self.url, "method": method, "headers": self.headers, "body": self.body}
-        return asked | ({"auth": self.auth} if self.auth else {})
+        request = {"url": self.url, "method": method, "headers": self.headers, "body": self.body}
+        return request | ({"auth": self.auth} if self.auth else {})
 
 
 class _NoCall(ValueError):
-    """The line does more, or less, than send one request."""
+    """Raised when a crontab command is not equivalent to exactly one HTTP request."""
 
 
 def call_of(command: str) -> Call | None:
-    """The request that a command sends; None where a request would not say all that it does.
+    """Parse a curl or wget command. Return None if it does more than send one request.
 
     >>> call = call_of("curl -fsS -X POST -H 'X-Team: a' https://example.org/run >/dev/null 2>&1")
     >>> call.webhook()["method"], call.url, call.headers
     ('POST', 'https://example.org/run', {'X-Team': 'a'})
     >>> call_of("curl https://example.org/a | sh")
     """
-    while found := _ENDS.search(command):
-        command = command[: found.start()]
+    while match := _ENDS.search(command):
+        command = command[: match.start()]
     try:
         lexer = shlex.shlex(command, posix=True, punctuation_chars=True)
         lexer.whitespace_split, lexer.commenters = True, ""
-        program, *words = list(lexer)
+        program, *arguments = list(lexer)
         program = PurePosixPath(program).name
         if program not in _SHORT_FLAGS or _SHELL.search(command):
             return None
-        return _call(program, words)
-    except ValueError:  # quotes that stay open, and _NoCall
+        return _call(program, arguments)
+    except ValueError:  # unclosed quotes, or `_NoCall`
         return None
 
 
-def _call(program: str, words: list[str]) -> Call:
+def _call(program: str, arguments: list[str]) -> Call:
     call = Call()
-    implied: dict[str, str] = {}  # a header that is written out wins over them
+    implied: dict[str, str] = {}  # explicit headers override these
     user = password = ""
-    saves = program == "wget"  # unless it is said otherwise
-    for name, value in _options(program, words):
+    saves = program == "wget"  # wget saves the response to a file by default
+    for name, value in _options(program, arguments):
         if name == "url":
             if call.url:
                 raise _NoCall
@@ -145,13 +148,13 @@ def _call(program: str, words: list[str]) -> Call:
         elif name == "header":
             header, _, text = value.partition(":")
             if not text.strip() or _has(call.headers, header.strip()):
-                raise _NoCall  # "Name:" takes a header away, and "@file" reads some
+                raise _NoCall  # "Name:" removes a header, and "@file" reads headers from a file
             call.headers[header.strip()] = text.strip()
         elif name in ("data", "json"):
             if value.startswith("@"):
-                raise _NoCall  # a file of the old machine
+                raise _NoCall  # reads a file on the original machine
             call.body += f"&{value}" if call.body and name == "data" else value
-            call.method = call.method or "POST"  # also with an empty body
+            call.method = call.method or "POST"  # even if the body is empty
             implied |= _JSON if name == "json" else _FORM
         elif name in ("user", "http-user"):
             user, _, secret = value.partition(":")
@@ -162,16 +165,17 @@ def _call(program: str, words: list[str]) -> Call:
             call.timeout = _duration(value)
         elif name in _HEADERS:
             if name == "cookie" and ("=" not in value or "Cookie" in implied):
-                raise _NoCall  # a file of cookies, or several to join
+                raise _NoCall  # a cookie file, or several cookies that would have to be joined
             implied[_HEADERS[name]] = value
         elif value in _NOWHERE:
             saves = False
         else:
-            raise _NoCall  # its answer goes into a file
+            raise _NoCall  # the response is written to a file
     call.headers |= {name: value for name, value in implied.items() if not _has(call.headers, name)}
     if saves or not call.url:
         raise _NoCall
-    if re.search(r"[{}\[\]]", call.url):  # curl makes several calls of [1-9]
+    # curl expands patterns such as [1-9] into several requests
+    if re.search(r"[{}\[\]]", call.url):
         raise _NoCall
     if user:
         call.auth = {"type": "basic", "username": user, "password": password}
@@ -179,47 +183,47 @@ def _call(program: str, words: list[str]) -> Call:
 
 
 def _duration(value: str) -> str:
-    """Seconds such as `2.5`, or wget's `2m`, as a duration; "" for 0, which is no bound."""
+    """Convert a timeout such as `2.5` or wget's `2m` to a duration; "" for 0 (no limit)."""
     text = f"0{value}" if value.startswith(".") else value
     try:
-        found = parse_duration(text if text[-1:].isalpha() else f"{text}s")
+        duration_us = parse_duration(text if text[-1:].isalpha() else f"{text}s")
     except InvalidDocument:
         raise _NoCall from None
-    return format_duration(found) if found else ""
+    return format_duration(duration_us) if duration_us else ""
 
 
 def _has(headers: dict[str, str], name: str) -> bool:
     return name.lower() in map(str.lower, headers)
 
 
-def _options(program: str, words: list[str]) -> Iterator[tuple[str, str]]:
-    """The options that matter with their values, and each address as `url`."""
-    rest = iter(words)
-    for word in rest:
-        if set(word) <= set("();<>|&"):
+def _options(program: str, arguments: list[str]) -> Iterator[tuple[str, str]]:
+    """Yield the relevant curl or wget options with their values, and each URL as `url`."""
+    remaining = iter(arguments)
+    for argument in remaining:
+        if set(argument) <= set("();<>|&"):
             raise _NoCall
-        if word == "-" or not word.startswith("-"):
-            yield "url", word
-        elif word == "-nv" and program == "wget":
+        if argument == "-" or not argument.startswith("-"):
+            yield "url", argument
+        elif argument == "-nv" and program == "wget":
             continue
-        elif word.startswith("--"):
-            name, mark, value = word.lstrip("-").partition("=")
+        elif argument.startswith("--"):
+            name, mark, value = argument.lstrip("-").partition("=")
             name = _NAMES.get(name, name)
             if name in _FLAGS:
                 yield name, ""
             elif name in _VALUES or name in _IGNORED_VALUES:
-                value = value if mark else next(rest, "")
+                value = value if mark else next(remaining, "")
                 if name in _VALUES:
                     yield name, value
             elif name not in _IGNORED:
                 raise _NoCall
         else:
-            yield from _short(program, word[1:], rest)
+            yield from _short(program, argument[1:], remaining)
 
 
-def _short(program: str, letters: str, rest: Iterator[str]) -> Iterator[tuple[str, str]]:
-    """Letters that share a dash, as in `-qO-` and `-fsSm 10`."""
-    for place, letter in enumerate(letters):
+def _short(program: str, letters: str, remaining: Iterator[str]) -> Iterator[tuple[str, str]]:
+    """Yield the options in a group of short flags, such as `-qO-` or `-fsSm 10`."""
+    for index, letter in enumerate(letters):
         if letter in _SHORT_FLAGS[program]:
             continue
         if letter == "I" and program == "curl":
@@ -228,7 +232,7 @@ def _short(program: str, letters: str, rest: Iterator[str]) -> Iterator[tuple[st
         name = _SHORT_VALUES[program].get(letter)
         if name is None:
             raise _NoCall
-        value = letters[place + 1 :] or next(rest, "")
+        value = letters[index + 1 :] or next(remaining, "")
         if name in _VALUES:
             yield name, value
         return

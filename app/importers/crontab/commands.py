@@ -1,4 +1,4 @@
-"""Lines of a crontab that run as they stand, with the environment that stands above them. Pure."""
+"""Converts crontab lines into command jobs that keep the crontab's environment. No I/O."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ _SET_BY_CRON: Final = ("LOGNAME", "USER")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Commands:
-    """Where lines run, and as whom.
+    """Where, and as which user, the commands of an imported crontab run.
 
     Attributes:
-        labels: of the worker that runs them; without any, the leading node does.
-        connection: over which they run by SSH, instead of both.
-        user: as whom they run where their line does not say it; who logs in by the connection.
-        keep: keeps the secret that a variable holds, and says how a job names it.
+        labels: labels of the worker that runs the commands. If empty, the leader runs them.
+        connection: an SSH connection to run the commands over, instead of a worker or the leader.
+        user: the user for lines that name none. With a connection, the user that it logs in as.
+        keep: stores a variable's secret value and returns the reference that a job uses for it.
     """
 
     labels: dict[str, str] = field(default_factory=dict)
@@ -29,16 +29,16 @@ class Commands:
     keep: Callable[[str, str], str] = lambda name, _: reference(name)
 
     def refusal(self, user: str) -> str:
-        """Why a line cannot run as this user; empty where it can."""
+        """Return why a crontab line cannot run as `user`, or "" if it can."""
         if not self.connection or user in ("", self.user):
             return ""
-        return f"runs as {user}, and {self.connection} logs in as {self.user}"
+        return f"must run as {user}, but the connection {self.connection} logs in as {self.user}"
 
     def target(
         self, line: str, stdin: str, user: str, environment: Mapping[str, str]
     ) -> dict[str, Any]:
-        """What a job does that runs a line, and how surely, as a part of its document."""
-        own = {
+        """Return the `dispatch` and `guarantee` fields of a job that runs a crontab command."""
+        job_env = {
             name: self.keep(name, value) if holds_secret(name, value) else value
             for name, value in environment.items()
             if name not in (SHELL, *_SET_BY_CRON)
@@ -46,24 +46,24 @@ class Commands:
         options: dict[str, Any] = {"run": line}
         if self.connection:
             options["connection"] = self.connection
-        elif who := user.partition(":")[0] or self.user:
-            options["user"] = who
+        elif run_as := user.partition(":")[0] or self.user:
+            options["user"] = run_as
         if self.labels:
             options["labels"] = self.labels
-        if own:
-            options["env"] = own
+        if job_env:
+            options["env"] = job_env
         if environment.get(SHELL):
             options["shell"] = environment[SHELL]
         if stdin:
             options["input"] = stdin if stdin.endswith("\n") else f"{stdin}\n"
-        # Cron repeats nothing either where a machine went down in the middle.
+        # Like cron, do not repeat a command if the machine goes down while it is running.
         protocol = "ssh" if self.connection else "command"
         target = {"type": protocol, protocol: options}
         return {"dispatch": target, "guarantee": "at_most_once"}
 
 
 def reference(variable: str) -> str:
-    """How a job names the secret that a variable held.
+    """Return the secret reference that replaces the value of an environment variable.
 
     >>> reference("PGPASSWORD")
     '${secret:pgpassword}'
@@ -72,17 +72,17 @@ def reference(variable: str) -> str:
 
 
 def secret_of(variable: str) -> str:
-    """The name of that secret."""
+    """Return the name of the secret that stores an environment variable's value."""
     return variable.strip("_").lower().replace("_", "-")
 
 
 def meaning_of(variable: str, value: str) -> tuple[str, str]:
-    """What a setting means for the commands below it, and what is to be done about it."""
+    """Explain how a crontab variable affects the commands below it, as (reason, hint)."""
     if variable == SHELL:
-        return "runs the commands below it", ""
+        return "is the shell that runs the commands below it", ""
     if variable in _SET_BY_CRON:
-        return "is set by the user who runs a command, as in cron", ""
+        return "is set from the user that a command runs as, as in cron", ""
     if holds_secret(variable, value):
-        reason = f"holds a secret: the commands below it get it as {reference(variable)}"
-        return reason, f"keep it there: chronosctl secret set {secret_of(variable)}"
+        reason = f"contains a secret: the commands below it receive it as {reference(variable)}"
+        return reason, f"store the value with: chronosctl secret set {secret_of(variable)}"
     return "is in the environment of the commands below it", ""

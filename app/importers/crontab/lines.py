@@ -1,4 +1,4 @@
-"""What stands in a line of a crontab, as Debian's cron and cronie see it. Pure."""
+"""Parses crontab lines the way that Debian's cron and cronie do. No I/O."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from engine.timing.fields import DAY, HOUR, MINUTE, MONTH, WEEKDAY, Unit
 FIELD: Final = re.compile(
     r"[*?](?:/\d+)?|[\d*][\d*/,~-]*|(?:mon|tue|wed|thu|fri|sat|sun)(?:[,-][a-z]{3})*", re.IGNORECASE
 )
-"""What stands where a command should, but can only be one more field of a schedule."""
+"""Matches a word in the command's position that can only be an extra schedule field."""
 
 _ENTRY: Final = re.compile(r"\s*(?:@\w+|(?:[^\s#@]\S*\s+){4}\S+)\s+(?P<word>\S+)\s+\S")
 _HEADING: Final = re.compile(
@@ -41,22 +41,22 @@ _RANDOM: Final = re.compile(r"(?<![^,])(?P<low>\d*)~(?P<high>\d*)(?![^,])")
 _URL: Final = re.compile(r"https?://[^\s'\"<>|]+")
 _LOGIN: Final = re.compile(r"((?:-u|--user)[ =]?[^\s:'\"]+):[^\s'\"]+")
 _NAMED: Final = (
-    re.compile(r"((?P<name>[\w-]+):\s*)[^'\"]+(?=['\"])"),  # a header
+    re.compile(r"((?P<name>[\w-]+):\s*)[^'\"]+(?=['\"])"),  # an HTTP header
     re.compile(r"((?P<name>[\w-]+)=)[^\s'\"&]+"),
     re.compile(r"((?P<name>--[\w-]+)\s+)[^\s'\"-]\S*"),
 )
-"""Where a name stands before a value."""
+"""Patterns for a name followed by its value, used to redact sensitive values."""
 
 _NOT_ASCII: Final = re.compile(r"[^\t -~]")
 _LOOKALIKE: Final = re.compile(
     r"[\0-\x08\x0b-\x1f\x7f\u00a0\u00ad\u2000-\u200f\u2028-\u202f\u205f-\u2064\u3000\ufeff]"
     r"|(?<!\S)[\u2010-\u201f\u2212](?=\S)"
 )
-"""What web pages, chats and terminals put where a blank, a quote or a dash was typed."""
+"""Characters that web pages, chats and terminals substitute for a space, quote or dash."""
 
 
 def lines_of(data: bytes, encoding: str) -> list[str]:
-    """The lines as cron sees them; what a transport did to all of their ends is undone."""
+    """Decode a crontab into lines, removing carriage returns if every line ends in one."""
     refuse_binary(data, "crontab")
     if encoding or encoding_of(data) != "utf-8":
         return text_lines(decode(data, "crontab", encoding))
@@ -70,7 +70,7 @@ def lines_of(data: bytes, encoding: str) -> list[str]:
 
 
 def has_users(lines: Iterable[str]) -> bool:
-    """Whether the lines are those of a system's crontab, with a user before each command.
+    """Return whether the lines are a system crontab, with a user before each command.
 
     >>> has_users(["17 * * * * root cd /"]), has_users(["17 * * * * cd /"])
     (True, False)
@@ -85,28 +85,28 @@ def has_users(lines: Iterable[str]) -> bool:
 
 
 def stray_sign(schedule: str) -> str:
-    """The name of the first sign that no schedule has; "" if there is none."""
+    """Return the name of the first character not allowed in a schedule, or "" if none."""
     return _called(_NOT_ASCII.search(schedule))
 
 
 def lookalike(command: str) -> str:
-    """The name of the first sign that looks like another one; "" if there is none.
+    """Return the name of the first lookalike character in a command, or "" if none.
 
-    >>> lookalike("/srv/a\u00a0-x"), lookalike("/srv/a –x"), lookalike("echo 'Köln – Bonn'")
+    >>> lookalike("/srv/a -x"), lookalike("/srv/a –x"), lookalike("echo 'Köln – Bonn'")
     ('a no-break space', 'an en dash', '')
     """
     return _called(_LOOKALIKE.search(command))
 
 
-def _called(found: re.Match[str] | None) -> str:
-    if found is None:
+def _called(match: re.Match[str] | None) -> str:
+    if match is None:
         return ""
-    name = unicodedata.name(found[0], f"control character {ord(found[0]):#04x}").lower()
+    name = unicodedata.name(match[0], f"control character {ord(match[0]):#04x}").lower()
     return f"{'an' if name[0] in 'aeio' else 'a'} {name}"
 
 
 def spread(schedule: str) -> str:
-    """The random ranges of cronie and OpenBSD as the spread values that they equal.
+    """Convert the random ranges (`~`) of cronie and OpenBSD to the equivalent `H` values.
 
     >>> spread("15~45 ~ * * *")
     'H(15-45) H * * *'
@@ -115,30 +115,30 @@ def spread(schedule: str) -> str:
     return " ".join(_RANDOM.sub(partial(_drawn, unit), text) for unit, text in fields)
 
 
-def _drawn(unit: Unit, found: re.Match[str]) -> str:
-    low, high = found["low"] or unit.low, found["high"] or min(unit.high, _HIGH_MAX[unit.name])
-    return f"H({low}-{high})" if found["low"] or found["high"] else "H"
+def _drawn(unit: Unit, match: re.Match[str]) -> str:
+    low, high = match["low"] or unit.low, match["high"] or min(unit.high, _HIGH_MAX[unit.name])
+    return f"H({low}-{high})" if match["low"] or match["high"] else "H"
 
 
 def without_secrets(line: str) -> str:
-    """A line as it may be shown to whoever sees the job.
+    """Redact the secrets in a crontab line, so that anyone who can read the job may see it.
 
     >>> without_secrets("curl -u bob:pw -H 'X-Token: a b' https://e.org/?key=1 --password x")
     "curl -u bob:*** -H 'X-Token: ***' https://e.org/?key=*** --password ***"
     """
-    line = _URL.sub(lambda found: redacted_url(found[0]), line)
+    line = _URL.sub(lambda match: redacted_url(match[0]), line)
     line = _LOGIN.sub(rf"\1:{HIDDEN}", line)
     for named in _NAMED:
         line = named.sub(
-            lambda found: f"{found[1]}{HIDDEN}" if is_sensitive(found["name"]) else found[0], line
+            lambda match: f"{match[1]}{HIDDEN}" if is_sensitive(match["name"]) else match[0], line
         )
     return line
 
 
 def job_name(command: str, number: int) -> str:
-    r"""A name from the program that a command runs or the host that it asks, and its line.
+    """Build a job name from a command's program or URL host, and its line number.
 
-    Values are left out: they may be secrets.
+    Argument values are left out, because they may be secrets.
 
     >>> job_name("[ -x /usr/sbin/backup ] && /usr/sbin/backup --all", 7), job_name("cd /srv", 8)
     ('backup-7', 'cd-8')
@@ -149,22 +149,22 @@ def job_name(command: str, number: int) -> str:
 
 
 def split_percent(command: str) -> tuple[str, str | None]:
-    r"""The command as the shell gets it, and the standard input that an unescaped % begins.
+    r"""Split a crontab command at the first unescaped % into command and standard input.
 
-    As Debian's cron does, which makes one backslash of two; cronie keeps both.
+    This follows Debian's cron, which turns two backslashes into one. cronie keeps both.
 
     >>> split_percent(r"date +\%F"), split_percent("mail bob%Hello%Bob")
     (('date +%F', None), ('mail bob', 'Hello\nBob'))
     """
-    told: list[str] = []
+    characters: list[str] = []
     is_escaped = False
-    for place, sign in enumerate(command):
-        if is_escaped and sign in "%\\":
-            told[-1] = sign
-        elif sign == "%" and not is_escaped:
-            rest = re.split(r"(?<!\\)%", command[place + 1 :])
-            return "".join(told), "\n".join(rest).replace(r"\%", "%")
+    for index, character in enumerate(command):
+        if is_escaped and character in "%\\":
+            characters[-1] = character
+        elif character == "%" and not is_escaped:
+            input_lines = re.split(r"(?<!\\)%", command[index + 1 :])
+            return "".join(characters), "\n".join(input_lines).replace(r"\%", "%")
         else:
-            told.append(sign)
-        is_escaped = sign == "\\" and not is_escaped
-    return "".join(told), None
+            characters.append(character)
+        is_escaped = character == "\\" and not is_escaped
+    return "".join(characters), None

@@ -1,8 +1,8 @@
-"""Reads real crontabs, as Debian's cron and cronie do, into job documents.
+"""Converts a crontab into job documents, reading it as Debian's cron and cronie do.
 
-Every line is accounted for: imported, refused with a reason, or noted. Nothing is changed in
-silence: what cron does and a job would not do by default (overlap, no retries, no catching up) is
-written into the job. Pure: `app/client/crontab_import.py` creates the jobs.
+Every line is either imported, refused with a reason, or noted. No behaviour changes silently: where
+cron differs from a job's defaults (overlapping runs, no retries, no catch-up), the job is
+configured to match cron. This module does no I/O; the caller creates the jobs.
 """
 
 from __future__ import annotations
@@ -43,27 +43,30 @@ _PLACEHOLDER: Final = re.compile(r"\{([^{}]*)\}")
 _USER: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*\$?(?::[A-Za-z0-9_.-]+)?\Z")
 _BLANKS: Final = " \t"
 _HOURLY: Final = re.compile(r"\s*(?:\S+(?:\s+\*){4}|@hourly)\s", re.IGNORECASE)
-"""Lines that mean the same in every zone."""
+"""Matches lines that run at least hourly, and so mean the same in every time zone."""
 
-_LINE_MAX: Final = 131_072  # of cronie; Debian's cron takes a thousand
+_LINE_MAX: Final = 131_072  # cronie's limit; Debian's cron allows 1,000
 _LINE_BYTES_MAX: Final = 1_500
 _ORIGIN: Final = re.compile(r"[^\n]*?:[0-9]+: ([^\n]+)")
 
 _SETTINGS: Final = {
     "TZ": (
-        "reaches the command only, as in cron; the schedule is not moved by it",
-        "CRON_TZ or --timezone moves it",
+        "only affects the command, as in cron; it does not change the schedule's time zone",
+        "use CRON_TZ or --timezone to change the schedule's time zone",
     ),
     "MAILTO": (
-        "is not carried over: channels say who hears of failures",
+        "is not carried over: failures are reported through notification channels",
         "chronosctl channel set ops 'smtp://...'",
     ),
-    "RANDOM_DELAY": ("is not carried over: jobs fire on time", "H in the schedule spreads load"),
+    "RANDOM_DELAY": (
+        "is not carried over: jobs start on time",
+        "use H in the schedule to spread the load",
+    ),
 }
 _IDLE: Final = ("MAILTO", "MAILFROM", "RANDOM_DELAY")
-"""Settings that mean nothing to a command."""
+"""Crontab variables that configure cron itself and mean nothing to a command."""
 _OTHER_SETTING: Final = (
-    "is not carried over: whatever serves the URL sets the command's environment",
+    "is not carried over: the server behind the URL sets the command's environment",
     "",
 )
 
@@ -75,20 +78,20 @@ KNOWN: Final = "known"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Row:
-    """What becomes of one line.
+    """The result of importing one crontab line.
 
     Attributes:
-        number: from 1.
+        number: the line number, starting at 1.
         text: the line as written.
-        outcome: imported, refused, noted (a setting of the environment), or known: an earlier
-            import made a job of it.
-        reason: why it is refused, or what the setting means here.
-        hint: what would be right.
-        document: the job, when imported.
-        notes: what a reader should know of an imported line.
-        command: what cron would run, when imported.
-        user: as whom, where the line says so.
-        job: namespace/name, when imported or known.
+        outcome: imported, refused, noted (an environment variable), or known (an earlier import
+            already created a job from it).
+        reason: why the line is refused, or what the variable means in Chronos.
+        hint: how to fix the line.
+        document: the job definition, if imported.
+        notes: remarks for the user about an imported line.
+        command: the command that cron would run, if imported.
+        user: the user to run as, if the line names one.
+        job: the job's namespace/name, if imported or known.
     """
 
     number: int
@@ -105,17 +108,19 @@ class Row:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Options:
-    """How lines become jobs.
+    """Options for converting crontab lines into jobs.
 
     Attributes:
-        url_template: with any of {command} {name} {user} {line}, each percent-encoded when filled.
-        is_direct: lines that are one curl or wget become calls of that address; then the template
-            may be "", and other lines are refused.
-        is_system: a sixth field names the user, as in /etc/crontab and /etc/cron.d; None finds out.
-        timezone: where the crontab's machine lives (IANA); `CRON_TZ` lines overrule it.
-        present: the names that the namespace has already, each with the line of a crontab that it
-            was made of, or "".
-        commands: lines are run as they stand, instead of by a URL.
+        url_template: a URL with any of {command} {name} {user} {line}, each percent-encoded when
+            substituted.
+        is_direct: convert lines that are a single curl or wget command into HTTP requests. The
+            template may then be "", in which case other lines are refused.
+        is_system: whether a sixth field names the user, as in /etc/crontab and /etc/cron.d. None
+            detects it.
+        timezone: the IANA time zone of the crontab's machine. `CRON_TZ` lines override it.
+        present: the job names already in the namespace, each with the crontab line that it was
+            imported from, or "".
+        commands: if set, lines are run as commands instead of through a URL.
     """
 
     url_template: str = ""
@@ -135,7 +140,7 @@ class Options:
 
 
 class _Names:
-    """Which lines are jobs already, and which names are free."""
+    """Tracks which crontab lines were imported before, and which job names are available."""
 
     def __init__(self, present: Mapping[str, str], lines: Iterable[str]):
         self._taken = set(present)
@@ -149,49 +154,53 @@ class _Names:
                     self._gone[_work(line)] = name, line
 
     def known(self, line: str) -> str:
-        """The job that was made of an equal line, each job once; "" if there is none."""
-        found = self._by_line.get(_cut(line))
-        return found.pop(0) if found else ""
+        """Return the job imported from an identical line, or "". Each job is returned once."""
+        job_names = self._by_line.get(_cut(line))
+        return job_names.pop(0) if job_names else ""
 
     def before(self, line: str) -> tuple[str, str]:
-        """A job of the same command, and its line, which is not in the crontab any more."""
+        """Return the name and line of a job with the same command whose line has been removed."""
         return self._gone.get(_work(line), ("", ""))
 
     def free(self, name: str) -> str:
-        """The name, with a number behind it where it is taken; it is taken from here on."""
+        """Reserve and return a job name, adding a numeric suffix if the name is taken."""
         chosen = next(
-            one for n in count(1) if (one := name if n == 1 else f"{name}-{n}") not in self._taken
+            candidate
+            for n in count(1)
+            if (candidate := name if n == 1 else f"{name}-{n}") not in self._taken
         )
         self._taken.add(chosen)
         return chosen
 
 
 def _cut(line: str) -> str:
-    """A line as far as a description holds it."""
-    shown = " ".join(without_secrets(line[:_LINE_BYTES_MAX]).split())
-    return shown.encode()[:_LINE_BYTES_MAX].decode(errors="ignore")
+    """Return a crontab line as a job description stores it: redacted and truncated."""
+    redacted = " ".join(without_secrets(line[:_LINE_BYTES_MAX]).split())
+    return redacted.encode()[:_LINE_BYTES_MAX].decode(errors="ignore")
 
 
 def _work(line: str) -> str:
-    """What a line runs, whenever that is."""
+    """Return a crontab line without its schedule."""
     return " ".join(_cut(line).split(" ")[1 if line.startswith("@") else 5 :])
 
 
 def line_of(description: str) -> str:
-    """The crontab's line in the description of an imported job; "" if it has none.
+    """Extract the crontab line from an imported job's description, or "" if it has none.
 
     >>> line_of("crontab:7: 0 2 * * *  /srv/backup.sh")
     '0 2 * * * /srv/backup.sh'
     """
-    found = _ORIGIN.fullmatch(description)
-    return _cut(found[1]) if found else ""
+    match = _ORIGIN.fullmatch(description)
+    return _cut(match[1]) if match else ""
 
 
 def check_template(template: str) -> list[Problem]:
-    """The faults of a URL template; empty when there are none."""
-    shown = ", ".join(f"{{{name}}}" for name in PLACEHOLDERS)
+    """Validate a URL template for crontab import, and return its problems."""
+    placeholders = ", ".join(f"{{{name}}}" for name in PLACEHOLDERS)
     problems = [
-        Problem("--url-template", f"{{{name}}} is not known", f"any of {shown}")
+        Problem(
+            "--url-template", f"{{{name}}} is not a known placeholder", f"use any of {placeholders}"
+        )
         for name in _PLACEHOLDER.findall(template)
         if name not in PLACEHOLDERS
     ]
@@ -200,23 +209,23 @@ def check_template(template: str) -> list[Problem]:
         reason = f"{template!r} is not an HTTP URL" if template else "is missing"
         problems.append(Problem("--url-template", reason, hint))
     elif not _PLACEHOLDER.search(template):
-        reason = "has no placeholder, so every job would make the same call"
-        problems.append(Problem("--url-template", reason, f"any of {shown}"))
+        reason = "has no placeholder, so every job would send the same request"
+        problems.append(Problem("--url-template", reason, f"use any of {placeholders}"))
     return problems
 
 
 def read_crontab(data: bytes, options: Options) -> list[Row]:
-    """One row for each line that is not blank and not a comment, in order.
+    """Convert a crontab into one row per line, in order, skipping blanks and comments.
 
     Raises:
-        InvalidDocument: the template or the time zone is at fault; no line was looked at.
+        InvalidDocument: the URL template or the time zone is invalid. No line was read.
     """
     has_other = options.is_direct or options.commands is not None
     needs_template = options.url_template or not has_other
     problems = check_template(options.url_template) if needs_template else []
     if options.url_template and options.commands is not None:
-        reason = "is for lines that a URL runs, and these are to run as they stand"
-        problems.append(Problem("--url-template", reason, "keep one of them"))
+        reason = "cannot be used when the lines are imported as commands"
+        problems.append(Problem("--url-template", reason, "use either a URL template or commands"))
     try:
         parse_schedule("* * * * *", options.timezone)
     except InvalidDocument as error:
@@ -240,11 +249,11 @@ def _rows(data: bytes, options: Options) -> Iterator[Row]:
             continue
         if not is_text(text):
             reason, hint = undecoded(text)
-            shown = text.encode("utf-8", "surrogateescape").decode(errors="replace")
-            yield Row(number=number, text=shown, outcome=REFUSED, reason=reason, hint=hint)
+            printable = text.encode("utf-8", "surrogateescape").decode(errors="replace")
+            yield Row(number=number, text=printable, outcome=REFUSED, reason=reason, hint=hint)
             continue
         if len(text) > _LINE_MAX:
-            reason = f"is longer than {_LINE_MAX} characters, which no cron reads"
+            reason = f"is longer than {_LINE_MAX} characters, which no cron implementation accepts"
             yield Row(number=number, text=text[:_LINE_BYTES_MAX], outcome=REFUSED, reason=reason)
             continue
         if setting := _SETTING.match(text):
@@ -259,12 +268,14 @@ def _rows(data: bytes, options: Options) -> Iterator[Row]:
             yield row
             continue
         if zone is None and not _HOURLY.match(text):
-            reason = "the CRON_TZ above it is no zone, so nobody knows when it runs"
+            reason = "the CRON_TZ above it is not a valid time zone, so its fire times are unknown"
             yield Row(number=number, text=text, outcome=REFUSED, reason=reason, hint="mend CRON_TZ")
             continue
         row = _entry(number, text, zone or options.timezone, names, environment, options)
         if ends_open and number == len(lines) and row.outcome == IMPORTED:
-            note = "the file ends without a line break, for which Debian's cron refuses it whole"
+            note = (
+                "the file does not end with a line break, so Debian's cron would reject all of it"
+            )
             row = replace(row, notes=(*row.notes, note))
         yield row
 
@@ -273,18 +284,18 @@ def _readable(lines: Iterable[str]) -> list[str]:
     return [line for line in lines if len(line) <= _LINE_MAX and is_text(line)]
 
 
-def _zone_setting(number: int, text: str, value: str, own: str) -> tuple[Row, str | None]:
-    """A line that sets the zone, and the zone that holds from here on; None for nobody knows."""
-    name = value.removeprefix(":") or own
+def _zone_setting(number: int, text: str, value: str, default_zone: str) -> tuple[Row, str | None]:
+    """Parse a `CRON_TZ` line, and return its row and the new time zone (None if invalid)."""
+    name = value.removeprefix(":") or default_zone
     try:
         parse_schedule("* * * * *", name)
     except InvalidDocument as error:
-        fault = error.problems[0]
-        hint = "put the comment on a line of its own" if " #" in value else fault.hint
-        reason = f"CRON_TZ: {fault.reason}; lines below that name an hour are refused"
+        problem = error.problems[0]
+        hint = "put the comment on a line of its own" if " #" in value else problem.hint
+        reason = f"CRON_TZ: {problem.reason}; the lines below it that specify an hour are refused"
         return Row(number=number, text=text, outcome=REFUSED, reason=reason, hint=hint), None
-    clock = f"the clock of {name}" if value else f"the machine's own clock, {name}"
-    reason = f"the lines below fire on {clock} (as in cronie; Debian ignores it)"
+    clock = f"the time zone {name}" if value else f"the machine's own time zone, {name}"
+    reason = f"the lines below are scheduled in {clock} (as in cronie; Debian's cron ignores it)"
     return _noted(number, text, reason), name
 
 
@@ -305,74 +316,100 @@ def _entry(
 
     line = text.strip(_BLANKS)
     if line.endswith("\r"):
-        return refused("ends in a carriage return, which cron hands to the command", "dos2unix")
+        return refused(
+            "ends in a carriage return, which cron would pass to the command", "dos2unix"
+        )
     if line.startswith("-"):
-        return refused("begins with '-', which only some crons take as 'do not log'", "remove it")
+        return refused(
+            "begins with '-', which only some cron implementations read as 'do not log'",
+            "remove it",
+        )
     fields = 1 if line.startswith("@") else 5
     has_user = bool(options.is_system)
     parts = re.split(f"[{_BLANKS}]+", line, maxsplit=fields + has_user)
     if sign := stray_sign(" ".join(parts[: fields + has_user])):
-        return refused(f"has {sign} where cron reads its fields", "type it anew")
+        return refused(f"has {sign} in its schedule or user fields", "retype the line")
     if len(parts) <= fields + has_user or not parts[-1]:
-        what = "a schedule, a user and a command" if has_user else "a schedule and a command"
-        return refused(f"is not {what}", "five fields or @daily, then the rest")
+        expected = "a schedule, a user and a command" if has_user else "a schedule and a command"
+        return refused(
+            f"does not consist of {expected}",
+            "start the line with five fields, or with a shortcut such as @daily",
+        )
     schedule = " ".join(parts[:fields])
-    word = re.split(f"[{_BLANKS}]", parts[fields], maxsplit=1)[0]
-    if FIELD.fullmatch(word):
-        reason = f"has six fields, and cron takes five: {word!r} would be its command"
-        return refused(reason, "a job takes six, with the seconds first: create it as one")
+    next_word = re.split(f"[{_BLANKS}]", parts[fields], maxsplit=1)[0]
+    if FIELD.fullmatch(next_word):
+        reason = f"has six fields, but cron accepts five and would run {next_word!r} as the command"
+        return refused(
+            reason,
+            "create it as a job instead: job schedules accept six fields, with the seconds first",
+        )
     user = parts[fields] if has_user else ""
     if user in PROGRAMS:
-        return refused(f"{user!r} is a program, and no user", "--no-system: there is no user field")
+        return refused(
+            f"{user!r} is a program, not a user", "use --no-system if the crontab has no user field"
+        )
     if user and not _USER.match(user):
-        return refused(f"{user!r} is not a user", "--no-system: there is no user field")
+        return refused(
+            f"{user!r} is not a valid user name", "use --no-system if the crontab has no user field"
+        )
     if options.commands is not None and (reason := options.commands.refusal(user)):
-        return refused(reason, "import it over a connection of that user")
+        return refused(reason, "import it with a connection that logs in as that user")
     notes = []
     if "~" in schedule:
         schedule, written = spread(schedule), schedule
-        notes.append(f"{written!r} is drawn once for the job, not anew with each start of cron")
+        notes.append(
+            f"the random time in {written!r} is chosen once for the job, not each time that "
+            "cron starts"
+        )
     elif not schedule.startswith("@") and re.search("[HhLlWw#]", _without_words(schedule)):
-        return refused("schedule: cron itself does not know H, L, W or #", "create it as a job")
+        return refused("schedule: cron does not support H, L, W or #", "create it as a job instead")
     try:
         parse_schedule(schedule, zone)
     except InvalidDocument as error:
-        fault = error.problems[0]
-        return refused(f"{fault.field}: {fault.reason}", fault.hint)
+        problem = error.problems[0]
+        return refused(f"{problem.field}: {problem.reason}", problem.hint)
     if is_reboot(schedule):
-        notes.append("runs when Chronos starts, not when a machine boots, and ends at its timeout")
-    command, rest = split_percent(parts[-1])
-    if rest is not None and options.commands is None:
-        reason = "an unescaped % ends the command; cron feeds the rest to its standard input"
+        notes.append(
+            "runs when Chronos starts rather than when a machine boots, and is stopped at "
+            "its timeout"
+        )
+    command, stdin = split_percent(parts[-1])
+    if stdin is not None and options.commands is None:
+        reason = (
+            "an unescaped % ends the command; cron passes the rest of the line as standard input"
+        )
         return refused(reason, r"write \% for a percent sign, or let the target supply the input")
-    if rest is not None:
-        notes.append("what follows the % is its standard input, as in cron")
+    if stdin is not None:
+        notes.append("the text after the % is passed as standard input, as in cron")
     elif command != parts[-1]:
-        notes.append(r"\% is % to cron, and \\ is \; so it is carried")
+        notes.append("\\% was converted to % and \\\\ to \\, as cron does")
     if command.endswith("\\"):
-        notes.append("ends in a backslash, and cron goes on with no next line")
+        notes.append("ends in a backslash, but cron does not support line continuation")
     if sign := lookalike(command):
-        notes.append(f"has {sign}, which the shell takes for a letter")
-    if not has_user and MAYBE_USER.match(parts[-1]) and word not in PROGRAMS:
-        notes.append(f"if {word!r} is a user and no program, say --system")
-    if known := names.known(line):
-        job = f"{options.namespace}/{known}"
+        notes.append(f"has {sign}, which the shell treats as an ordinary letter")
+    if not has_user and MAYBE_USER.match(parts[-1]) and next_word not in PROGRAMS:
+        notes.append(f"if {next_word!r} is a user rather than a program, use --system")
+    if existing_name := names.known(line):
+        job = f"{options.namespace}/{existing_name}"
         return Row(number=number, text=text, outcome=KNOWN, command=command, user=user, job=job)
     earlier, before = names.before(line)
     if earlier:
         job = f"{options.namespace}/{earlier}"
-        notes.append(f"{job} was made of {before!r}; if that changed, use the page Import jobs")
+        notes.append(
+            f"{job} was imported from {before!r}; if this line replaces that one, use the "
+            "Import jobs page"
+        )
     name = names.free(job_name(command, number))
     target: dict[str, Any] | None = None
     if options.commands is not None:
-        target = options.commands.target(command, rest or "", user, environment)
+        target = options.commands.target(command, stdin or "", user, environment)
         if without_secrets(command) != command:
-            notes.append("holds what may be a secret, which all see who see the job")
+            notes.append("may contain a secret, which is visible to everyone who can read the job")
     return _job(number, text, schedule, zone, user, command, name, notes, options, target)
 
 
 def _without_words(schedule: str) -> str:
-    """The schedule without the names of months and weekdays, whose letters mean something else."""
+    """Remove month and weekday names from a schedule, so they are not read as H, L or W."""
     return re.sub(r"[A-Za-z]{3}(?![A-Za-z#])", "", schedule)
 
 
@@ -389,32 +426,35 @@ def _job(
     target: dict[str, Any] | None,
 ) -> Row:
     filled = {"command": command, "name": name, "user": user, "line": str(number)}
-    url = _PLACEHOLDER.sub(lambda found: quote(filled[found[1]], safe=""), options.url_template)
-    does: dict[str, Any] = target or {"webhook": {"url": url, "method": options.method}}
+    url = _PLACEHOLDER.sub(lambda match: quote(filled[match[1]], safe=""), options.url_template)
+    target_fields: dict[str, Any] = target or {"webhook": {"url": url, "method": options.method}}
     timeout = options.timeout
     if options.is_direct and (call := call_of(command)):
-        does = {"webhook": call.webhook()}
+        target_fields = {"webhook": call.webhook()}
         timeout = call.timeout or timeout
-        notes = [*notes, f"calls {redacted_url(call.url)} itself"]
+        notes = [*notes, f"calls {redacted_url(call.url)} directly"]
     elif not url and target is None:
-        reason = "is not one call of curl or wget that saves no file, so something must run it"
-        hint = "a URL template names what does"
+        reason = (
+            "is not a single curl or wget request that saves no file, so it needs a service "
+            "to run it"
+        )
+        hint = "give a URL template for the service that runs commands"
         return Row(number=number, text=text, outcome=REFUSED, reason=reason, hint=hint)
     line = text.strip()
-    kept = without_secrets(line) if len(line.encode()) <= _LINE_BYTES_MAX else _cut(line)
+    stored_line = without_secrets(line) if len(line.encode()) <= _LINE_BYTES_MAX else _cut(line)
     tags = {"source": "crontab", **options.tags}
     if user:
         tags["user"] = user
     document: dict[str, Any] = {
         "name": name,
         "namespace": options.namespace,
-        "description": f"{options.source[:100]}:{number}: {kept}",
+        "description": f"{options.source[:100]}:{number}: {stored_line}",
         "schedule": schedule,
         "timezone": zone,
-        **does,
+        **target_fields,
         "timeout": timeout,
         "window": options.window,
-        # What cron does: runs overlap, nothing is retried, nothing is caught up.
+        # Match cron: runs may overlap, and there are no retries and no catch-up.
         "concurrency": "allow",
         "missed_run_policy": "ignore",
         "retry_policy": {"max_attempts": 1},
@@ -424,7 +464,7 @@ def _job(
     try:
         parse_job(document)
     except InvalidDocument as error:
-        reason = "; ".join(f"{fault.field}: {fault.reason}" for fault in error.problems)
+        reason = "; ".join(f"{problem.field}: {problem.reason}" for problem in error.problems)
         hint = error.problems[0].hint
         return Row(number=number, text=text, outcome=REFUSED, reason=reason, hint=hint)
     return Row(

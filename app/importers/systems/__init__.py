@@ -1,1 +1,1 @@
-"""One module for each system that jobs come from."""
+"""Importers, with one module for each source system."""

@@ -1,4 +1,4 @@
-"""DAGs of Airflow: each becomes a workflow with the same graph of tasks."""
+"""Imports Airflow DAGs as workflows with the same task graph."""
 
 from __future__ import annotations
 
@@ -21,35 +21,37 @@ _EXPORT: Final = (
 
 
 def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
-    seen: set[str] = set()
+    seen_names: set[str] = set()
     for document in documents_of(files, options.encoding):
         if not isinstance(document, dict):
             continue
         rows = document["dags"] if isinstance(document.get("dags"), list) else [document]
-        for row in (one for one in rows if isinstance(one, dict)):
+        for row in (entry for entry in rows if isinstance(entry, dict)):
             dag = _flat(row.get("dag", row))
-            known = dag if isinstance(dag, dict) else {}
-            name = str(known.get("dag_id") or known.get("_dag_id") or "")
-            if name and name not in seen:
-                seen.add(name)
+            dag_fields = dag if isinstance(dag, dict) else {}
+            name = str(dag_fields.get("dag_id") or dag_fields.get("_dag_id") or "")
+            if name and name not in seen_names:
+                seen_names.add(name)
                 defaults = row.get("client_defaults") or {}
                 yield from each(name, partial(_dag, name, dag, defaults, options))
 
 
 def _flat(value: Any) -> Any:
-    """A value without the types that Airflow writes around it."""
+    """Remove the `__type` and `__var` wrappers that Airflow adds to serialized values."""
     if isinstance(value, dict):
         if "__var" in value and value.get("__type") in ("dict", "timedelta", "datetime", "set"):
             return _flat(value["__var"])
-        return {name: _flat(one) for name, one in value.items()}
+        return {name: _flat(item) for name, item in value.items()}
     return [*map(_flat, value)] if isinstance(value, list) else value
 
 
 def _dag(name: str, dag: Document, defaults: Document, options: Options) -> Iterator[Found]:
-    """The workflows of a DAG: one for each of its schedules."""
+    """Yield one workflow for each schedule of a DAG."""
     timetables = timetables_of(dag)
     if not timetables:
-        yield refused(name, "has no schedule and no tasks in this file", f"export it by {_EXPORT}")
+        yield refused(
+            name, "has no schedule and no tasks in this file", f"export it with: {_EXPORT}"
+        )
         return
     for number, timetable in enumerate(timetables, 1):
         steps = steps_of(name, dag, defaults, timetable, options)
@@ -81,20 +83,21 @@ def _document(name: str, dag: Document, timetable: Timetable) -> Document:
     if timetable.schedule != MANUALLY:
         bounds = {"starts_at": dag.get("start_date"), "ends_at": dag.get("end_date")}
         document |= {
-            name: rfc3339(int(at * 1_000_000))
-            for name, at in bounds.items()
-            if isinstance(at, int | float)
+            name: rfc3339(int(timestamp * 1_000_000))
+            for name, timestamp in bounds.items()
+            if isinstance(timestamp, int | float)
         }
     return document
 
 
 _REMARK: Final = (
-    "tasks of Bash without templates are commands here; all others run where Airflow is "
-    "installed, by `airflow tasks test`; have /usr/bin/airflow lead to it"
+    "Bash tasks without templates become commands; all other tasks run through `airflow "
+    "tasks test` where Airflow is installed, so make sure that /usr/bin/airflow points "
+    "to it"
 )
 _UNCOMPARED: Final = (
-    "fire times are not compared with Airflow's: its engine is not on this node (pip install "
-    "croniter)"
+    "fire times are not compared with Airflow's, because its cron library is not "
+    "installed on this node (pip install croniter)"
 )
 
 importers.register("airflow")(

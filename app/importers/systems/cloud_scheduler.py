@@ -1,4 +1,4 @@
-"""Jobs of Google Cloud Scheduler: each calls the same URL, or writes to the same topic."""
+"""Imports Google Cloud Scheduler jobs, which call the same URL or Pub/Sub topic."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
 
 def _job(job: Document) -> Found:
     name, schedule = str(job["name"]), str(job["schedule"])
-    found = _EVERY.fullmatch(schedule)
-    text = f"@every {found[1]}{found[2][0].lower()}" if found else schedule
-    differs = (f"runs {schedule} at other minutes",) if found else ()
+    match = _EVERY.fullmatch(schedule)
+    text = f"@every {match[1]}{match[2][0].lower()}" if match else schedule
+    differs = (f"runs {schedule}, but at different minutes than the original",) if match else ()
     connection = connect = ""
     if target := job.get("httpTarget"):
         url = str(target.get("uri") or "")
@@ -58,8 +58,10 @@ def _job(job: Document) -> Found:
             "body": json.dumps({"messages": [message]}),
         }
     else:
-        hint = "write the URL of the app: https://PROJECT.appspot.com/..."
-        return refused(name, "calls App Engine by a path of its own", hint, schedule)
+        hint = "use the app's full URL: https://PROJECT.appspot.com/..."
+        return refused(
+            name, "has an App Engine target, which has a path but no URL", hint, schedule
+        )
     return Found(
         name=name,
         schedule=schedule,
@@ -96,8 +98,12 @@ importers.register("cloud-scheduler")(
         export=("gcloud scheduler jobs list --location=LOCATION --format=json > jobs.json",),
         read=_read,
         remarks=(
-            "a run that is due while one is under way is skipped, and there it waits",
-            "Google does not say what it does when clocks change; a job runs once",
+            "a run that is due while the previous one is still running is skipped, "
+            "whereas Cloud Scheduler delays it",
+            (
+                "Google does not document its behaviour at daylight saving changes; an "
+                "imported job runs once"
+            ),
         ),
     )
 )

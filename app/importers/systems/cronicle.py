@@ -1,4 +1,4 @@
-"""Events of Cronicle: scripts and calls."""
+"""Imports Cronicle events that run scripts or send HTTP requests."""
 
 from __future__ import annotations
 
@@ -18,28 +18,28 @@ from engine.model.job import CALL_TIMEOUT_US_MAX, Document
 from engine.timing.parse import MANUALLY
 
 _LINE: Final = re.compile(r"global/schedule/-?\d+ - (\{.*\})\s*")
-"""A page of events in what `control.sh export` writes."""
+"""Matches one page of events in the output of `control.sh export`."""
 _PLACEHOLDER: Final = re.compile(r"\[/?[a-z_]+\]")
 
 
 def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
-    events = [one for one in _events(files, options.encoding) if one.get("title")]
-    titles = {str(one.get("id")): str(one["title"]) for one in events}
+    events = [entry for entry in _events(files, options.encoding) if entry.get("title")]
+    titles = {str(entry.get("id")): str(entry["title"]) for entry in events}
     for event in events:
         yield from each(str(event["title"]), partial(_event, event, titles, options))
 
 
 def _events(files: Sequence[File], encoding: str) -> Iterator[Document]:
-    """The events of an export, or of an answer of the API."""
+    """Yield the events in a Cronicle export file or API response."""
     for file in files:
         text = file.text(encoding)
         lines = map(_LINE.fullmatch, text.splitlines())
-        pages = [parse_json(found[1], file.name) for found in lines if found]
+        pages = [parse_json(match[1], file.name) for match in lines if match]
         if not pages and not text.startswith("#"):
             pages = [*documents_of([file], encoding)]
-        for page in (one for one in pages if isinstance(one, dict)):
+        for page in (entry for entry in pages if isinstance(entry, dict)):
             rows = page.get("items") or page.get("rows") or [page]
-            yield from (one for one in rows if isinstance(one, dict))
+            yield from (row for row in rows if isinstance(row, dict))
 
 
 def _event(event: Document, titles: dict[Any, str], options: Options) -> Found:
@@ -47,14 +47,16 @@ def _event(event: Document, titles: dict[Any, str], options: Options) -> Found:
     name = str(event.get("id") or title)
     timing = event.get("timing")
     timezone = str(event.get("timezone") or options.timezone)
-    when: Document = {"schedule": MANUALLY, "timezone": timezone}
-    shown = json.dumps(timing) if timing else ""
+    schedule_fields: Document = {"schedule": MANUALLY, "timezone": timezone}
+    timing_text = json.dumps(timing) if timing else ""
     if isinstance(timing, dict):
         try:
-            when = timing_of(_calendar(timing), timezone) | {"dst": "both"}
+            schedule_fields = timing_of(_calendar(timing), timezone) | {"dst": "both"}
         except NoEvent as error:
-            hint = "schedule the days of the month, and let the script look at the day of the week"
-            return refused(name, f"timing {error}", hint, shown)
+            hint = (
+                "schedule only the days of the month, and check the day of the week in the script"
+            )
+            return refused(name, f"timing {error}", hint, timing_text)
     params = event.get("params") or {}
     plugin = event.get("plugin")
     does: Document | None = None
@@ -64,23 +66,32 @@ def _event(event: Document, titles: dict[Any, str], options: Options) -> Found:
     elif plugin == "urlplug" and not _PLACEHOLDER.search(str(params.get("url"))):
         does = {"webhook": _call(params)}
     if does is None:
-        hint = "save what it does as a program there, and run that"
-        return refused(name, f"{title}: is run by {plugin}, as nothing here does", hint, shown)
+        hint = "save the event's work as a program on that server, and run it as a command"
+        return refused(
+            name,
+            f"{title}: uses {plugin} in a way that Chronos has no equivalent for",
+            hint,
+            timing_text,
+        )
     longest_us = CALL_TIMEOUT_US_MAX if "webhook" in does else LONG_TIMEOUT_US_MAX
     differs = []
     for key, ending in (("chain", "succeeded"), ("chain_error", "failed")):
         if following := event.get(key):
-            other = titles.get(str(following), following)
-            differs.append(f"starts {other} no more once it {ending}: let a trigger do that")
+            chained_title = titles.get(str(following), following)
+            differs.append(
+                f"no longer starts {chained_title} after it has {ending}: add a trigger for that"
+            )
     if event.get("multiplex"):
-        differs.append(f"runs once, and there on each server of {event.get('target')}")
+        differs.append(
+            f"runs once, whereas Cronicle runs it on every server of {event.get('target')}"
+        )
     return Found(
         name=name,
-        schedule=shown,
+        schedule=timing_text,
         document={
             "name": title,
             "description": f"{title}: {event.get('notes') or 'from Cronicle'}",
-            **when,
+            **schedule_fields,
             **does,
             "timeout": f"{min(int(event.get('timeout') or 86_400), longest_us // 1_000_000)}s",
             "concurrency": "forbid" if event.get("max_children") == 1 else "allow",
@@ -97,7 +108,10 @@ def _event(event: Document, titles: dict[Any, str], options: Options) -> Found:
 
 
 def _calendar(timing: Document) -> CalendarEvent:
-    """Cronicle names values, and none stand for all; all parts must match, as for systemd."""
+    """Convert a Cronicle timing to a calendar event.
+
+    An omitted part means all values. All parts must match, as in systemd.
+    """
 
     def named(part: str, low: int, high: int) -> frozenset[int]:
         return frozenset(map(int, timing.get(part) or range(low, high + 1)))
@@ -131,6 +145,6 @@ importers.register("cronicle")(
         export=("/opt/cronicle/bin/control.sh export cronicle.txt",),
         read=_read,
         runs_by="command",
-        remarks=("scripts do not get Cronicle's own variables, such as JOB_ID",),
+        remarks=("scripts do not receive Cronicle's own variables, such as JOB_ID",),
     )
 )

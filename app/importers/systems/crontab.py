@@ -1,4 +1,4 @@
-"""Crontabs: each line becomes a job that runs it."""
+"""Imports crontabs, creating one job for each line."""
 
 from __future__ import annotations
 
@@ -15,21 +15,21 @@ from engine.model.job import Document
 from engine.model.programs import program_of
 
 _NAMED: Final = re.compile(r"(?:.*/)?[A-Za-z0-9_-]+")
-"""Files that Debian's cron reads in a folder."""
+"""Matches the file names that Debian's cron reads in a directory."""
 
 
 def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
-    place = options.place
+    placement = options.place
     commands = Commands(
-        labels=place.labels,
-        connection=place.connection,
-        user=place.user,
+        labels=placement.labels,
+        connection=placement.connection,
+        user=placement.user,
         keep=options.secrets.keep,
     )
     for file in files:
         if len(files) > 1 and not _NAMED.fullmatch(file.name):
             continue
-        how = CrontabOptions(
+        crontab_options = CrontabOptions(
             is_direct=True,
             timezone=options.timezone,
             timeout="24h",
@@ -38,17 +38,17 @@ def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
             source=file.name if len(files) > 1 else "crontab",
         )
         settings: list[str] = []
-        for row in read_crontab(file.data, how):
+        for row in read_crontab(file.data, crontab_options):
             if row.outcome == NOTED:
-                said = f"{row.text.partition('=')[0].strip()} {row.reason}"
-                settings.append(f"{said} ({row.hint})" if row.hint else said)
+                note = f"{row.text.partition('=')[0].strip()} {row.reason}"
+                settings.append(f"{note} ({row.hint})" if row.hint else note)
                 continue
             yield _found(row, settings)
             settings = []
 
 
 def _found(row: Row, settings: list[str]) -> Found:
-    """A line, with what the settings above it mean."""
+    """Convert a crontab row to an import item, with notes on the variables set above it."""
     line = line_of(f"crontab:1: {row.text.strip()}")
     if row.outcome != IMPORTED or row.document is None:
         return refused(line or row.text.strip()[:80], row.reason, row.hint)
@@ -56,12 +56,12 @@ def _found(row: Row, settings: list[str]) -> Found:
 
 
 def _origin(job: Document) -> str:
-    """The line that a job was made of, as its description has it."""
+    """Return the crontab line that a job was imported from, read from its description."""
     return line_of(job["description"])
 
 
 def _command(line: str) -> str:
-    """What a line runs, and as whom.
+    """Return the command of a crontab line, including the user if there is one.
 
     >>> _command("0 2 * * * /srv/backup.sh --all")
     '/srv/backup.sh --all'
@@ -70,7 +70,7 @@ def _command(line: str) -> str:
 
 
 def _program(line: str) -> str:
-    """Which program starts when.
+    """Return the schedule and the program name of a crontab line.
 
     >>> _program("0 2 * * * /srv/backup.sh --all")
     '0 2 * * * backup.sh'
@@ -80,9 +80,9 @@ def _program(line: str) -> str:
 
 
 def _parted(line: str) -> tuple[str, str]:
-    words = line.split(" ")
+    tokens = line.split(" ")
     fields = 1 if line.startswith("@") else 5
-    return " ".join(words[:fields]), " ".join(words[fields:])
+    return " ".join(tokens[:fields]), " ".join(tokens[fields:])
 
 
 importers.register("crontab")(
@@ -94,6 +94,6 @@ importers.register("crontab")(
         runs_by="command",
         origin=_origin,
         stays=(_command, _program),
-        remarks=("cron knows no time-out, and a job ends after 24h",),
+        remarks=("cron has no timeout, but an imported job is stopped after 24h",),
     )
 )

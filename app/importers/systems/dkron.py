@@ -1,4 +1,4 @@
-"""Jobs of Dkron: commands and calls, and jobs that follow others."""
+"""Imports Dkron jobs: shell commands, HTTP requests and dependent jobs."""
 
 from __future__ import annotations
 
@@ -18,8 +18,10 @@ _GENERATIONS_MAX: Final = 100
 
 
 def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
-    rows = [one for one in documents_of(files, options.encoding) if isinstance(one, dict)]
-    jobs = {str(one["name"]): one for one in rows if one.get("name") and "executor" in one}
+    rows = [
+        document for document in documents_of(files, options.encoding) if isinstance(document, dict)
+    ]
+    jobs = {str(row["name"]): row for row in rows if row.get("name") and "executor" in row}
     for name, job in jobs.items():
         yield from each(name, partial(_job, name, job, jobs, options))
 
@@ -28,20 +30,29 @@ def _job(name: str, job: Document, jobs: Mapping[str, Document], options: Option
     schedule = str(job.get("schedule") or "")
     first = _first(job, jobs)
     if first is None:
-        hint = "export all jobs: a job that follows another has its times"
-        return refused(name, f"follows {job['parent_job']}, which is not in the file", hint)
+        hint = "export all jobs: a dependent job takes its schedule from its parent"
+        return refused(name, f"depends on {job['parent_job']}, which is not in the file", hint)
     config = job.get("executor_config") or {}
     notes: list[str] = []
     if job["executor"] == "shell":
-        pairs = (one.partition("=") for one in str(config.get("env") or "").split(",") if one)
+        pairs = (
+            assignment.partition("=")
+            for assignment in str(config.get("env") or "").split(",")
+            if assignment
+        )
         env = {key.strip(): value for key, _, value in pairs}
-        given = {"directory": config.get("cwd"), "env": options.secrets.kept_apart(env)}
-        does = options.place.target(str(config.get("command") or ""), given)
+        command_options = {"directory": config.get("cwd"), "env": options.secrets.kept_apart(env)}
+        does = options.place.target(str(config.get("command") or ""), command_options)
     elif job["executor"] == "http":
         does = {"webhook": _call(config)}
     else:
-        hint = "chronosctl explain job.dispatch lists what jobs can do: write it as one of these"
-        return refused(name, f"is run by the plugin {job['executor']}", hint, schedule)
+        hint = "rewrite it with one of the protocols listed by chronosctl explain job.dispatch"
+        return refused(
+            name,
+            f"uses the executor plugin {job['executor']}, which cannot be imported",
+            hint,
+            schedule,
+        )
     document: Document = {
         "name": name,
         "description": str(job.get("displayname") or f"Dkron {name}"),
@@ -54,12 +65,14 @@ def _job(name: str, job: Document, jobs: Mapping[str, Document], options: Option
     }
     if parent := job.get("parent_job"):
         document["dependencies"] = [parent]
-        notes.append(f"begins once {parent} succeeded, at its fire times")
+        notes.append(f"has the same fire times as {parent}, and starts once that job has succeeded")
     for field, key in (("starts_at", "starts_at"), ("ends_at", "expires_at")):
         if job.get(key):
             document[field] = job[key]
     spread = {key: tag for key, tag in (job.get("tags") or {}).items() if ":" not in str(tag)}
-    differs = [f"runs once, and there on each node with {k}={v}" for k, v in spread.items()]
+    differs = [
+        f"runs once, whereas Dkron runs it on every node with {k}={v}" for k, v in spread.items()
+    ]
     return Found(
         name=name,
         schedule=schedule,
@@ -72,7 +85,7 @@ def _job(name: str, job: Document, jobs: Mapping[str, Document], options: Option
 
 
 def _first(job: Document, jobs: Mapping[str, Document]) -> Document | None:
-    """The job whose schedule begins those that follow each other; None where it is not there."""
+    """Return the first job in a chain of Dkron parent jobs, or None if it is missing."""
     for _ in range(_GENERATIONS_MAX):
         if not (parent := job.get("parent_job")):
             return job
@@ -83,12 +96,15 @@ def _first(job: Document, jobs: Mapping[str, Document]) -> Document | None:
 
 
 def _timing(job: Document, options: Options) -> Document:
-    """Dkron has six fields, seconds first; `~` is drawn by the job's name."""
+    """Convert a Dkron schedule to the schedule fields of a job.
+
+    Dkron uses six fields with the seconds first, and derives `~` from the job's name.
+    """
     schedule = str(job.get("schedule") or "")
     if schedule.lower() == _MINUTELY:
         schedule = "0 * * * * *"
     if not schedule.startswith("@"):
-        schedule = _DRAWN.sub(lambda found: f"H/{found[1]}" if found[1] else "H", schedule)
+        schedule = _DRAWN.sub(lambda match: f"H/{match[1]}" if match[1] else "H", schedule)
     timezone = str(job.get("timezone") or options.timezone)
     return {"schedule": schedule, "timezone": timezone, "dialect": "robfig", "dst": "both"}
 
@@ -96,7 +112,7 @@ def _timing(job: Document, options: Options) -> Document:
 def _call(config: Document) -> Document:
     lines = json.loads(config.get("headers") or "[]")
     pairs = (line.partition(":") for line in lines)
-    codes = [int(one) for one in str(config.get("expectCode") or "").split(",") if one.strip()]
+    codes = [int(code) for code in str(config.get("expectCode") or "").split(",") if code.strip()]
     call: Document = {
         "url": str(config.get("url") or ""),
         "method": str(config.get("method") or "GET").upper(),
@@ -113,6 +129,8 @@ importers.register("dkron")(
         export=("curl -fsS http://localhost:8080/v1/jobs > jobs.json",),
         read=_read,
         runs_by="command",
-        remarks=("a schedule without time zone follows the clock of Dkron's machine (--timezone)",),
+        remarks=(
+            "a schedule without a time zone uses that of Dkron's machine (set it with --timezone)",
+        ),
     )
 )

@@ -1,4 +1,4 @@
-"""Schedules of Amazon EventBridge: each job calls the same target of AWS."""
+"""Imports Amazon EventBridge schedules as jobs that call the same AWS targets."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from engine.timing.parse import Timing
 
 _MINUTE_US: Final = 60_000_000
 _ATTEMPTS: Final = 185
-"""So often EventBridge tries again, unless it is told otherwise."""
+"""EventBridge's default number of retries."""
 _ATTEMPTS_MAX: Final = 100
 _EXPORTS: Final = (
     "aws scheduler list-schedules --query 'Schedules[].[GroupName,Name]' --output text | "
@@ -40,13 +40,13 @@ def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
             name = f"rules/{rule.get('Name')}"
             yield from each(name, partial(_rule, rule, document.get("Targets") or []))
             continue
-        for one in document.get("Schedules") or document.get("Rules") or [document]:
-            if isinstance(one, dict) and "Name" in one:
-                yield from each(str(one["Name"]), partial(_schedule, one))
+        for schedule in document.get("Schedules") or document.get("Rules") or [document]:
+            if isinstance(schedule, dict) and "Name" in schedule:
+                yield from each(str(schedule["Name"]), partial(_schedule, schedule))
 
 
 def _rule(rule: Document, targets: list[Document]) -> Iterator[Found]:
-    """A rule with a schedule: a job for each of its targets, on the clock of UTC."""
+    """Yield one job for each target of a scheduled EventBridge rule. Rules use UTC."""
     for target in targets:
         name = str(rule["Name"]) + (f"/{target.get('Id')}" if len(targets) > 1 else "")
         yield _schedule({**rule, "Name": name, "GroupName": "rules", "Target": target})
@@ -61,7 +61,10 @@ def _schedule(schedule: Document) -> Found:
     try:
         call = call_of(target)
     except Unsupported as error:
-        hint = "call a Lambda function that does it, or a URL: chronosctl explain job.webhook"
+        hint = (
+            "call a Lambda function or a URL that does the work instead: see chronosctl "
+            "explain job.webhook"
+        )
         return refused(name, str(error), hint, expression)
     timing = Timing(
         text=expression,
@@ -86,7 +89,10 @@ def _schedule(schedule: Document) -> Found:
         if schedule.get(key):
             document[field] = _moment(schedule[key])
     if expression.startswith("rate("):
-        differs.append(f"runs by {expression} at fixed times, and there since it was made")
+        differs.append(
+            f"runs {expression} at fixed times, whereas EventBridge counts from when the "
+            "schedule was created"
+        )
     flexible = schedule.get("FlexibleTimeWindow") or {}
     if minutes := flexible.get("MaximumWindowInMinutes"):
         window = window_of(timing, int(minutes) * _MINUTE_US)
@@ -109,7 +115,7 @@ def _retries(policy: Document) -> Document:
 
 
 def _moment(written: object) -> str | None:
-    """A date as the command line or the API writes it."""
+    """Convert a date from the AWS CLI (ISO 8601) or API (Unix time) to RFC 3339."""
     if isinstance(written, int | float):
         return rfc3339(int(written * 1_000_000))
     return rfc3339(from_datetime(datetime.fromisoformat(str(written))))
@@ -122,8 +128,11 @@ importers.register("eventbridge")(
         export=_EXPORTS,
         read=_read,
         remarks=(
-            "EventBridge may start within the minute, and a job starts on time",
-            "events that AWS cannot deliver go to the page Dead letters, and to no queue",
+            "EventBridge may start at any time within the minute, whereas a job starts on time",
+            (
+                "events that cannot be delivered to AWS go to the Dead letters page instead "
+                "of a queue"
+            ),
         ),
     )
 )

@@ -1,4 +1,4 @@
-"""Scheduled workflows of GitHub Actions: each job has GitHub start the same workflow."""
+"""Imports scheduled GitHub Actions workflows as jobs that start them through the API."""
 
 from __future__ import annotations
 
@@ -24,15 +24,15 @@ def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
 
 
 def _workflow(file: str, workflow: dict[str, Any], options: Options) -> Iterator[Found]:
-    """A job for each schedule of a workflow."""
+    """Yield one job for each schedule of a GitHub Actions workflow."""
     events = workflow.get("on")
     schedules = events.get("schedule") if isinstance(events, dict) else None
-    for number, one in enumerate(schedules or (), 1):
+    for number, entry in enumerate(schedules or (), 1):
         name = file if number == 1 else f"{file} ({number})"
-        cron = str(one.get("cron", "")) if isinstance(one, dict) else str(one)
+        cron = str(entry.get("cron", "")) if isinstance(entry, dict) else str(entry)
         if not isinstance(events, dict) or "workflow_dispatch" not in events:
-            hint = "add workflow_dispatch under on: there, and import it again"
-            yield refused(name, "can be started by nobody but GitHub's own clock", hint, cron)
+            hint = "add workflow_dispatch under on: in the workflow file, and import it again"
+            yield refused(name, "can only be started by GitHub's own scheduler", hint, cron)
             continue
         path = f"/actions/workflows/{file}/dispatches"
         call = {
@@ -49,7 +49,7 @@ def _workflow(file: str, workflow: dict[str, Any], options: Options) -> Iterator
                 "name": PurePosixPath(file).stem,
                 "description": str(workflow.get("name") or file),
                 "schedule": cron,
-                "timezone": str(one.get("timezone") or "UTC"),
+                "timezone": str(entry.get("timezone") or "UTC"),
                 "webhook": call,
                 "concurrency": "allow",
                 "missed_run_policy": "ignore",
@@ -65,9 +65,13 @@ importers.register("github-actions")(
         read=_read,
         runs_by="connection",
         remarks=(
-            "the connection leads to the repository: --url https://api.github.com/repos/OWNER/NAME "
-            "--password asks for a token that may write actions",
-            f"each starts the workflow of the branch {_BRANCH}; then take schedule: out of it",
+            "the connection must point to the repository: --url "
+            "https://api.github.com/repos/OWNER/NAME --password prompts for a token with "
+            "write access to Actions",
+            (
+                f"each job starts the workflow on the branch {_BRANCH}; after importing, "
+                "remove schedule: from the workflow"
+            ),
         ),
     )
 )

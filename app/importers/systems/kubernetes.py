@@ -1,4 +1,4 @@
-"""CronJobs of Kubernetes: each job runs the same pod in the same cluster."""
+"""Imports Kubernetes CronJobs as jobs that run the same pod in the same cluster."""
 
 from __future__ import annotations
 
@@ -18,25 +18,25 @@ from engine.model.targets.line import holds_secret
 
 _ZONE: Final = re.compile(r"(?:CRON_)?TZ=(\S+)\s+(.*)")
 _BACKOFF: Final = 6
-"""So often Kubernetes starts a pod again, where a Job does not say it."""
+"""Kubernetes' default `backoffLimit`: how many times a failed pod is retried."""
 _DAY_S: Final = 86_400
 _MODES: Final = ("defaultMode", "mode")
-"""Of files: people write them as octal numbers, and YAML leaves these as text."""
+"""Fields with file modes. Users write them in octal, which the YAML parser leaves as text."""
 _CONCURRENCY: Final = {"Allow": "allow", "Forbid": "forbid", "Replace": "replace"}
 
 
 def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
     for document in documents_of(files, options.encoding):
-        for one in _opened(document):
-            if isinstance(one, dict) and one.get("kind") == "CronJob":
-                yield from each(_name(one), partial(_found, one, options))
+        for item in _opened(document):
+            if isinstance(item, dict) and item.get("kind") == "CronJob":
+                yield from each(_name(item), partial(_found, item, options))
 
 
 def _opened(document: Any) -> Iterator[Any]:
-    """What is in a `List` of Kubernetes, or the thing itself."""
+    """Yield the items of a Kubernetes `List`, or the document itself if it is not one."""
     if isinstance(document, dict) and isinstance(items := document.get("items"), list):
         kind = str(document.get("kind", "")).removesuffix("List")
-        for item in items:  # of a typed list, they do not say it again
+        for item in items:  # the items of a typed list omit their kind
             yield {"kind": kind, **item} if isinstance(item, dict) else item
         return
     yield document
@@ -51,22 +51,22 @@ def _name(cronjob: Document) -> str:
 
 def _found(cronjob: Document, options: Options) -> Found:
     name = _name(cronjob)
-    space, _, own = name.partition("/")
+    space, _, short_name = name.partition("/")
     spec = cronjob.get("spec") or {}
     schedule, timezone = str(spec.get("schedule", "")), spec.get("timeZone") or options.timezone
     text = schedule
     if prefixed := _ZONE.fullmatch(schedule):
         timezone, text = prefixed.groups()
     try:
-        manifest = _manifest(spec["jobTemplate"], space, own, options.secrets)
+        manifest = _manifest(spec["jobTemplate"], space, short_name, options.secrets)
     except (AttributeError, KeyError, IndexError, TypeError):
-        hint = "kubectl get cronjobs -A -o yaml writes it whole"
-        return refused(name, "does not say its containers where a CronJob has them", hint, schedule)
+        hint = "export the complete CronJob with kubectl get cronjobs -A -o yaml"
+        return refused(name, "has no containers in its job template", hint, schedule)
     policy = spec.get("concurrencyPolicy") or "Allow"
     deadline = spec.get("startingDeadlineSeconds")
     limit = manifest["spec"].get("activeDeadlineSeconds")
     document: Document = {
-        "name": own,
+        "name": short_name,
         "description": f"CronJob {name}",
         "schedule": text,
         "timezone": timezone,
@@ -87,15 +87,15 @@ def _found(cronjob: Document, options: Options) -> Found:
 
 
 def _manifest(template: Document, space: str, name: str, secrets: Secrets) -> Document:
-    """The Job that a CronJob makes, with its secrets named."""
+    """Build the Job manifest of a CronJob, replacing secret values with references."""
     template = deepcopy(template)
     spec = template["spec"]
     spec.setdefault("backoffLimit", _BACKOFF)
     for container in containers_of(template):
-        for one in container.get("env") or ():
-            value = one.get("value")
-            if isinstance(value, str) and holds_secret(one["name"], value):
-                one["value"] = secrets.keep(one["name"], value)
+        for variable in container.get("env") or ():
+            value = variable.get("value")
+            if isinstance(value, str) and holds_secret(variable["name"], value):
+                variable["value"] = secrets.keep(variable["name"], value)
     _mend_modes(spec)
     labels = (template.get("metadata") or {}).get("labels")
     about = {"name": name, "namespace": space} | ({"labels": labels} if labels else {})
@@ -103,16 +103,16 @@ def _manifest(template: Document, space: str, name: str, secrets: Secrets) -> Do
 
 
 def _mend_modes(value: Any) -> None:
-    """Make numbers of octal modes such as 0644."""
+    """Convert file modes written as octal strings, such as 0644, to integers in place."""
     if isinstance(value, dict):
-        for key, one in value.items():
-            if key in _MODES and isinstance(one, str) and one.isdigit():
-                value[key] = int(one, 8)
+        for key, child in value.items():
+            if key in _MODES and isinstance(child, str) and child.isdigit():
+                value[key] = int(child, 8)
             else:
-                _mend_modes(one)
+                _mend_modes(child)
     elif isinstance(value, list):
-        for one in value:
-            _mend_modes(one)
+        for child in value:
+            _mend_modes(child)
 
 
 importers.register("kubernetes")(
@@ -123,8 +123,12 @@ importers.register("kubernetes")(
         read=_read,
         runs_by="connection",
         remarks=(
-            "a CronJob without timeZone fires on the clock of the cluster, which is mostly UTC",
-            "a Job without activeDeadlineSeconds may run for ever there, and ends after 24h here",
+            "a CronJob without timeZone uses the time zone of the Kubernetes cluster, "
+            "which is usually UTC",
+            (
+                "a Job without activeDeadlineSeconds has no time limit in Kubernetes, but is "
+                "stopped after 24h in Chronos"
+            ),
         ),
     )
 )

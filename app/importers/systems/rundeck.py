@@ -1,4 +1,4 @@
-"""Jobs of Rundeck: one command, or steps that follow each other."""
+"""Imports Rundeck jobs as single commands or as workflows of sequential steps."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ _KINDS: Final = ("exec", "script", "scriptfile", "scripturl", "jobref", "type")
 
 
 class _Unknown(ValueError):
-    """A step that nothing here does."""
+    """A Rundeck step that has no equivalent in Chronos."""
 
 
 def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
-    rows = [one for one in documents_of(files, options.encoding) if isinstance(one, dict)]
+    rows = [entry for entry in documents_of(files, options.encoding) if isinstance(entry, dict)]
     for job in rows:
         if job.get("name") and "sequence" in job:
             yield from each(str(job["name"]), partial(_job, job, options))
@@ -35,18 +35,18 @@ def _job(job: Document, options: Options) -> Found:
     name = f"{group}{job['name']}"
     schedule = _schedule(job.get("schedule") or {})
     values = {
-        str(one.get("name")): str(one.get("value") or "")
-        for one in job.get("options") or ()
-        if isinstance(one, dict)
+        str(option.get("name")): str(option.get("value") or "")
+        for option in job.get("options") or ()
+        if isinstance(option, dict)
     }
     sequence = job["sequence"] or {}
     try:
-        steps = [_step(one, values, options) for one in sequence.get("commands") or ()]
+        steps = [_step(command, values, options) for command in sequence.get("commands") or ()]
     except _Unknown as error:
-        hint = "write what it does as a command, there or here"
+        hint = "rewrite the step as a command, in Rundeck or in Chronos"
         return refused(name, str(error), hint, schedule)
     if not steps:
-        return refused(name, "has no step", "nothing is to be done", schedule)
+        return refused(name, "has no steps", "no action is needed", schedule)
     document = _document(job, name, schedule, options)
     if len(steps) == 1 and steps[0][0] != "job":
         kind, config = steps[0]
@@ -55,9 +55,11 @@ def _job(job: Document, options: Options) -> Found:
         document = as_job(document | _graph(steps, goes_on=bool(sequence.get("keepgoing"))))
     differs = []
     if nodes := (job.get("nodefilters") or {}).get("filter"):
-        differs.append(f"runs at one place, and there on the nodes {nodes}")
+        differs.append(f"runs in one location, whereas Rundeck runs it on the nodes {nodes}")
     if sequence.get("keepgoing") and len(steps) > 1:
-        differs.append("fails if a step fails, and there goes on to say so at its end")
+        differs.append(
+            "fails when a step fails, whereas Rundeck continues and reports the failure at the end"
+        )
     return Found(
         name=name,
         schedule=schedule if schedule != MANUALLY else "",
@@ -88,7 +90,7 @@ def _document(job: Document, name: str, schedule: str, options: Options) -> Docu
 
 
 def _schedule(schedule: Document) -> str:
-    """The seven fields of Quartz, which Rundeck writes one by one, or as a crontab."""
+    """Convert a Rundeck schedule, given as separate fields or a crontab, to Quartz syntax."""
     if not schedule:
         return MANUALLY
     if schedule.get("crontab"):
@@ -105,12 +107,12 @@ def _schedule(schedule: Document) -> str:
 
 
 def _step(step: Any, values: Mapping[str, str], options: Options) -> tuple[str, Document]:
-    """What a step runs, with the values that its job's options have by default."""
+    """Return the protocol and options of a Rundeck step, using default option values."""
     if not isinstance(step, dict):
-        raise _Unknown("has a step that says nothing")
+        raise _Unknown("has an empty or malformed step")
 
     def filled(text: str) -> str:
-        return _OPTION.sub(lambda found: values.get(found[1] or found[2], ""), text)
+        return _OPTION.sub(lambda match: values.get(match[1] or match[2], ""), text)
 
     arguments = filled(str(step.get("args") or ""))
     if "exec" in step:
@@ -124,20 +126,23 @@ def _step(step: Any, values: Mapping[str, str], options: Options) -> tuple[str, 
     if isinstance(reference := step.get("jobref"), dict) and reference.get("name"):
         group = f"{reference['group']}/" if reference.get("group") else ""
         return "job", {"job": f"{group}{reference['name']}"}
-    kind = next((one for one in _KINDS if one in step), "an unknown kind")
-    raise _Unknown(f"has a step of {step[kind] if kind == 'type' else kind}")
+    kind = next((candidate for candidate in _KINDS if candidate in step), "an unknown kind")
+    raise _Unknown(f"has an unsupported step: {step[kind] if kind == 'type' else kind}")
 
 
 def _graph(steps: Sequence[tuple[str, Document]], *, goes_on: bool) -> Document:
-    """Steps one after the other."""
+    """Build the nodes and edges of a workflow that runs the steps one after another."""
     nodes: dict[str, Document] = {}
     for number, (kind, config) in enumerate(steps, 1):
-        own = {} if kind == "job" else {"retry_policy": {"max_attempts": 1}, "timeout": "24h"}
-        nodes[f"step-{number}"] = {"type": kind, "config": config, **own}
+        step_settings = (
+            {} if kind == "job" else {"retry_policy": {"max_attempts": 1}, "timeout": "24h"}
+        )
+        nodes[f"step-{number}"] = {"type": kind, "config": config, **step_settings}
     names = [*nodes]
-    when = {"condition": "complete"} if goes_on else {}
+    edge_condition = {"condition": "complete"} if goes_on else {}
     edges = [
-        {"source_node": first, "target_node": second, **when} for first, second in pairwise(names)
+        {"source_node": first, "target_node": second, **edge_condition}
+        for first, second in pairwise(names)
     ]
     return {"nodes": nodes, "edges": edges}
 
@@ -150,8 +155,9 @@ importers.register("rundeck")(
         read=_read,
         runs_by="command",
         remarks=(
-            "what comes twice when clocks go back runs the first time, and there the second",
-            "options have the values that are their defaults there",
+            "when clocks go back, a job runs at the first occurrence of a repeated time, "
+            "whereas Rundeck uses the second",
+            "job options are replaced by their default values",
         ),
     )
 )

@@ -1,4 +1,4 @@
-"""Timers of systemd: each job starts the same unit on the same machine."""
+"""Imports systemd timers as jobs that start the same unit on the same machine."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ from engine.timing.parse import Timing
 
 _TIMER: Final = "Timer"
 _REPEATED: Final = {
-    "OnUnitActiveSec": "since its last start",
-    "OnUnitInactiveSec": "since it last ended",
+    "OnUnitActiveSec": "after its last start",
+    "OnUnitInactiveSec": "after it last ended",
 }
 _ONCE: Final = ("OnBootSec", "OnStartupSec", "OnActiveSec", "OnClockChange", "OnTimezoneChange")
 
@@ -34,47 +34,64 @@ def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
 
 
 def _timer(name: str, timer: Unit, units: dict[str, Unit], options: Options) -> Iterator[Found]:
-    """The jobs of a timer: one, unless its events fit into no single schedule."""
+    """Yield the jobs for a timer: one, unless its events do not fit a single schedule."""
     unit = timer.last(_TIMER, "Unit") or name.removesuffix(".timer") + ".service"
     events = timer.all(_TIMER, "OnCalendar")
-    repeated = [one for one in _REPEATED if timer.last(_TIMER, one)]
-    said = " / ".join([*events, *(f"{one}={timer.last(_TIMER, one)}" for one in repeated)])
+    repeated = [key for key in _REPEATED if timer.last(_TIMER, key)]
+    schedule_text = " / ".join([*events, *(f"{key}={timer.last(_TIMER, key)}" for key in repeated)])
     if "@." in name:
-        hint = "systemctl list-timers names its instances: write a job that starts each"
-        yield refused(name, "is a template, and the file does not say of what", hint, said)
+        hint = "list its instances with systemctl list-timers, and create a job for each"
+        yield refused(
+            name,
+            "is a template unit, and the file does not list its instances",
+            hint,
+            schedule_text,
+        )
         return
     if not events and not repeated:
-        once = next((one for one in _ONCE if timer.last(_TIMER, one)), "no time")
-        reason = f"starts once, by {once}: a cluster has no such moment"
-        yield refused(name, reason, "leave it there; chronosctl watch reports if it fails")
+        once = next((key for key in _ONCE if timer.last(_TIMER, key)), "no time")
+        reason = f"starts only once, triggered by {once}, which has no equivalent in a cluster"
+        yield refused(
+            name, reason, "keep it in systemd, and use chronosctl watch to be alerted if it fails"
+        )
         return
     document = _document(name, timer, unit, units, options)
     number = 0
     try:
-        for event in _merged([read_event(one) for one in events]):
+        for event in _merged([read_event(expression) for expression in events]):
             number += 1
-            thing = name if number == 1 else f"{name} ({number})"
-            yield _by_calendar(thing, event, said, document, timer, options)
+            source_name = name if number == 1 else f"{name} ({number})"
+            yield _by_calendar(source_name, event, schedule_text, document, timer, options)
     except NoEvent as error:
-        yield refused(name, f"OnCalendar {error}", "systemd-analyze calendar explains it", said)
+        yield refused(
+            name,
+            f"OnCalendar {error}",
+            "check the expression with systemd-analyze calendar",
+            schedule_text,
+        )
         return
     for setting in repeated:
         number += 1
-        thing = name if number == 1 else f"{name} ({number})"
+        source_name = name if number == 1 else f"{name} ({number})"
         try:
             period = span(timer.last(_TIMER, setting))
         except InvalidDocument as error:
-            yield refused(thing, f"{setting}: {error}", "mend it there", said)
+            yield refused(
+                source_name, f"{setting}: {error}", "fix it in the unit file", schedule_text
+            )
             continue
-        differs = f"runs every {period} at fixed times, and there {period} {_REPEATED[setting]}"
+        differs = (
+            f"runs every {period} at fixed times, whereas systemd runs it {period} "
+            f"{_REPEATED[setting]}"
+        )
         every = document | {"schedule": f"@every {period}", "timezone": "UTC"}
-        yield Found(name=thing, schedule=said, document=every, differs=(differs,))
+        yield Found(name=source_name, schedule=schedule_text, document=every, differs=(differs,))
 
 
 def _document(
     name: str, timer: Unit, unit: str, units: dict[str, Unit], options: Options
 ) -> Document:
-    """What the jobs of a timer have in common."""
+    """Return the job fields that all jobs imported from one timer share."""
     wait = "--wait " if unit.endswith(".service") else ""
     service = units.get(unit)
     about = service.last("Unit", "Description") if service else ""
@@ -91,52 +108,63 @@ def _document(
 
 
 def _merged(events: list[CalendarEvent]) -> list[CalendarEvent]:
-    """Events that differ in one part only as one event: 06:00 and 18:00 are 06,18:00."""
-    found: list[CalendarEvent] = []
+    """Merge calendar events that differ in only one part: 06:00 and 18:00 give 06,18:00."""
+    merged_events: list[CalendarEvent] = []
     for event in events:
-        for place, other in enumerate(found):
-            names = [one.name for one in fields(event)]
-            differing = [one for one in names if getattr(event, one) != getattr(other, one)]
+        for index, existing in enumerate(merged_events):
+            names = [event_field.name for event_field in fields(event)]
+            differing = [
+                field_name
+                for field_name in names
+                if getattr(event, field_name) != getattr(existing, field_name)
+            ]
             if not differing:
                 break
-            (part, *more) = differing
-            if not more and isinstance(getattr(event, part), frozenset):
-                both = getattr(event, part) | getattr(other, part)
-                found[place] = replace(other, **{part: both})
+            (part, *other_parts) = differing
+            if not other_parts and isinstance(getattr(event, part), frozenset):
+                both = getattr(event, part) | getattr(existing, part)
+                merged_events[index] = replace(existing, **{part: both})
                 break
         else:
-            found.append(event)
-    return found
+            merged_events.append(event)
+    return merged_events
 
 
 def _by_calendar(
-    name: str, event: CalendarEvent, said: str, common: Document, timer: Unit, options: Options
+    name: str,
+    event: CalendarEvent,
+    schedule_text: str,
+    common: Document,
+    timer: Unit,
+    options: Options,
 ) -> Found:
     timezone = event.timezone or options.timezone
     try:
         timing = timing_of(event, timezone)
     except NoEvent as error:
-        hint = "schedule the days of the month, and let the command look at the day of the week"
-        return refused(name, f"OnCalendar {error}", hint, said)
+        hint = "schedule only the days of the month, and check the day of the week in the command"
+        return refused(name, f"OnCalendar {error}", hint, schedule_text)
     document = common | timing | {"dst": "skip"}
-    differs = ["starts at the full second"] if event.has_fraction else []
+    differs = ["starts on the whole second, without the fraction"] if event.has_fraction else []
     if (delay := timer.last(_TIMER, "RandomizedDelaySec")) and span_us(delay):
         window = window_of(Timing(text=str(timing["schedule"])), span_us(delay))
         document["window"] = window.window
         differs += window.differs
         if timer.flag(_TIMER, "FixedRandomDelay"):
-            differs.append("draws its delay anew for each run, and there once for the machine")
+            differs.append(
+                "picks a new random delay for each run, whereas systemd picks one per machine"
+            )
     return Found(
         name=name,
-        schedule=said,
+        schedule=schedule_text,
         document=document,
         differs=tuple(differs),
         fires=partial(_fires, event, timezone),
     )
 
 
-def _fires(event: CalendarEvent, timezone: str, at: Instant, count: int) -> list[Instant]:
-    return event.after(at, count, timezone)
+def _fires(event: CalendarEvent, timezone: str, instant: Instant, count: int) -> list[Instant]:
+    return event.after(instant, count, timezone)
 
 
 importers.register("systemd")(
@@ -150,8 +178,8 @@ importers.register("systemd")(
         read=_read,
         runs_by="command",
         remarks=(
-            "each job starts the unit of its timer, so the units stay on their machine",
-            "systemd starts timers within AccuracySec (1min), and a job starts on time",
+            "each job starts its timer's unit, so keep the units on their machine",
+            "systemd starts timers within AccuracySec (1min), whereas a job starts on time",
         ),
     )
 )
