@@ -1,1 +1,1 @@
-"""Attempts that go on outside of the nodes: at targets that report later, and with workers."""
+"""Attempts that run outside the nodes: on workers, or on targets that report back later."""

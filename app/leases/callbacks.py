@@ -1,4 +1,7 @@
-"""Tokens by which targets report: each is good for one attempt, and no log has any of them."""
+"""Callback tokens with which targets report results.
+
+Each token is valid for one attempt, and tokens are never written to a log.
+"""
 
 from __future__ import annotations
 
@@ -8,23 +11,23 @@ from app.keyring import Keyring, Locked
 from engine.core.ids import ExecutionId
 from engine.dispatch.later import Callback
 
-_TOKEN: Final = "attempt"  # noqa: S105  # what they are sealed as
+_TOKEN: Final = "attempt"  # noqa: S105  # the encryption label, not a password
 _STATUS: Final = "status"
 
 
 class Attempt(NamedTuple):
-    """What a token stands for."""
+    """The run and attempt number that a callback token identifies."""
 
     execution_id: ExecutionId
     number: int
 
 
 class SealedCallbacks:
-    """Keeps the promises of `Callbacks`.
+    """Implements `Callbacks` with tokens encrypted by the cluster's keyring.
 
     Args:
-        keyring: of the cluster, so that each node reads the tokens of the others.
-        url: how targets reach the REST API.
+        keyring: the cluster's keyring, so that any node can read another node's tokens.
+        url: the base URL at which targets reach the REST API.
     """
 
     def __init__(self, keyring: Keyring, url: str):
@@ -32,21 +35,21 @@ class SealedCallbacks:
         self._url = url.rstrip("/")
 
     def of(self, execution_id: ExecutionId, attempt: int) -> Callback:
-        """As in `Callbacks`."""
+        """Return the callback URL and token for an attempt."""
         token = self._keyring.seal(f"{execution_id} {attempt}", _TOKEN, for_urls=True)
         return Callback(f"{self._url}/api/v1/executions/{execution_id}", token)
 
     def seal(self, url: str) -> str:
-        """As in `Callbacks`."""
+        """Encrypt a target's status URL."""
         return self._keyring.seal(url, _STATUS)
 
     def open(self, sealed: str) -> str:
-        """As in `Callbacks`."""
+        """Decrypt a status URL that `seal` encrypted."""
         return self._keyring.open(sealed, _STATUS)
 
 
 def attempt_of(token: str, keyring: Keyring) -> Attempt | None:
-    """What a token stands for; None where it is none of ours."""
+    """Return the attempt that a callback token identifies, or None if it is invalid."""
     try:
         execution_id, _, number = keyring.open(token, _TOKEN).partition(" ")
         return Attempt(execution_id, int(number))

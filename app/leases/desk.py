@@ -1,4 +1,7 @@
-"""Where workers get runs and report them: on any node, as the log says who has what."""
+"""Hands runs to workers and accepts their reports.
+
+Any node can do this, because the Raft log records which worker has which attempt.
+"""
 
 from __future__ import annotations
 
@@ -44,22 +47,24 @@ from engine.state.workers import SILENCE_US, Worker
 log = structlog.get_logger(__name__)
 
 HEARD_S: Final = 5.0
-"""So often the log hears which workers are there."""
+"""Seconds between Raft log entries that record which workers are alive."""
 RUN: Final = "worker:run"
 USE: Final = "secret:use"
 OUTDATED_VERSIONS: Final = ("", "0.1.0")
-"""Workers of these versions do not understand all of `engine/model/references.py`."""
+"""Worker versions that do not support the full syntax of references in job fields."""
 
 
 class WorkerDesk:
-    """See the module. `take` hears the log in the tick thread; all else runs on the API's loop.
+    """Serves the claims and reports of workers.
+
+    `take` is called in the Raft tick thread. Everything else runs on the API's event loop.
 
     Args:
-        proposer: writes.
-        view: what is agreed.
-        clock: of the node.
-        open_secret: gives the secrets that commands name.
-        on_live: is shown what commands write while they run.
+        proposer: writes to the Raft log.
+        view: the committed cluster state.
+        clock: the node's clock.
+        open_secret: returns the secrets that commands refer to.
+        on_live: called with the output of running commands.
     """
 
     def __init__(
@@ -82,13 +87,13 @@ class WorkerDesk:
         self._is_over = False
 
     def stop(self) -> None:
-        """Answer those who wait, as the node ends; from any thread."""
+        """End all waiting long polls because the node is stopping. Thread-safe."""
         self._is_over = True
         for follower in tuple(self._followers):
             follower.wake()
 
     def take(self, committed: Committed) -> None:
-        """Show what was written, and wake who waits for something to do; never blocks."""
+        """Publish live output from a committed entry and wake waiting workers. Never blocks."""
         if not self._view.has_workers:
             return
         for event in committed.events:
@@ -105,12 +110,12 @@ class WorkerDesk:
         actor: str,
         is_disconnected: Callable[[], Awaitable[bool]] | None = None,
     ) -> Handed:
-        """Runs for a worker as soon as there are any, or what it is to end.
+        """Wait until a worker has runs to start or attempts to stop, and return them.
 
         A long poll outlives a worker that is killed, so it takes no runs once `is_disconnected`.
 
         Raises:
-            Refused: there is no such worker, or another process is it by now.
+            Refused: the worker does not exist, or another process has taken over its name.
             ChronosError: there is no leader.
         """
         self._note(name, actor)
@@ -125,49 +130,50 @@ class WorkerDesk:
                 worker = self._view.worker(name)
                 is_it = worker is not None and worker.session == asked.session
                 if worker is not None and is_it:
-                    turn = max(turn, worker.turn)  # another node asked on, and its answer was lost
+                    # another node claimed further, and its response was lost
+                    turn = max(turn, worker.turn)
                 if worker is None or not is_it or self._is_due(worker, turn, asked.most, actor):
                     if is_disconnected is not None and await is_disconnected():
                         return Handed(self._view.applied_index, turn)
                     lease_s = (self._clock.monotonic_us() - arrived_us + SILENCE_US) / 1e6
-                    given, orders = await self._claim(name, asked, turn, actor)
-                    turn += bool(given)
+                    claimed, orders = await self._claim(name, asked, turn, actor)
+                    turn += bool(claimed)
                     if orders:
                         fenced = await self._fence_orders(name, orders)
                         index = self._view.applied_index
                         return Handed(index, turn, orders, fenced=fenced, lease_s=lease_s)
-                    if given:  # all of it was over, or could not be handed over
+                    if claimed:  # every claimed run had ended or could not be sent
                         continue
                 left_us = 0 if self._is_over else until_us - self._clock.monotonic_us()
                 if left_us <= 0 or not await follower.wait(left_us / 1e6):
                     return Handed(self._view.applied_index, turn)
 
     def _is_due(self, worker: Worker, turn: int, most: int, actor: str) -> bool:
-        """Whether a claim would get anything, repeat a lost response, or update the namespaces."""
-        places = access_of(actor).freely(RUN)
+        """Return whether a claim would get runs, repeat a lost response or update namespaces."""
+        namespaces = access_of(actor).freely(RUN)
         is_repeated = worker.turn == turn and bool(worker.given)
-        is_outdated = places != worker.scope and self._view.level() >= 4
-        return most > 0 and (is_repeated or is_outdated or self._view.has_work(worker, places))
+        is_outdated = namespaces != worker.scope and self._view.level() >= 4
+        return most > 0 and (is_repeated or is_outdated or self._view.has_work(worker, namespaces))
 
     async def _claim(
-        self, name: str, asked: Claim, turn: int, actor: str
+        self, name: str, claim: Claim, turn: int, actor: str
     ) -> tuple[list[ExecutionId], tuple[Order, ...]]:
-        """What the log gave the worker by a claim, and what of it can be handed over."""
-        places = access_of(actor).freely(RUN)
+        """Claim runs for a worker, and return their IDs and the orders that can be sent."""
+        namespaces = access_of(actor).freely(RUN)
         command = ClaimAttempts(
             worker=name,
-            session=asked.session,
+            session=claim.session,
             turn=turn,
-            most=asked.most,
-            namespaces=tuple(sorted(places.names)),
-            others=places.others,
+            most=claim.most,
+            namespaces=tuple(sorted(namespaces.names)),
+            others=namespaces.others,
         )
-        given = await self._proposer.propose(command, actor, "")
-        found = [self._view.execution(one) for one in given]
+        claimed = await self._proposer.propose(command, actor, "")
+        executions = [self._view.execution(execution_id) for execution_id in claimed]
         orders, refused = [], []
-        for execution in found:
+        for execution in executions:
             if execution is None or not _is_with(execution, name):
-                continue  # it was cancelled since
+                continue  # cancelled since it was claimed
             try:
                 orders.append(await self._order(execution, name, actor))
             except ChronosError as error:
@@ -176,25 +182,28 @@ class WorkerDesk:
             await self._proposer.propose(
                 ReportAttempts(worker=name, results=tuple(refused)), actor, ""
             )
-        return given, tuple(orders)
+        return claimed, tuple(orders)
 
     async def _order(self, execution: Execution, name: str, actor: str) -> Order:
-        """What a worker gets, with the secrets that it may have, once they are here."""
+        """Build a worker's order for a run, once the secrets that it may use are available."""
         job = self._view.sent_by(execution)
         if job is None:
-            raise ChronosError("its job is gone")
+            raise ChronosError("its job was deleted")
         if execution.stop_reason:
             raise ChronosError("its run was cancelled")
         access = access_of(actor)
         for need in of_target(job.spec):
             if need.permission == USE and not access.permits(need):
-                where = f"in the namespace {need.namespace}" if need.namespace else "everywhere"
-                reason = f"its worker may have no secrets: its key needs {USE} {where}"
+                scope = f"in the namespace {need.namespace}" if need.namespace else "everywhere"
+                reason = (
+                    f"its worker is not allowed to use secrets: the worker's key needs {USE} "
+                    f"{scope}"
+                )
                 raise Unsendable(reason, is_final=True)
         request = Request(execution=execution, job=changed(job, execution.change))
         worker = self._view.worker(name)
         if worker and worker.version in OUTDATED_VERSIONS and uses_level_4_syntax(request.job.spec):
-            reason = "it has text that an outdated worker would pass on incorrectly"
+            reason = "it uses syntax that an outdated worker would pass on incorrectly"
             raise Unsendable(f"{reason}; upgrade the worker {name}", is_final=True)
         return await settled(
             lambda: order_of(with_server(request, self._open_secret, no_connections)[0])
@@ -213,47 +222,52 @@ class WorkerDesk:
             retry_after_us=None if is_final else 0,
         )
 
-    def _to_stop(self, name: str, asked: Claim) -> tuple[Held, ...]:
-        """What a worker runs and nobody wants any more, as far as this node has heard of it all."""
-        if self._view.applied_index < asked.index:
-            return ()
-        runs = ((held, self._held(name, held)) for held in asked.holds)
-        return tuple(held for held, run in runs if run is None or run.stop_reason)
+    def _to_stop(self, name: str, claim: Claim) -> tuple[Held, ...]:
+        """Return the attempts that a worker should stop because they are no longer wanted.
 
-    def _held(self, name: str, held: Held) -> Execution | None:
-        execution = self._view.execution(held.execution_id)
-        is_it = execution is not None and execution.attempt == held.attempt
+        Return none if this node's state is older than what the worker has seen.
+        """
+        if self._view.applied_index < claim.index:
+            return ()
+        runs = ((attempt, self._held(name, attempt)) for attempt in claim.holds)
+        return tuple(attempt for attempt, run in runs if run is None or run.stop_reason)
+
+    def _held(self, name: str, attempt: Held) -> Execution | None:
+        execution = self._view.execution(attempt.execution_id)
+        is_it = execution is not None and execution.attempt == attempt.attempt
         return execution if execution and is_it and _is_with(execution, name) else None
 
-    async def report(self, name: str, told: Report, actor: str) -> int:
-        """Have the log take what a worker reports; how much of it came too late.
+    async def report(self, name: str, report: Report, actor: str) -> int:
+        """Write a worker's report to the Raft log, and return how many items arrived too late.
 
         Raises:
-            ChronosError: there is no leader; all of it is to be sent again.
+            ChronosError: there is no leader. The worker must send the whole report again.
         """
         self._note(name, actor)
-        results = self._results(name, told)
-        if len(results) < len(told.ended):  # another node may have given them out a moment ago
+        results = self._results(name, report)
+        if len(results) < len(report.ended):  # another node may have just assigned these runs
             await self._proposer.barrier()
-            results = self._results(name, told)
-        late = len(told.ended) - len(results)
-        said = tuple(Said(one.execution_id, one.attempt, one.text) for one in told.wrote)
+            results = self._results(name, report)
+        late = len(report.ended) - len(results)
+        outputs = tuple(
+            Said(output.execution_id, output.attempt, output.text) for output in report.wrote
+        )
         batches = Batches()
         for result in results:
             batches.add([result], bytes_max(result))
         while batch := batches.pop():
             late += await self._propose(ReportAttempts(worker=name, results=tuple(batch)), actor)
-        if said:
-            late += await self._propose(ReportAttempts(worker=name, said=said), actor)
+        if outputs:
+            late += await self._propose(ReportAttempts(worker=name, said=outputs), actor)
         return late
 
     async def _propose(self, command: ReportAttempts, actor: str) -> int:
         return len(await self._proposer.propose(command, actor, ""))
 
-    def _results(self, name: str, told: Report) -> list[AttemptResult]:
-        """What is reported of runs that a worker has, as far as this node knows."""
-        found = (self._result(name, ended) for ended in told.ended)
-        return [one for one in found if one is not None]
+    def _results(self, name: str, report: Report) -> list[AttemptResult]:
+        """Return the reported results of those attempts that this node knows the worker has."""
+        results = (self._result(name, ended) for ended in report.ended)
+        return [result for result in results if result is not None]
 
     def _result(self, name: str, ended: Ended) -> AttemptResult | None:
         execution = self._held(name, Held(ended.execution_id, ended.attempt))
@@ -262,22 +276,22 @@ class WorkerDesk:
             return None
         request = Request(execution=execution, job=changed(job, execution.change))
         order, started_us = order_of(request), execution.attempt_started_us
-        # By the worker's own clock it may have taken longer than since it was given out.
+        # The worker's clock may report more time than has passed since the assignment.
         took_us = max(0, min(ended.took_us, self._clock.now_us() - started_us))
         return result_of_run(request, order, order.command, ended.ran, started_us, took_us)
 
     async def dismiss(self, name: str, session: str, actor: str) -> None:
-        """A worker ends: what it still had is tried again.
+        """Remove a worker that is shutting down, so that its remaining attempts are retried.
 
         Raises:
-            Refused: it is not there, or another process is it by now.
+            Refused: the worker does not exist, or another process has taken over its name.
         """
         await self._proposer.propose(DismissWorker(worker=name, session=session), actor, "")
 
     # ---- leases ------------------------------------------------------------------------------
 
     async def _renew(self, name: str, claim: Claim) -> Handed | None:
-        """The response to a claim that renews leases; None for any other claim."""
+        """Return the response to a claim that renews leases, or None for any other claim."""
         if claim.most or claim.wait_s or not claim.holds or self._view.level() < 4:
             return None
         await self._confirmations.take(name)  # which also brings the view up to date
@@ -293,35 +307,35 @@ class WorkerDesk:
         )
 
     async def _fence_orders(self, name: str, orders: Iterable[Order]) -> tuple[Held, ...]:
-        """The orders that need a lease, once the log has a fresh sign of life from the worker."""
+        """Return the orders that need a lease, after recording that the worker is alive."""
         if self._view.level() < 4:  # an older node would count an expired lease as a failure
             return ()
         fenced = self._repeatable(name, (Held(new.execution_id, new.attempt) for new in orders))
         worker = self._view.worker(name)
-        # A claim that repeats a lost response is no sign of life to the log.
+        # The Raft log does not count a repeated claim as a sign that the worker is alive.
         if fenced and worker and self._clock.now_us() - worker.heard_us > SECOND_US:
             await self._confirmations.take(name)
         return fenced
 
     def _repeatable(self, name: str, attempts: Iterable[Held]) -> tuple[Held, ...]:
-        """The attempts that another worker could repeat if this one fell silent."""
-        others = {worker.labels for worker in self._view.workers() if worker.name != name}
+        """Return the attempts that another worker could repeat if this one stops responding."""
+        other_labels = {worker.labels for worker in self._view.workers() if worker.name != name}
         repeatable = []
-        for held in attempts:
-            execution = self._held(name, held)
+        for attempt in attempts:
+            execution = self._held(name, attempt)
             job = execution and (self._view.job(execution.job_id) or self._view.sent_by(execution))
             if job and job.spec.guarantee is not Guarantee.AT_MOST_ONCE:
                 required = set(job.spec.labels)
-                if any(required.issubset(labels) for labels in others):
-                    repeatable.append(held)
+                if any(required.issubset(labels) for labels in other_labels):
+                    repeatable.append(attempt)
         return tuple(repeatable)
 
     async def _confirm(self, names: list[str]) -> list[str]:
-        """Record in the log that these workers are alive."""
+        """Record in the Raft log that these workers are alive."""
         await self._proposer.propose(NoteWorkers(heard=tuple(sorted(set(names)))), "", "")
         return names
 
-    # ---- who is there ------------------------------------------------------------------------
+    # ---- worker liveness ----
 
     def _note(self, name: str, actor: str) -> None:
         """Record within a few seconds that a worker is alive, if the caller registered it.
@@ -338,14 +352,14 @@ class WorkerDesk:
     async def _tell(self) -> None:
         try:
             while self._heard:
-                heard, self._heard = self._heard, set()
-                known = tuple(sorted(name for name in heard if self._view.worker(name)))
-                if known:
+                seen, self._heard = self._heard, set()
+                alive = tuple(sorted(name for name in seen if self._view.worker(name)))
+                if alive:
                     try:
-                        command = NoteWorkers(heard=known)
+                        command = NoteWorkers(heard=alive)
                         await self._proposer.propose(command, "", "")
                     except ChronosError as error:
-                        log.warning("workers are not noted yet", error=str(error))
+                        log.warning("worker liveness not recorded", error=str(error))
                 await asyncio.sleep(HEARD_S)
         finally:
             self._noting = None
@@ -361,7 +375,7 @@ class WorkerDesk:
 
 
 def _is_with(execution: Execution, name: str) -> bool:
-    """Whether a worker runs it."""
+    """Return whether a run is currently running on the named worker."""
     lease = execution.lease
     return execution.status is Status.RUNNING and lease is not None and lease.worker == name
 
@@ -369,7 +383,8 @@ def _is_with(execution: Execution, name: str) -> bool:
 def _concerns_workers(event: object) -> bool:
     kind = type(event)
     if kind is ExecutionAdded or kind is ExecutionQueued:
-        return bool(event.execution.wants)  # type: ignore[attr-defined]  # by its exact type
+        # the exact type was checked
+        return bool(event.execution.wants)  # type: ignore[attr-defined]
     if isinstance(event, AttemptLeased):
         return bool(event.execution.stop_reason)
     if kind is ExecutionEnded:

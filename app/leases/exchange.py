@@ -1,4 +1,4 @@
-"""What workers and nodes tell each other, as JSON."""
+"""The JSON messages that workers and nodes exchange."""
 
 from __future__ import annotations
 
@@ -11,19 +11,19 @@ from engine.dispatch.commands import Order, Ran
 
 CLAIM_MAX: Final = 500
 REPORT_MAX: Final = 500
-"""So many results, and so many pieces of output, are taken at once."""
+"""Maximum number of results, and of output chunks, in one worker report."""
 WAIT_S_MAX: Final = 20.0
 
 
 class Held(msgspec.Struct, frozen=True, array_like=True):
-    """An attempt that a worker has in its hands."""
+    """An attempt that a worker is currently running."""
 
     execution_id: ExecutionId
     attempt: int
 
 
 class Register(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A process takes a worker's name."""
+    """A process's request to register under a worker name."""
 
     session: str
     labels: dict[str, str]
@@ -32,11 +32,11 @@ class Register(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Claim(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A worker asks for up to `most` runs, and waits for so long if there are none.
+    """A worker's request for up to `most` runs, which waits up to `wait_s` seconds for one.
 
-    `turn` numbers its claims; one whose answer was lost is asked again under its number. `holds`
-    is what it runs, as of the entry `index` of the log. A claim that holds attempts, requests none
-    and does not wait renews the leases of those attempts.
+    `turn` numbers the worker's claims. A claim whose response was lost is repeated with the same
+    number. `holds` lists the attempts that the worker is running, as of Raft log entry `index`. A
+    claim that holds attempts, requests none and does not wait renews the leases of those attempts.
     """
 
     session: str
@@ -48,11 +48,11 @@ class Claim(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Handed(msgspec.Struct, frozen=True):
-    """What a worker is to run, and what of that which it runs it is to end.
+    """The response to a worker's claim: the runs to start and the attempts to stop.
 
-    `turn` is the number of its next claim. `fenced` lists the orders, or the attempts of a renewal,
-    that another worker could repeat. The cluster does not reassign them until `lease_s` seconds
-    after the request arrived.
+    `turn` is the number for the worker's next claim. `fenced` lists the orders, or the attempts of
+    a renewal, that another worker could repeat. The cluster does not reassign them until `lease_s`
+    seconds after the request arrived.
     """
 
     index: int
@@ -64,7 +64,7 @@ class Handed(msgspec.Struct, frozen=True):
 
 
 class Ended(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A command that is over, after so many microseconds."""
+    """The result of a command that a worker has finished, and its duration in microseconds."""
 
     execution_id: ExecutionId
     attempt: int
@@ -73,7 +73,7 @@ class Ended(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Wrote(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """What a running command wrote since the last report."""
+    """The output of a running command since the worker's last report."""
 
     execution_id: ExecutionId
     attempt: int
@@ -81,13 +81,13 @@ class Wrote(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Report(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """What became of a worker's commands; nothing where it only says that it is there."""
+    """A worker's report of results and output. An empty one only signals that it is alive."""
 
     ended: tuple[Ended, ...] = ()
     wrote: tuple[Wrote, ...] = ()
 
 
 class Taken(msgspec.Struct, frozen=True):
-    """How many of them came too late to count."""
+    """The response to a worker's report: how many items arrived too late to be recorded."""
 
     late: int = 0

@@ -1,4 +1,7 @@
-"""What targets report of attempts after their answer: gathered, and answered when it is agreed."""
+"""Batches the reports that targets send after they have responded to an attempt.
+
+A report is acknowledged once it is committed to the Raft log.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,7 @@ log = structlog.get_logger(__name__)
 
 
 class TargetReports:
-    """Takes reports on any node; thousands at once are a few entries of the log."""
+    """Accepts target reports on any node, batching thousands into a few Raft log entries."""
 
     def __init__(
         self,
@@ -44,7 +47,7 @@ class TargetReports:
             token: the attempt's callback token, which is redacted too.
 
         Raises:
-            ChronosError: there is no leader; the report is to be sent again.
+            ChronosError: there is no leader. The target must send the report again.
         """
         if isinstance(report, Said):
             if report.text:
@@ -55,7 +58,7 @@ class TargetReports:
         return await self._gathering.take(report)
 
     async def _secrets(self, execution_id: ExecutionId) -> list[str]:
-        """The current values of the secrets that a run has sent to its target."""
+        """Return the current values of the secrets that a run has sent to its target."""
         if self._view.execution(execution_id) is None:  # a follower may not know the run yet
             await self._proposer.barrier()
         execution = self._view.execution(execution_id)
@@ -80,13 +83,18 @@ class TargetReports:
         return credentials_of(self._open_connection(name))
 
     async def _propose(self, reports: list[AttemptResult | Said]) -> list[bool]:
-        results = [place for place, one in enumerate(reports) if isinstance(one, AttemptResult)]
-        said = [place for place, one in enumerate(reports) if isinstance(one, Said)]
+        results = [
+            index for index, report in enumerate(reports) if isinstance(report, AttemptResult)
+        ]
+        outputs = [index for index, report in enumerate(reports) if isinstance(report, Said)]
         command = ReportAttempts(
-            results=tuple(one for one in reports if isinstance(one, AttemptResult)),
-            said=tuple(one for one in reports if isinstance(one, Said)),
+            results=tuple(report for report in reports if isinstance(report, AttemptResult)),
+            said=tuple(report for report in reports if isinstance(report, Said)),
         )
         late = await self._proposer.propose(command, "", new_request_id())
-        places = [*results, *said]  # in the order of the command, by which the answer names them
-        are_late = {places[number] for number in late}
-        return [place not in are_late for place in range(len(reports))]
+        indexes = [
+            *results,
+            *outputs,
+        ]  # the command's order, which the indexes in its result refer to
+        are_late = {indexes[number] for number in late}
+        return [index not in are_late for index in range(len(reports))]
