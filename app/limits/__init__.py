@@ -1,1 +1,1 @@
-"""How much callers may ask of the cluster, whichever of its nodes they ask."""
+"""Cluster-wide API rate limits, which apply whichever node a caller connects to."""

@@ -1,9 +1,8 @@
-"""Token buckets, of which each node holds its share.
+"""Token buckets for rate limiting, of which each node holds an equal share.
 
-A request takes a token; they come back evenly. The nodes that are up have equal shares of a bucket,
-and what one lacks it borrows from the others (`app/limits/lending.py`). So a caller gets the same
-from the cluster whichever nodes it asks, and no request waits for another node while its own has
-tokens.
+Each request takes a token, and tokens refill at a steady rate. A node that runs out borrows from
+the other live nodes. A caller therefore gets the same rate whichever nodes it uses, and no request
+waits for another node while the local node has tokens.
 """
 
 from __future__ import annotations
@@ -18,13 +17,13 @@ from engine.core.clock import SECOND_US
 from engine.core.rates import Rate
 
 KEPT_MAX: Final = 20_000
-"""So many callers are remembered, some 8 MB; of more, who asked longest ago begins anew."""
+"""Maximum number of callers tracked (about 8 MB). The least recently seen is reset first."""
 COUNT_US: Final = SECOND_US
-"""So often the nodes are counted that are up."""
+"""Microseconds between recounts of the live nodes."""
 
 
 class Bucket:
-    """One caller's tokens: those `here`, and those that the other nodes probably have."""
+    """One caller's rate limit tokens: those on this node, and an estimate for the others."""
 
     __slots__ = ("asked", "at_us", "dry_until_us", "elsewhere", "here")
 
@@ -37,14 +36,14 @@ class Bucket:
 
 
 class Limit:
-    """The buckets of one kind of callers.
+    """One rate limit, with a token bucket for each caller.
 
     Args:
-        name: of the limit, as callers and other nodes read it.
-        rate: how many tokens a bucket has, and in which time it fills.
-        clock_us: monotonic microseconds.
-        others: how many other nodes are up.
-        kept_max: so many buckets are remembered.
+        name: the limit's name, as callers and other nodes see it.
+        rate: the capacity of a bucket, and the time that it takes to refill.
+        clock_us: returns monotonic time in microseconds.
+        others: returns the number of other live nodes.
+        kept_max: the maximum number of buckets to keep.
     """
 
     def __init__(
@@ -69,7 +68,7 @@ class Limit:
         self.share = float(rate.requests)
 
     def bucket(self, key: str) -> Bucket:
-        """What somebody has now; take a token off `here` where there is one."""
+        """Refill and return a caller's bucket. To admit a request, subtract 1 from `here`."""
         now = self.clock_us()
         if now >= self._count_at_us:
             self._count(now)
@@ -80,31 +79,33 @@ class Limit:
             bucket = self._kept[key] = Bucket(self.share, self.rate.requests - self.share, now)
             return bucket
         self._kept.move_to_end(key)
-        came = (now - bucket.at_us) * self._per_us
-        mine = came / self._nodes
+        refill = (now - bucket.at_us) * self._per_us
+        local_refill = refill / self._nodes
         bucket.at_us = now
-        bucket.here = min(self.share, bucket.here + mine)
-        bucket.elsewhere = min(self.rate.requests - self.share, bucket.elsewhere + came - mine)
+        bucket.here = min(self.share, bucket.here + local_refill)
+        bucket.elsewhere = min(
+            self.rate.requests - self.share, bucket.elsewhere + refill - local_refill
+        )
         return bucket
 
-    def lend(self, key: str, wanted: float) -> tuple[float, float]:
-        """Hand tokens on to another node, half of them at most: how many, and how many stay."""
+    def lend(self, key: str, requested: float) -> tuple[float, float]:
+        """Give another node up to half of a bucket's tokens; return (given, remaining)."""
         bucket = self.bucket(key)
-        given = max(0.0, min(wanted, bucket.here / 2))
-        bucket.here -= given
-        return given, bucket.here
+        lent = max(0.0, min(requested, bucket.here / 2))
+        bucket.here -= lent
+        return lent, bucket.here
 
     def left(self, bucket: Bucket) -> tuple[int, int]:
-        """How many requests somebody may make, and the seconds until more come.
+        """Return a caller's remaining requests, and the seconds until the limit resets.
 
-        While some are left, those are until all are there again.
+        That is the time until the bucket is full, or until the next token if it is empty.
         """
-        left = int(bucket.here + bucket.elsewhere)
-        missing = self.rate.requests - left if left else 1 - bucket.here
-        return left, max(0, math.ceil(missing * self.rate.window_s / self.rate.requests))
+        remaining = int(bucket.here + bucket.elsewhere)
+        missing = self.rate.requests - remaining if remaining else 1 - bucket.here
+        return remaining, max(0, math.ceil(missing * self.rate.window_s / self.rate.requests))
 
     def _count(self, now: int) -> None:
         self._nodes = 1 + self._others()
-        # No fewer than one, or a node could never let anybody in by itself.
+        # At least one token, or a node could never admit a request without borrowing.
         self.share = min(float(self.rate.requests), max(1.0, self.rate.requests / self._nodes))
         self._count_at_us = now + COUNT_US

@@ -1,6 +1,6 @@
-"""Tokens from the other nodes, asked for when this node's share of a bucket is spent.
+"""Borrows rate limit tokens from other nodes when this node's share is used up.
 
-Tokens are moved, never made: whatever is lost on the way, the cluster lets in no more than it may.
+Tokens are moved and never created, so the cluster stays within the limit even if messages are lost.
 """
 
 from __future__ import annotations
@@ -17,20 +17,20 @@ from app.peers import asking
 PATH: Final = "/internal/limits"
 TIMEOUT_S: Final = 0.5
 DRY_US: Final = 250_000
-"""So long nobody is asked again after an answer that brought nearly nothing."""
+"""Microseconds to wait before borrowing again after receiving almost no tokens."""
 NEARLY_NOTHING: Final = 0.01
-"""As a part of a node's share."""
+"""Fraction of a node's share below which borrowed tokens count as almost none."""
 ASKS_MAX: Final = 16
-"""So many buckets are asked for at once; whoever empties more of them has to wait."""
+"""Maximum number of buckets that borrow at once. Callers with other empty buckets must wait."""
 
 
 class Lending:
-    """See the module.
+    """Requests rate limit tokens from the other nodes.
 
     Args:
-        peers: base URLs of the other nodes' REST APIs, as far as they are known.
-        tokens: what members show each other, one of them.
-        others: how many other nodes are up.
+        peers: returns the known base URLs of the other nodes' REST APIs.
+        tokens: the credentials to try when authenticating to a peer.
+        others: returns the number of other live nodes.
     """
 
     def __init__(
@@ -46,24 +46,24 @@ class Lending:
         self._asks = 0
 
     async def borrow(self, limit: Limit, key: str, bucket: Bucket) -> None:
-        """Fill a bucket that is empty here, as far as the others have something in theirs."""
+        """Refill a locally empty bucket with tokens from the other nodes, if they have any."""
         if bucket.asked is None:
             is_dry = limit.clock_us() < bucket.dry_until_us
             if is_dry or self._asks >= ASKS_MAX or not self.others():
                 return
             self._asks += 1
             bucket.asked = asyncio.create_task(self._fill(limit, key, bucket))
-        # Whoever leaves meanwhile does not take the answer away from the others.
+        # Cancelling one request must not cancel the borrowing that other requests wait for.
         await asyncio.shield(bucket.asked)
 
     async def _fill(self, limit: Limit, key: str, bucket: Bucket) -> None:
         try:
             urls = self._peers()
-            each = (limit.share - bucket.here) / max(1, len(urls))
-            answers = await asyncio.gather(*(self.ask(url, limit, key, each) for url in urls))
-            brought = sum(given for given, _ in answers)
+            per_peer = (limit.share - bucket.here) / max(1, len(urls))
+            responses = await asyncio.gather(*(self.ask(url, limit, key, per_peer) for url in urls))
+            brought = sum(lent for lent, _ in responses)
             bucket.here += brought
-            bucket.elsewhere = sum(left for _, left in answers)
+            bucket.elsewhere = sum(remaining for _, remaining in responses)
             if brought < max(1.0, limit.share * NEARLY_NOTHING):
                 bucket.dry_until_us = limit.clock_us() + DRY_US
         finally:
@@ -71,16 +71,16 @@ class Lending:
             bucket.asked = None
 
     async def ask(self, url: str, limit: Limit, key: str, wanted: float) -> tuple[float, float]:
-        """What a node hands on, and what it has left; nothing where it does not answer."""
+        """Request tokens from a peer; return (given, remaining), or zeros if it fails."""
         body = {"limit": limit.name, "key": key, "wanted": wanted}
         try:
             async with httpx.AsyncClient(timeout=TIMEOUT_S, **asking(url)) as client:
                 for token in self._tokens:
                     headers = {"X-Chronos-Peer": token}
-                    answer = await client.post(url + PATH, json=body, headers=headers)
-                    if answer.is_success:
-                        data = answer.json()["data"]
+                    response = await client.post(url + PATH, json=body, headers=headers)
+                    if response.is_success:
+                        data = response.json()["data"]
                         return float(data["given"]), float(data["left"])
         except (httpx.HTTPError, ValueError, KeyError, TypeError):
-            pass  # it is gone, or too old to know of limits; the count of nodes follows
+            pass  # the peer is down or predates rate limits; the node count will catch up
         return 0.0, 0.0

@@ -1,4 +1,7 @@
-"""The two limits of every request: by address before anybody is known, then by caller."""
+"""The two rate limits on every request: per client address, then per caller.
+
+The address limit applies before authentication.
+"""
 
 from __future__ import annotations
 
@@ -11,12 +14,13 @@ from engine.core.rates import Rate, parse_rate
 
 
 class Limits:
-    """See the module; a limit that is off is None.
+    """The per-address and per-caller rate limits. A disabled limit is None.
 
     Args:
-        config: has the rates; without authentication only this machine calls, and has none.
-        clock_us: monotonic microseconds.
-        lending: brings what the other nodes have left.
+        config: provides the rates. Without authentication, only the local machine can call, so
+            there are no limits.
+        clock_us: returns monotonic time in microseconds.
+        lending: borrows unused tokens from the other nodes.
     """
 
     def __init__(self, config: Config, clock_us: Callable[[], int], lending: Lending):
@@ -27,17 +31,17 @@ class Limits:
                 return None
             return Limit(name, rate, clock_us=clock_us, others=lending.others)
 
-        wanted = config.server.http.limits
-        self.address = limit("address", parse_rate(wanted.per_address))
-        self.caller = limit("caller", parse_rate(wanted.per_caller))
+        settings = config.server.http.limits
+        self.address = limit("address", parse_rate(settings.per_address))
+        self.caller = limit("caller", parse_rate(settings.per_caller))
 
     @property
     def are_on(self) -> bool:
-        """Whether anybody is bounded."""
+        """Whether at least one rate limit is enabled."""
         return self.address is not None or self.caller is not None
 
     async def take(self, limit: Limit, key: str) -> tuple[Bucket, bool]:
-        """Somebody's bucket, and whether it had a token for one more request."""
+        """Take a token for a request, and return the bucket and whether one was available."""
         bucket = limit.bucket(key)
         if bucket.here < 1:
             await self._lending.borrow(limit, key, bucket)
@@ -47,9 +51,9 @@ class Limits:
         bucket.here -= 1
         return bucket, True
 
-    def lend(self, name: str, key: str, wanted: float) -> tuple[float, float]:
-        """Hand tokens on to another node; see `Limit.lend`."""
+    def lend(self, name: str, key: str, requested: float) -> tuple[float, float]:
+        """Give tokens of the named limit to another node; see `Limit.lend`."""
         for limit in (self.address, self.caller):
             if limit is not None and limit.name == name:
-                return limit.lend(key, wanted)
+                return limit.lend(key, requested)
         return 0.0, 0.0
