@@ -1,1 +1,1 @@
-"""Who is told what is wrong: alerts become incidents, and these send messages by channels."""
+"""Notifications: groups alerts into incidents, and sends their messages through channels."""

@@ -1,7 +1,8 @@
-"""Alerts: what is wrong, of one job at one time. Incidents are made of them.
+"""Builds alerts. Each is one problem of one job at one time; incidents group them.
 
-That a run failed or a fire time was missed stands in the log, and each node remembers the latest of
-each job: so whoever leads next goes on where the other stopped. What lasts is looked up instead.
+Failed runs and missed fire times are events in the Raft log. Every node remembers the latest of
+each job, so a new leader continues where the previous one stopped. Ongoing conditions are evaluated
+from the current state instead.
 """
 
 from __future__ import annotations
@@ -39,9 +40,9 @@ if TYPE_CHECKING:
 HEARD_MAX: Final = 10_000
 ROUNDED: Final = 1e-6
 OF_COSTS: Final = "cost:"
-"""Begins what the key of an alert says of a budget of money, behind its rule."""
+"""Marks the key of an alert about a cost budget. It follows the alert rule's key."""
 FRESH_US: Final = 300_000_000
-"""What a new leader hears of after a longer time without any is no news."""
+"""Maximum age of an event that still raises an alert, such as after a leaderless period."""
 LOST_RUNS_MIN: Final = 3
 """The number of consecutive skipped or replaced runs that raises an alert."""
 RARE_US: Final = 12 * 3_600_000_000
@@ -64,7 +65,7 @@ _QUANTITY: Final = re.compile(r"(?<!\w)(?<!\w[.-])\d[\w.,:+-]*")
 _HEARD: Final = frozenset({ExecutionEnded, FiresSkipped, CanaryEnded})
 
 Tally = tuple[int, int]
-"""How many runs ended, and how many of them failed."""
+"""The number of finished runs, and how many of them failed."""
 
 
 class Group(NamedTuple):
@@ -85,15 +86,15 @@ class Group(NamedTuple):
 
 
 class Alert(NamedTuple):
-    """One observation of a problem.
+    """One observation of a problem that may lead to a notification.
 
     Attributes:
-        key: the cause; alerts of one cause are one incident.
-        at: the fire time that it is about.
-        seen: when it was seen.
-        namespace: of the job, for failed and missed runs.
+        key: identifies the cause. Alerts with the same key form one incident.
+        at: the fire time that the alert concerns.
+        seen: when the problem was observed.
+        namespace: the job's namespace, for failed and missed runs.
         runs_disabled: the job is disabled, and something other than its schedule starts it.
-        workflows: those that ran the job as a step, and whose alert rules also apply to it.
+        workflows: the workflows that ran the job as a step, whose alert rules also apply to it.
         failed_step: for a workflow, the step whose failure ended the run.
     """
 
@@ -113,7 +114,7 @@ class Alert(NamedTuple):
 
 
 class _Failure(NamedTuple):
-    """A failed run, with what is known about its workflows only at the time it ends."""
+    """A failed run, with details of its workflows that are only available when it ends."""
 
     event: ExecutionEnded
     workflows: tuple[JobId, ...]
@@ -122,14 +123,14 @@ class _Failure(NamedTuple):
 
 
 class Heard:
-    """A log subscriber that remembers each job's latest failed, missed and lost run.
+    """A Raft log subscriber that remembers each job's latest failed, missed and lost run.
 
-    It also remembers automatic rollbacks of canaries. What an experiment caused is remembered
-    separately, so that it never replaces a real failure.
+    It also remembers automatic rollbacks of canaries. Failures caused by a chaos experiment are
+    stored separately, so that they never replace a real failure.
 
     Attributes:
-        skipped_through: the last log entry that a snapshot replaced, so that this subscriber never
-            received it; 0 if there is none.
+        skipped_through: the last log entry that this subscriber never received because a snapshot
+            replaced it, or 0 if there is none.
     """
 
     def __init__(self, view: View) -> None:
@@ -140,15 +141,15 @@ class Heard:
         self.skipped_through = 0
         self._events: dict[tuple[_MakeAlert, JobId], tuple[int, Instant, Event | _Failure]] = {}
         self._streaks: dict[JobId, tuple[int, Instant]] = {}
-        """The number of runs that a job lost since its last success, and when the first was."""
+        """For each job, the runs lost since its last success, and the time of the first."""
 
     def take(self, committed: Committed) -> None:
-        """Remember what went wrong; in the tick thread."""
+        """Record the failures in a committed log entry. Called in the Raft tick thread."""
         if committed.index > self._next_index:
             self.skipped_through = committed.index - 1
         self._next_index = committed.index + 1
         for event in committed.events:
-            # By its exact type first, for speed.
+            # Compare exact types first, for speed.
             if type(event) is ExecutionEnded and event.status is _SUCCESS:
                 if event.job.id in self._streaks:
                     del self._streaks[event.job.id]
@@ -156,7 +157,7 @@ class Heard:
                 self._examine(event, committed.actor, committed.at)
 
     def recall(self, failures: Sequence[PastFailure]) -> None:
-        """Remember failures from skipped entries, unless a later one of the job is known."""
+        """Record failures from entries that a snapshot replaced, unless a later one is known."""
         for failure in failures:
             job = self._view.job(failure.job_id)
             # Whether a user watched a step of a disabled job is no longer known.
@@ -164,20 +165,20 @@ class Heard:
                 continue
             event = failure_event(failure, job)
             make: _MakeAlert = _missed if type(event) is FiresSkipped else _failed
-            known = self._events.get((_injected if failure.experiment else make, job.id))
-            if known is None or known[1] < failure.recorded_us:
+            recorded = self._events.get((_injected if failure.experiment else make, job.id))
+            if recorded is None or recorded[1] < failure.recorded_us:
                 self._examine(event, "", failure.recorded_us)
 
-    def _examine(self, event: Event, actor: str, at: Instant) -> None:
+    def _examine(self, event: Event, actor: str, recorded_us: Instant) -> None:
         match event:
             case ExecutionEnded(execution=run, job=job) if run.failed_by:
                 is_lost = event.status in _FAILURES or event.reason.startswith(_UNINTENDED)
                 if is_lost and self._is_unattended(run, job):
                     failure = _Failure(event, _workflows_of(self._view, job, run), None, "")
-                    self._keep(_injected, failure, job.id, at)
+                    self._keep(_injected, failure, job.id, recorded_us)
             case FiresSkipped(job=job, reason=reason) if event.experiment:
                 if reason.startswith(_UNINTENDED):
-                    self._keep(_injected, event, job.id, at)
+                    self._keep(_injected, event, job.id, recorded_us)
             case ExecutionEnded(execution=run, job=job, status=status) if status in _FAILURES:
                 # A paused heartbeat job is under maintenance.
                 is_paused = run.is_reported and self._view.pause_at(job, event.completed_us)
@@ -185,23 +186,23 @@ class Heard:
                     workflows = _workflows_of(self._view, job, run)
                     step = _calling_step(self._view, job, run)
                     failure = _Failure(event, workflows, self._failed_steps.add(event), step)
-                    self._keep(_failed, failure, job.id, at)
+                    self._keep(_failed, failure, job.id, recorded_us)
             case ExecutionEnded(execution=run, job=job, status=status, reason=reason):
                 is_automatic = run.trigger in (Trigger.SCHEDULE, Trigger.EVENT)
                 if is_automatic and (reason.startswith(_UNINTENDED) or self._is_throttled(event)):
                     patience_us = BURST_US if run.trigger is Trigger.EVENT else 0
                     is_rare = _is_rare(run.scheduled_us, self._view.next_us(job.id))
-                    is_streak = self._count_lost(job.id, at, patience_us)
+                    is_streak = self._count_lost(job.id, recorded_us, patience_us)
                     if is_streak or (is_rare and status is Status.SKIPPED):
-                        self._keep(_lost, event, job.id, at)
+                        self._keep(_lost, event, job.id, recorded_us)
             case FiresSkipped(job=job, reason=reason) if reason.startswith(MISSED):
-                self._keep(_missed, event, job.id, at)
+                self._keep(_missed, event, job.id, recorded_us)
             case FiresSkipped(job=job, reason=reason) if reason.startswith(_UNINTENDED):
-                if self._count_lost(job.id, at) or _is_rare(event.last_us, event.next_us):
-                    self._keep(_lost, event, job.id, at)
+                if self._count_lost(job.id, recorded_us) or _is_rare(event.last_us, event.next_us):
+                    self._keep(_lost, event, job.id, recorded_us)
             case CanaryEnded(job=job, is_promoted=False):
                 if any(node.node == actor for node in self._view.nodes()):
-                    self._keep(_rolled_back, event, job.id, at)
+                    self._keep(_rolled_back, event, job.id, recorded_us)
 
     @cached_property
     def _failed_steps(self) -> FailedSteps:
@@ -210,10 +211,11 @@ class Heard:
         return FailedSteps()
 
     def _is_unattended(self, run: Execution, job: Job) -> bool:
-        """Whether a failure needs an alert.
+        """Return whether a failed run needs an alert because no user is watching it.
 
-        A user who starts a backfill, or runs a disabled job by hand, sees the result. A job without
-        a schedule is disabled by default, so that shows no intent. Steps follow their workflow.
+        A user who starts a backfill, or runs a disabled job manually, sees the result. A job
+        without a schedule is disabled by default, so being disabled shows no intent in that case.
+        Steps follow their workflow.
         """
         if run.backfill:
             return False
@@ -227,39 +229,46 @@ class Heard:
         return not is_by_hand or job.spec.schedule.strip().lower() == MANUALLY
 
     def _is_throttled(self, event: ExecutionEnded) -> bool:
-        """Whether a run was skipped after waiting for a target whose circuit is not open.
+        """Return whether a run was skipped after waiting for a target whose circuit is not open.
 
         An open circuit is either deliberate or has its own alert.
         """
         target = event.execution.awaits if event.status is Status.SKIPPED else ""
         circuits = self._view.circuits() if target else ()
-        return bool(target) and target not in {found.target for found in circuits if found.is_open}
+        return bool(target) and target not in {
+            circuit.target for circuit in circuits if circuit.is_open
+        }
 
-    def _count_lost(self, job_id: JobId, at: Instant, patience_us: int = 0) -> bool:
+    def _count_lost(self, job_id: JobId, recorded_us: Instant, patience_us: int = 0) -> bool:
         """Count a lost run, and return whether the streak is long enough for an alert."""
-        runs, since = self._streaks.pop(job_id, (0, at))
+        runs, since = self._streaks.pop(job_id, (0, recorded_us))
         self._streaks[job_id] = runs + 1, since
         if len(self._streaks) > STREAKS_MAX:
             del self._streaks[next(iter(self._streaks))]
-        return runs + 1 >= LOST_RUNS_MIN and at - since >= patience_us
+        return runs + 1 >= LOST_RUNS_MIN and recorded_us - since >= patience_us
 
-    def _keep(self, make: _MakeAlert, event: Event | _Failure, job_id: JobId, at: Instant) -> None:
+    def _keep(
+        self, make: _MakeAlert, event: Event | _Failure, job_id: JobId, recorded_us: Instant
+    ) -> None:
         key = (make, job_id)
         with self._lock:
             self._events.pop(key, None)
-            self._events[key] = (next(self._number), at, event)
+            self._events[key] = (next(self._number), recorded_us, event)
             if len(self._events) > HEARD_MAX:
                 del self._events[next(iter(self._events))]
 
     def after(self, number: int, now: Instant) -> tuple[int, list[Alert]]:
-        """What was heard since `number`, 0 for all that is fresh, and the number to go on from."""
+        """Return the next cursor, and the recent alerts recorded after the cursor `number`.
+
+        Pass 0 to get all recent alerts.
+        """
         with self._lock:
             news = [(key, entry) for key, entry in self._events.items() if entry[0] > number]
         alerts = []
-        for (make, job_id), (_, at, event) in news:
-            if at >= now - FRESH_US:
+        for (make, job_id), (_, recorded_us, event) in news:
+            if recorded_us >= now - FRESH_US:
                 with contained("job", job_id):
-                    alerts.append(make(event, at))
+                    alerts.append(make(event, recorded_us))
         return max((entry[0] for _, entry in news), default=number), alerts
 
 
@@ -280,7 +289,7 @@ def _workflows_of(view: View, job: Job, run: Execution) -> tuple[JobId, ...]:
 
 
 def _calling_step(view: View, job: Job, run: Execution) -> str:
-    """Describe the step that ran a job or sub-workflow; empty if its namespace has none."""
+    """Describe the workflow step that started a run, or "" if its namespace has none."""
     if run.part is None or is_step(job.id) or (parent := view.execution(run.part.run)) is None:
         return ""
     workflow = view.job(parent.job_id)
@@ -289,7 +298,7 @@ def _calling_step(view: View, job: Job, run: Execution) -> str:
     return f"step {run.part.node} of {name_of(workflow)}"
 
 
-def _failed(failure: _Failure, seen: Instant) -> Alert:
+def _failed(failure: _Failure, seen_us: Instant) -> Alert:
     event, workflows, failed_step, calling_step = failure
     job, run, result = event.job, event.execution, event.result
     is_silent = result is not None and result.status_code in _NO_ANSWER
@@ -299,12 +308,12 @@ def _failed(failure: _Failure, seen: Instant) -> Alert:
         cause = f"an earlier attempt failed, and the experiment {name} failed the last one"
     cause = f"{calling_step}: {cause}" if calling_step else cause
     is_down = is_silent and reaches_others(job.spec.protocol)
-    alert = _run_alert(job, run, cause, seen, is_down=is_down)
+    alert = _run_alert(job, run, cause, seen_us, is_down=is_down)
     return alert._replace(workflows=workflows, failed_step=failed_step)
 
 
-def _run_alert(job: Job, run: Execution, cause: str, seen: Instant, *, is_down: bool) -> Alert:
-    """The alert for a run that failed, or that waits for its target."""
+def _run_alert(job: Job, run: Execution, cause: str, seen_us: Instant, *, is_down: bool) -> Alert:
+    """Build the alert for a run that failed, or that is waiting for its target."""
     group = None
     # A run that failed before its first attempt, as in a deadlock, says nothing about its target.
     if (run.attempt_started_us or run.awaits) and (target := server_reached(job.spec)):
@@ -316,7 +325,7 @@ def _run_alert(job: Job, run: Execution, cause: str, seen: Instant, *, is_down: 
         job,
         "failed",
         at=run.scheduled_us,
-        seen=seen,
+        seen=seen_us,
         cause=cause,
         execution_id=run.id,
         group=group,
@@ -324,34 +333,39 @@ def _run_alert(job: Job, run: Execution, cause: str, seen: Instant, *, is_down: 
     )
 
 
-def _injected(failure: _Failure | FiresSkipped, seen: Instant) -> Alert:
+def _injected(failure: _Failure | FiresSkipped, seen_us: Instant) -> Alert:
     if isinstance(failure, FiresSkipped):
         cause = f"skipped: {failure.reason}"
-        alert = _experiment_alert(failure.experiment, failure.job, failure.last_us, seen, cause)
+        alert = _experiment_alert(failure.experiment, failure.job, failure.last_us, seen_us, cause)
         return alert._replace(execution_id=failure.id)
     event, run = failure.event, failure.event.execution
     cause = (event.result.error if event.result else "") or event.reason
-    alert = _experiment_alert(run.failed_by, event.job, run.scheduled_us, seen, cause)
+    alert = _experiment_alert(run.failed_by, event.job, run.scheduled_us, seen_us, cause)
     return alert._replace(execution_id=run.id, workflows=failure.workflows)
 
 
-def _experiment_alert(experiment: str, job: Job, at: Instant, seen: Instant, cause: str) -> Alert:
-    """The alert for a run that an experiment failed. All its jobs in a namespace share one."""
+def _experiment_alert(
+    experiment: str, job: Job, fire_us: Instant, seen_us: Instant, cause: str
+) -> Alert:
+    """Build the alert for a run that a chaos experiment failed.
+
+    All of the experiment's jobs in one namespace share an incident.
+    """
     title = f"Experiment {experiment}: injected failures"
     return _job_alert(
         AlertKind.EXPERIMENT,
         "experiment",
         job,
         "failed in an experiment",
-        at=at,
-        seen=seen,
+        at=fire_us,
+        seen=seen_us,
         cause=cause,
         group=Group(f"experiment:{experiment}", title, is_certain=True),
         runs_disabled=not job.enabled,
     )
 
 
-def _missed(event: FiresSkipped, seen: Instant) -> Alert:
+def _missed(event: FiresSkipped, seen_us: Instant) -> Alert:
     group = Group("missed", "Fire times were missed", is_certain=True)
     if event.job.spec.runs_elsewhere:
         group = Group("heartbeats", "Several heartbeats missed their pings")
@@ -361,24 +375,24 @@ def _missed(event: FiresSkipped, seen: Instant) -> Alert:
         event.job,
         "missed its ping",
         at=event.last_us,
-        seen=seen,
+        seen=seen_us,
         cause=event.reason,
         group=group,
     )
 
 
-def _lost(event: FiresSkipped | ExecutionEnded, seen: Instant) -> Alert:
+def _lost(event: FiresSkipped | ExecutionEnded, seen_us: Instant) -> Alert:
     if isinstance(event, FiresSkipped):
-        at, run_id, status = event.last_us, event.id, Status.SKIPPED
+        fire_us, run_id, status = event.last_us, event.id, Status.SKIPPED
     else:
-        at, run_id, status = event.execution.scheduled_us, event.execution.id, event.status
+        fire_us, run_id, status = event.execution.scheduled_us, event.execution.id, event.status
     return _job_alert(
         AlertKind.MISSED,
         "lost",
         event.job,
         "is not running" if status is Status.SKIPPED else "never finishes",
-        at=at,
-        seen=seen,
+        at=fire_us,
+        seen=seen_us,
         cause=f"the latest run was {status}: {event.reason}",
         execution_id=run_id,
         group=Group("lost", "Runs of several jobs are skipped or cancelled"),
@@ -386,12 +400,12 @@ def _lost(event: FiresSkipped | ExecutionEnded, seen: Instant) -> Alert:
     )
 
 
-def _rolled_back(event: CanaryEnded, seen: Instant) -> Alert:
+def _rolled_back(event: CanaryEnded, seen_us: Instant) -> Alert:
     canary = event.canary
-    problem = f"runs as version {canary.base} again"
+    problem = f"is back on version {canary.base}"
     cause = f"version {canary.version} was rolled back: {event.reason}"
     return _job_alert(
-        AlertKind.FAILED, "canary", event.job, problem, at=seen, seen=seen, cause=cause
+        AlertKind.FAILED, "canary", event.job, problem, at=seen_us, seen=seen_us, cause=cause
     )
 
 
@@ -404,10 +418,10 @@ def lasting(
     foreseen: Sequence[Alert] | None = (),
     spent: Sequence[Alert] | None = (),
 ) -> Iterator[Alert]:
-    """What is wrong now, for as long as it is.
+    """Yield an alert for each condition that currently holds, for as long as it does.
 
-    `tallies` are of the runs of 30 days. `foreseen` is what forecasts say, and `spent`
-    what budgets of money do; where nobody looked yet, what was said before lasts.
+    `tallies` are the run counts of the last 30 days. `foreseen` are the forecast alerts and `spent`
+    the cost budget alerts. If either is None (not evaluated yet), its open incidents stay open.
     """
     yield from open_alerts(view, now, AlertKind.FORECAST) if foreseen is None else foreseen
     yield from open_alerts(view, now, AlertKind.BUDGET, f":{OF_COSTS}") if spent is None else spent
@@ -427,60 +441,74 @@ def lasting(
     for finding in view.findings() if is_wanted else ():
         if finding.state is FindingState.OPEN and not finding.job_name:
             kind, job = AlertKind.FINDING, view.job(finding.job_id)
-            title = f"{name_of(job)} is unusual" if job else "A job is unusual"
-            key, at = f"finding:{finding.id}", finding.first_us
-            yield Alert(kind, key, at, now, title, finding.evidence, finding.job_id)
+            title = f"{name_of(job)} has an anomaly" if job else "A job has an anomaly"
+            key, first_us = f"finding:{finding.id}", finding.first_us
+            yield Alert(kind, key, first_us, now, title, finding.evidence, finding.job_id)
     yield from (alarm_alert(text, now) for text in alarms())
 
 
 def alarm_alert(text: str, now: Instant) -> Alert:
-    """The alert for an alarm. Its key ignores quantities, which change while an alarm lasts."""
+    """Convert a cluster alarm to an alert. Its key ignores numbers, which change over time."""
     key = "alarm:" + _QUANTITY.sub("", text)[:200]
     title, _, cause = text.partition(": ")
     return Alert(AlertKind.ALARM, key, now, now, title, cause or text)
 
 
 def _waiting(view: View, now: Instant) -> Iterator[Alert]:
-    """The jobs whose runs wait since their target does not answer."""
-    down = {one.target: one.reason for one in view.circuits() if one.is_open and not one.by}
-    for one in view.open_executions() if down else ():
-        job = view.job(one.job_id) if one.awaits in down else None
+    """Yield an alert for each run that is waiting because its target is not responding."""
+    down = {
+        circuit.target: circuit.reason
+        for circuit in view.circuits()
+        if circuit.is_open and not circuit.by
+    }
+    for execution in view.open_executions() if down else ():
+        job = view.job(execution.job_id) if execution.awaits in down else None
         if job is not None and server_reached(job.spec):
-            alert = _run_alert(job, one, down[one.awaits], now, is_down=True)
-            yield alert._replace(workflows=_workflows_of(view, job, one))
+            alert = _run_alert(job, execution, down[execution.awaits], now, is_down=True)
+            yield alert._replace(workflows=_workflows_of(view, job, execution))
 
 
 def _overdrawn(
     view: View, rule: Rule, tallies: Mapping[JobId, Tally], now: Instant
 ) -> Iterator[Alert]:
-    """The jobs that failed more often than their objective leaves room for."""
+    """Yield an alert for each job that has failed more often than its objective allows."""
     for job_id, (runs, failed) in tallies.items():
-        job, room = view.job(job_id), runs * (100 - rule.spec.objective) / 100 + ROUNDED
-        if failed > room and job and job.enabled and rule.applies_to(job, AlertKind.BUDGET):
+        job, allowed = view.job(job_id), runs * (100 - rule.spec.objective) / 100 + ROUNDED
+        if failed > allowed and job and job.enabled and rule.applies_to(job, AlertKind.BUDGET):
             title = f"{name_of(job)} fails more often than its objective allows"
-            cause = f"{failed:,} of {runs:,} runs in 30 days, and {int(room):,} may"
+            cause = (
+                f"{failed:,} of {runs:,} runs failed in 30 days, and the objective allows "
+                f"{int(allowed):,}"
+            )
             key = f"budget:{rule.key}:{job_id}"
             yield Alert(AlertKind.BUDGET, key, now, now, title, cause, job_id)
 
 
 def _long(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
     most = parse_duration(rule.spec.longer_than)
-    for one in view.open_executions():
-        if one.started_us and now - one.started_us > most:
-            job = view.job(one.job_id)
+    for execution in view.open_executions():
+        if execution.started_us and now - execution.started_us > most:
+            job = view.job(execution.job_id)
             if job is not None and rule.applies_to(job, AlertKind.LONG):
                 title = f"{name_of(job)} has run for more than {rule.spec.longer_than}"
-                if one.failed_by:
-                    alert = _experiment_alert(one.failed_by, job, one.scheduled_us, now, title)
-                    yield alert._replace(execution_id=one.id)
+                if execution.failed_by:
+                    alert = _experiment_alert(
+                        execution.failed_by, job, execution.scheduled_us, now, title
+                    )
+                    yield alert._replace(execution_id=execution.id)
                     continue
-                key = f"long:{rule.key}:{one.id}"
-                kind, at = AlertKind.LONG, one.scheduled_us
-                yield Alert(kind, key, at, now, title, "it has not ended", job.id, one.id)
+                key = f"long:{rule.key}:{execution.id}"
+                kind, fire_us = AlertKind.LONG, execution.scheduled_us
+                yield Alert(
+                    kind, key, fire_us, now, title, "the run has not finished", job.id, execution.id
+                )
 
 
 def _not_done(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
-    """The jobs that were due within the day before the latest deadline and did not run well."""
+    """Yield an alert for each job that missed an alert rule's latest `done_by` deadline.
+
+    That is a job that was due in the day before the deadline and has not succeeded.
+    """
     since, until, _ = deadlines(rule.spec, now)
     for job in view.jobs():
         if (
@@ -502,19 +530,27 @@ def _not_done(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
         if fire is not None and fire <= until:
             title = f"{name_of(job)} was not done by {rule.spec.done_by}"
             cause = "it failed" if last and last.scheduled_us >= fire else "it did not run"
-            cause = "it still runs" if view.is_busy(job.id) else cause
+            cause = "it is still running" if view.is_busy(job.id) else cause
             key = f"not_done:{rule.key}:{job.id}"
             yield Alert(AlertKind.NOT_DONE, key, fire, now, title, cause, job.id)
 
 
 def open_alerts(view: View, now: Instant, kind: AlertKind, part: str = "") -> Iterator[Alert]:
-    """Alerts that keep the open incidents of a kind open, if their key contains `part`."""
-    for one in view.incidents():
-        if one.kind is kind and one.is_open and part in one.key:
-            job_id = one.jobs[-1] if one.jobs else ""
-            yield Alert(one.kind, one.key, one.last_us, now, one.title, one.cause, job_id)
+    """Yield alerts that keep open the incidents of a kind whose key contains `part`."""
+    for incident in view.incidents():
+        if incident.kind is kind and incident.is_open and part in incident.key:
+            job_id = incident.jobs[-1] if incident.jobs else ""
+            yield Alert(
+                incident.kind,
+                incident.key,
+                incident.last_us,
+                now,
+                incident.title,
+                incident.cause,
+                job_id,
+            )
 
 
 def name_of(job: Job) -> str:
-    """What people call a job."""
+    """Return a job's display name, which omits the namespace if it is `default`."""
     return job.name if job.namespace == "default" else f"{job.namespace}/{job.name}"

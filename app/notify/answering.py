@@ -1,6 +1,7 @@
-"""Links by which whoever got a message answers, without a key of the cluster's.
+"""Links with which a notification's recipient acknowledges an incident without an API key.
 
-One is good for one incident as long as nobody answered, and says to which channel it was sent.
+A link is valid for one incident until it is acknowledged, and identifies the channel that it was
+sent to.
 """
 
 from __future__ import annotations
@@ -17,7 +18,10 @@ _LABEL: Final = "answer"
 
 
 class Invitation(NamedTuple):
-    """What a link stands for; `openings` as of the incident when it was sent."""
+    """The content of an acknowledgement link.
+
+    `openings` is the number of times that the incident had opened when the link was sent.
+    """
 
     incident: str
     openings: int
@@ -25,19 +29,19 @@ class Invitation(NamedTuple):
 
 
 def answer_path(keyring: Keyring, incident: Incident, channel: str) -> str:
-    """Where at the REST API an incident is acknowledged.
+    """Return the REST API path that acknowledges an incident.
 
     Args:
-        keyring: has a key, as the channel's own address is sealed.
-        incident: that is open.
-        channel: the key of the channel that is told.
+        keyring: the cluster's keyring. It has a key, because the channel's address is encrypted.
+        incident: the open incident.
+        channel: the key of the channel that is being notified.
     """
-    said = orjson.dumps([*Invitation(incident.id, incident.openings, channel)]).decode()
-    return PATH + keyring.seal(said, _LABEL, for_urls=True)
+    payload = orjson.dumps([*Invitation(incident.id, incident.openings, channel)]).decode()
+    return PATH + keyring.seal(payload, _LABEL, for_urls=True)
 
 
 def invitation_of(token: str, keyring: Keyring) -> Invitation | None:
-    """What a link stands for; None where it is none of ours."""
+    """Decrypt the token of an acknowledgement link, or return None if it is invalid."""
     try:
         return Invitation(*orjson.loads(keyring.open(token, _LABEL)))
     except (Locked, ValueError):

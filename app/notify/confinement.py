@@ -1,6 +1,7 @@
-"""Applies a `Route` to a whole process, for Apprise, whose services each connect in their own way.
+"""Enforces the egress restrictions of a `Route` on the whole Apprise process.
 
-It replaces functions of `socket` and `requests`, so it must never run in the node's process.
+This is necessary because each Apprise service connects in its own way. It replaces functions of
+`socket` and `requests`, so it must never run in the node's process.
 """
 
 from __future__ import annotations
@@ -21,10 +22,10 @@ from engine.model.targets.server import WEB
 
 
 class Confinement:
-    """Checks each HTTP request, including redirects, and each address that a socket connects to.
+    """Checks every HTTP request, redirect and socket connection against a `Route`.
 
     Attributes:
-        refusal: why the latest connection was refused; Apprise itself hides the exception.
+        refusal: why the latest connection was refused. Apprise itself hides the exception.
     """
 
     def __init__(self, route: Route):
@@ -36,7 +37,7 @@ class Confinement:
 
     @contextmanager
     def installed(self) -> Iterator[None]:
-        """Confine the process for the rest of its life; TLS works only within this context."""
+        """Restrict the process's connections permanently. TLS works only inside this context."""
         self._route_requests()
         if self._route.reach is not None:
             self._record_lookups()
@@ -68,9 +69,9 @@ class Confinement:
         resolve = socket.getaddrinfo
 
         def recorded(host: Any, *arguments: Any, **options: Any) -> Any:
-            found = resolve(host, *arguments, **options)
-            self._names |= {str(address[0]): host for *_, address in found}
-            return found
+            addresses = resolve(host, *arguments, **options)
+            self._names |= {str(address[0]): host for *_, address in addresses}
+            return addresses
 
         socket.getaddrinfo = recorded
 

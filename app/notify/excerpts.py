@@ -15,14 +15,14 @@ from engine.state.view import View
 HISTORY_WAIT_S: Final = 2.0
 LINES_MAX: Final = 20
 BYTES_MAX: Final = 1_500
-"""Leaves room for the rest of the message at services that accept 4 KiB."""
+"""Maximum size of a run's output in a notification, for services that accept only 4 KiB."""
 TRUNCATED: Final = "… (truncated)"
 _RECORDED_BYTES: Final = WorkerLimits().response_bytes_max
 _UNPRINTABLE: Final = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]|[\x00-\x08\x0b-\x1f\x7f-\x9f]")
 
 
 def recorded_output(history: Readable, view: View, run: ExecutionId) -> str:
-    """The output or response of a run's last attempt. Blocks.
+    """Return the output or HTTP response of a run's last attempt. Blocks.
 
     It is read from the history so that the replicated state holds no output. The end of a long
     response is not recorded, so only its first lines are returned.
@@ -36,21 +36,21 @@ def recorded_output(history: Readable, view: View, run: ExecutionId) -> str:
 
 
 def _may_be_truncated(attempt: Document, response: str) -> bool:
-    """Whether an attempt received an HTTP response that reaches the limit of what is recorded."""
+    """Return whether an attempt's HTTP response reaches the size limit for recording."""
     details = (step["detail"] for step in attempt["steps"])
     sizes = [detail.get("bytes", 0) for detail in details if "http" in detail]
     return bool(response and sizes) and max(sizes[-1], len(response)) >= _RECORDED_BYTES
 
 
 def _first_lines(response: str) -> str:
-    """The beginning of a response, marked as truncated and short enough for `output_tail`."""
+    """Return the start of a response, marked as truncated and sized to fit `output_tail`."""
     lines = "\n".join(printable(response).split("\n")[:LINES_MAX])
     head = lines.encode(errors="replace")[: BYTES_MAX - len(TRUNCATED.encode())]
     return head.decode(errors="ignore").rstrip() + TRUNCATED
 
 
 def printable(text: str) -> str:
-    r"""The text without terminal colours and control characters.
+    r"""Remove terminal colour codes and control characters from text.
 
     >>> printable("\x1b[31mdisk full\x1b[0m\x07")
     'disk full'
@@ -59,7 +59,7 @@ def printable(text: str) -> str:
 
 
 def output_tail(output: str) -> str:
-    """The last lines of an output; an ellipsis marks that there was more."""
+    """Return the last lines of a run's output, with an ellipsis if there was more."""
     text = printable(output).rstrip()
     lines = "\n".join(text.split("\n")[-LINES_MAX:])
     tail = lines.encode(errors="replace")[-BYTES_MAX:].decode(errors="ignore")

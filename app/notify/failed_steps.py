@@ -11,7 +11,7 @@ STEPS_MAX: Final = 10_000
 
 
 class FailedStep(NamedTuple):
-    """The run of a step that raised an alert."""
+    """Identifies the run of a workflow step that raised an alert."""
 
     job_id: JobId
     execution_id: ExecutionId
@@ -19,7 +19,7 @@ class FailedStep(NamedTuple):
 
 
 class FailedSteps:
-    """The most recent failed steps, by their workflow run and node."""
+    """The most recent failed workflow steps, by workflow run and step ID."""
 
     def __init__(self) -> None:
         self._steps: dict[tuple[ExecutionId, str], FailedStep] = {}

@@ -24,14 +24,14 @@ from engine.state.view import View
 
 PACE_S: Final = 2.0
 GRACE_US: Final = 25_000_000
-"""The time that the leader's notifier has to send an alarm. It normally needs up to 15 seconds."""
+"""Microseconds that the leader's notifier gets to send an alarm. It normally needs up to 15 s."""
 
 
 class FallbackNotifier:
-    """Runs on every node.
+    """Runs on every node, and sends the alarms that the leader's notifier has not sent.
 
     Args:
-        alarms: the alarms for this node's failing tasks.
+        alarms: returns the alarms for this node's failing tasks.
         send: delivers a message; called in a thread.
     """
 
@@ -44,13 +44,13 @@ class FallbackNotifier:
         self._incidents: dict[str, Incident] = {}
 
     async def run(self) -> None:
-        """Check the alarms until cancelled."""
+        """Check this node's alarms periodically, until cancelled."""
         while True:
             await asyncio.sleep(PACE_S)
             await self.check()
 
     async def check(self) -> None:
-        """Open and resolve incidents for the alarms that the leader has not sent, and send them."""
+        """Update local incidents for the alarms that the leader has not sent, and notify."""
         now = self._clock.now_us()
         alerts = self._overdue_alerts(now)
         self._incidents = {
@@ -60,8 +60,8 @@ class FallbackNotifier:
         }
         if not alerts and not self._incidents:
             return
-        known = list(self._incidents.values())
-        changed = plan(self._view, rules_of(self._view), alerts, now, incidents=known)
+        existing = list(self._incidents.values())
+        changed = plan(self._view, rules_of(self._view), alerts, now, incidents=existing)
         self._incidents |= {incident.key: incident for incident in changed}
         for key in list(self._incidents):
             await self._deliver(key, now)
@@ -89,7 +89,7 @@ class FallbackNotifier:
 
 
 def _is_sent(incident: Incident) -> bool:
-    """Whether an incident is open, and a delivery was attempted since it was last opened."""
+    """Return whether an incident is open and a delivery was attempted since it opened."""
     return incident.is_open and any(
         message.attempts and message.id == incident.message(message.channel, message.news, 0).id
         for message in incident.messages

@@ -21,17 +21,17 @@ from engine.model.incident import Incident
 from engine.state.view import View
 
 JOBS_MAX: Final = 1_000
-"""The number of jobs in one incident. Further jobs open another."""
+"""Maximum number of jobs in one incident. Further jobs open another incident."""
 SEPARATE_MAX: Final = 5
 """Up to this many jobs with a possible common cause get separate incidents."""
 RESPONSIVE_US: Final = 300_000_000
-"""A target is not called down while a job's latest run succeeded there within this time."""
+"""A target is not reported as down if a job's latest run succeeded there within this time."""
 _FAILED: Final = "failed:"
 """The prefix of the keys of incidents about failed runs."""
 
 
 def is_shared(incident: Incident) -> bool:
-    """Whether an incident is about a common cause, so that further jobs may join it."""
+    """Return whether an incident is about a common cause, so that more jobs may join it."""
     return bool(incident.namespace) and f"@{incident.namespace}" in incident.key
 
 
@@ -39,16 +39,16 @@ class Grouper:
     """Assigns the alerts of one round of the notifier to incidents.
 
     Args:
-        known: the latest incident of each key.
+        incidents: the latest incident of each key.
     """
 
-    def __init__(self, view: View, known: Mapping[str, Incident], now: Instant):
+    def __init__(self, view: View, incidents: Mapping[str, Incident], now: Instant):
         self._view = view
-        self._known = known
+        self._known = incidents
         self._now = now
 
     def assign(self, alerts: Sequence[Alert]) -> Iterator[Alert]:
-        """The alerts, each with the key and title of its incident."""
+        """Yield the alerts, each with the key and title of the incident that it belongs to."""
         alerts = [alert for alert in alerts if not self._is_outdated(alert)]
         assigned = list(self._assign_jobs([alert for alert in alerts if not alert.failed_step]))
         yield from assigned
@@ -56,18 +56,21 @@ class Grouper:
             yield from self._assign_workflows(workflows, assigned)
 
     def _is_outdated(self, alert: Alert) -> bool:
-        """Whether a failure is already over in some incident. A new leader reads those again."""
+        """Return whether an alert is for a failure that an incident has already closed.
+
+        A new leader reads such failures again.
+        """
         if alert.group and alert.group.is_certain:  # a run that waits for its target right now
             return False
         return alert.key.startswith(_FAILED) and alert.seen <= self._ended_us.get(alert.job_id, -1)
 
     def _in_current_incident(self, alert: Alert) -> Alert:
-        """The alert for the incident in which its job is already failing, if there is one.
+        """Assign an alert to the incident in which its job is already failing, if any.
 
         A failure that is read from the history has neither its group nor its failed step.
         """
-        own = self._known.get(alert.key)
-        if not alert.key.startswith(_FAILED) or (own is not None and own.is_open):
+        own_incident = self._known.get(alert.key)
+        if not alert.key.startswith(_FAILED) or (own_incident is not None and own_incident.is_open):
             return alert
         key, title = self._failing_in.get(alert.job_id, (alert.key, alert.title))
         return alert._replace(key=key, title=title)
@@ -93,20 +96,22 @@ class Grouper:
         ended: dict[JobId, Instant] = {}
         for incident in self._failure_incidents:
             for job in (*incident.jobs, *incident.affected):
-                if at := incident.recovered_us(job) or incident.resolved_us:
-                    ended[job] = max(at, ended.get(job, 0))
+                if ended_us := incident.recovered_us(job) or incident.resolved_us:
+                    ended[job] = max(ended_us, ended.get(job, 0))
         return ended
 
     def _assign_workflows(self, alerts: list[Alert], assigned: list[Alert]) -> Iterator[Alert]:
-        """Add each workflow to the incident of its failed step, if that is open and has room."""
+        """Add each workflow to its failed step's incident, if that is open and not full."""
         homes = dict(self._failing_in)
         members = defaultdict[str, set[JobId]](set)
         for incident in self._failure_incidents:
             if incident.is_open:
                 members[incident.key].update(incident.jobs)
         for alert in assigned:
-            known = self._known.get(alert.key)
-            if alert.key.startswith(_FAILED) and (not known or alert.seen > known.resolved_us):
+            existing = self._known.get(alert.key)
+            if alert.key.startswith(_FAILED) and (
+                not existing or alert.seen > existing.resolved_us
+            ):
                 homes[alert.job_id] = alert.key, alert.title
                 members[alert.key].add(alert.job_id)
         for alert in alerts:
@@ -123,10 +128,10 @@ class Grouper:
     def _assign_jobs(self, alerts: Sequence[Alert]) -> Iterator[Alert]:
         groups: dict[str, list[Alert]] = defaultdict(list)
         for alert in alerts:
-            own = self._known.get(alert.key)
-            if alert.group is None or (own is not None and own.is_open):
+            own_incident = self._known.get(alert.key)
+            if alert.group is None or (own_incident is not None and own_incident.is_open):
                 yield self._in_current_incident(alert)
-            elif own is None or alert.seen > own.resolved_us:
+            elif own_incident is None or alert.seen > own_incident.resolved_us:
                 groups[f"{alert.group.key}@{alert.namespace}"].append(alert)
         for key, members in groups.items():
             assigned = members  # if grouping fails, each job is still reported
@@ -158,13 +163,13 @@ class Grouper:
         yield from (alert._replace(key=homes[alert.job_id], title=title) for alert in new)
 
     def _shared_title(self, groups: Mapping[JobId, Group], namespace: str, is_open: bool) -> str:
-        """The title of the incident that these jobs share; empty if each gets its own."""
+        """Return the title of the incident that these jobs share, or "" if each gets its own."""
         group = next(iter(groups.values()))
         title, target = group.title, group.target
         if len(groups) > SEPARATE_MAX or any(member.is_certain for member in groups.values()):
             is_down = all(member.is_down for member in groups.values())
             if is_down and not is_open and target not in self._responsive_targets:
-                title = f"{target} does not answer"
+                title = f"{target} is not responding"
         elif not target or not (
             is_open or len(groups) + self._failing_alone[target, namespace] > SEPARATE_MAX
         ):
@@ -183,7 +188,7 @@ class Grouper:
 
     @cached_property
     def _responsive_targets(self) -> set[str]:
-        """The targets of recent successes. This visits every job, once per outage."""
+        """The targets of recently successful runs. Visits every job, once per outage."""
         since = self._now - RESPONSIVE_US
         return {
             server_reached(job.spec)

@@ -1,4 +1,4 @@
-"""Jobs that tell people something: the dispatcher of the protocol `notification`."""
+"""Dispatcher for the `notification` protocol: jobs that send a message to a channel."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _URL: Final = re.compile(r"https?://[\w.~:/?#&+,;=%-]+", re.ASCII)
 
 
 class NotificationDispatcher(Looped):
-    """Sends what jobs say, as the notifier sends incidents."""
+    """Sends a job's message through a channel, as the notifier does for incidents."""
 
     def __init__(self, sender: Sender, reactor: Reactor, clock: Clock):
         self._sender = sender
@@ -34,20 +34,23 @@ class NotificationDispatcher(Looped):
         super().__init__(reactor)
 
     def target(self, request: Request) -> str:
-        """The channel."""
+        """Return the channel that the job notifies."""
         return request.job.spec.url
 
     async def carry(self, request: Request) -> AttemptResult:
-        """Have the channel take it; an attempt that is sent again has the same id."""
+        """Send the job's message to its channel. A repeated attempt has the same message ID."""
         began_us, error, is_final = self._clock.now_us(), "", False
         outcome = AttemptOutcome.SUCCESS
         try:
             async with asyncio.timeout(request.job.spec.timeout_us / 1e6):
                 await asyncio.to_thread(self._send, request)
         except TimeoutError:
-            outcome, error = AttemptOutcome.TIMEOUT, "the channel did not take it in time"
-        except Undelivered as fault:
-            outcome, error, is_final = AttemptOutcome.FAILED, str(fault), fault.is_final
+            outcome, error = (
+                AttemptOutcome.TIMEOUT,
+                "the channel did not accept the message in time",
+            )
+        except Undelivered as failure:
+            outcome, error, is_final = AttemptOutcome.FAILED, str(failure), failure.is_final
         ended_us = self._clock.now_us()
         steps = [
             ("request", 0, {"url": request.job.spec.url, "method": request.job.spec.method}),
@@ -72,10 +75,14 @@ class NotificationDispatcher(Looped):
         self._sender.carry(self._channel(request.job), _note(request))
 
     def _channel(self, job: Job) -> str:
-        """That of the job's namespace, or everybody's."""
-        said = _options(job)
-        own = key_of(CHANNEL, job.namespace, said.channel)
-        return own if self._sender.has(own) else key_of(CHANNEL, EVERYBODYS, said.channel)
+        """Return the key of the job's channel: in the job's namespace, or else the shared one."""
+        options = _options(job)
+        namespaced_key = key_of(CHANNEL, job.namespace, options.channel)
+        return (
+            namespaced_key
+            if self._sender.has(namespaced_key)
+            else key_of(CHANNEL, EVERYBODYS, options.channel)
+        )
 
 
 def _options(job: Job) -> Notification:
@@ -86,23 +93,23 @@ def _options(job: Job) -> Notification:
 
 
 def _note(request: Request) -> Note:
-    said, run = _options(request.job), request.execution
+    options, run = _options(request.job), request.execution
     document = {
         "event": "notification",
         "message_id": run.id,
-        "title": said.title,
-        "text": said.text,
+        "title": options.title,
+        "text": options.text,
         "job": f"{request.job.namespace}/{request.job.name}",
         "execution_id": run.id,
     }
-    # What is over wakes nobody.
-    news = News.OPENED if said.urgent else News.RESOLVED
-    links = tuple(_URL.findall(said.text))  # passing on a link is a purpose of such jobs
-    return Note(run.id, run.id, news, said.title, said.text, "", document, links=links)
+    # A message of type RESOLVED does not page anyone.
+    news = News.OPENED if options.urgent else News.RESOLVED
+    links = tuple(_URL.findall(options.text))  # such jobs are often used to send links
+    return Note(run.id, run.id, news, options.title, options.text, "", document, links=links)
 
 
 def notification_protocol(sender: Sender) -> MakeDispatcher:
-    """What makes the dispatcher of a node's notifications."""
+    """Return the factory for a node's notification dispatcher."""
 
     def make(
         reactor: Reactor, _limits: WorkerLimits, clock: Clock, _may_send: MaySend

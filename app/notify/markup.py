@@ -13,17 +13,17 @@ from typing import Final
 from engine.model.job import Document
 
 _BREAK: Final = "\u200b"
-"""A zero-width space, for syntax that a backslash does not disable."""
+"""A zero-width space, used to break up syntax that a backslash does not escape."""
 _MENTION_OR_LINK: Final = re.compile(r"[@<](?=\S)|\](?=[(:\[])|:(?=//)|\bwww(?=\.)", re.IGNORECASE)
 _INLINE_MARKUP: Final = re.compile(r"[\\*~`|\[]|(?<![^\W_])_|_(?![^\W_])")
-"""A single underscore within a word is not markup, and is common in job names."""
+"""Matches inline Markdown, except a single underscore within a word, as in job names."""
 _BLOCK_MARKUP: Final = re.compile(r"^(?=[ \t]*(?:[-+#>=]|\d+[.)]\s)|\t| {4})", re.MULTILINE)
 _TELEGRAM_ENTITY: Final = re.compile(r"[@#$]|(?<!\w)/|\w\.\w")
-"""Found in every word that Telegram turns into a mention, tag, command or link."""
+"""Matches in every word that Telegram turns into a mention, tag, command or link."""
 
 
 def split_links(text: str, links: Collection[str]) -> Iterator[tuple[str, bool]]:
-    """The non-empty pieces of a text, each with whether it is one of the links."""
+    """Split text into non-empty pieces, each with whether it is one of `links`."""
     pattern = "|".join(re.escape(link) for link in links if link)
     pieces = re.split(rf"(?<!\S)({pattern})(?!\S)", text) if pattern else [text]
     return ((piece, index % 2 == 1) for index, piece in enumerate(pieces) if piece)
@@ -34,12 +34,12 @@ def _outside_links(text: str, links: Collection[str], escape: Callable[[str], st
 
 
 def break_mentions_and_links(text: str, links: Collection[str] = ()) -> str:
-    """Text for a service whose dialect is unknown. It looks unchanged."""
+    """Disable mentions and links invisibly, for a service with unknown markup."""
     return _outside_links(text, links, lambda piece: _MENTION_OR_LINK.sub(rf"\g<0>{_BREAK}", piece))
 
 
 def escape_markdown(text: str, links: Collection[str] = ()) -> str:
-    """Text for the Markdown of Discord, Mattermost and similar services."""
+    """Escape text for the Markdown of Discord, Mattermost and similar services."""
     text = _outside_links("\n".join(text.splitlines()), links, _escape_inline)
     return _BLOCK_MARKUP.sub(_BREAK, text)
 
@@ -51,14 +51,14 @@ def _escape_inline(text: str) -> str:
 
 
 def code_block(text: str, length_max: int) -> str:
-    """The end of a text as a Markdown code block that the text cannot close."""
+    """Return the end of a text as a Markdown code block that the text cannot close."""
     fence = "```"
     text = text.replace("``", f"`{_BREAK}`{_BREAK}")[-(length_max - 2 * len(fence) - 2) :]
     return f"{fence}\n{text}\n{fence}"
 
 
 def slack_fallback(text: str) -> str:
-    """The top-level `text` of a Slack message.
+    """Escape text for the top-level `text` field of a Slack message.
 
     Slack shows it in notifications. Mattermost and Rocket.Chat show it instead of the blocks, and
     read it as Markdown.
@@ -67,7 +67,7 @@ def slack_fallback(text: str) -> str:
 
 
 def slack_elements(text: str, links: Collection[str] = ()) -> list[Document]:
-    """The elements of a `rich_text` section in Slack."""
+    """Convert text to the elements of a Slack `rich_text` section."""
     return [
         {"type": "link", "url": piece} if is_link else {"type": "text", "text": piece}
         for piece, is_link in split_links(text, links)
@@ -75,7 +75,7 @@ def slack_elements(text: str, links: Collection[str] = ()) -> list[Document]:
 
 
 def teams_text_run(text: str, url: str = "") -> Document:
-    """A `TextRun` of an Adaptive Card. Unlike a `TextBlock`, it is not read as Markdown."""
+    """Build an Adaptive Card `TextRun`, which unlike a `TextBlock` is not read as Markdown."""
     run: Document = {"type": "TextRun", "text": text.replace("{{", f"{{{_BREAK}{{")}  # {{DATE()}}
     if url:
         run |= {"color": "Accent", "selectAction": {"type": "Action.OpenUrl", "url": url}}
@@ -83,15 +83,20 @@ def teams_text_run(text: str, url: str = "") -> Document:
 
 
 def telegram_entities(text: str, links: Collection[str]) -> list[Document]:
-    """Marks as code whatever Telegram would detect in plain text; it detects nothing in code.
+    """Return entities that mark as code whatever Telegram would turn into a link or mention.
 
-    Telegram limits the number of entities, so one covers all such words between two links.
+    Telegram detects nothing inside code. It limits the number of entities, so one entity covers all
+    such words between two links.
     """
     entities, offset = [], 0
     for piece, is_link in split_links(text, links):
-        words = [word for word in re.finditer(r"\S+", piece) if _TELEGRAM_ENTITY.search(word[0])]
-        if words and not is_link:
-            start, end = (_utf16_length(piece[:at]) for at in (words[0].start(), words[-1].end()))
+        matches = [
+            match for match in re.finditer(r"\S+", piece) if _TELEGRAM_ENTITY.search(match[0])
+        ]
+        if matches and not is_link:
+            start, end = (
+                _utf16_length(piece[:index]) for index in (matches[0].start(), matches[-1].end())
+            )
             entities.append({"type": "code", "offset": offset + start, "length": end - start})
         offset += _utf16_length(piece)
     return entities

@@ -1,6 +1,7 @@
-"""The leader's messenger: tells who was mentioned in a comment, until their channel has taken it.
+"""Leader task that notifies users mentioned in comments, retrying until delivered.
 
-Who is still to hear of a comment stands with it in the log, so the next leader goes on.
+The pending recipients are stored with each comment in the Raft log, so the next leader continues
+from there.
 """
 
 from __future__ import annotations
@@ -28,10 +29,10 @@ from engine.state.messages.resources import ApplyResources, Draft
 
 PACE_S: Final = 1.0
 AGAIN_S: Final = 30.0
-"""Between two attempts at a channel that does not answer."""
+"""Seconds between delivery attempts to a channel that does not respond."""
 GIVEN_UP_US: Final = 86_400_000_000
 KEPT_MAX: Final = 2_000
-"""So many discussions of runs and findings are kept: those in which somebody spoke last."""
+"""Maximum number of discussions of runs and anomalies. The most recently active are kept."""
 _PAGES: Final = {
     "job": ("job", "id"),
     "run": ("execution", "id"),
@@ -41,12 +42,12 @@ log = structlog.get_logger(__name__)
 
 
 class Mentions:
-    """See the module.
+    """Delivers the pending mentions in comments to their notification channels.
 
     Args:
-        node: this node's id, the actor of what is proposed.
-        sender: knows the channels.
-        console: the URL of the console, for links; empty where nobody said it.
+        node: this node's ID, recorded as the actor of its commands.
+        sender: delivers messages to channels.
+        console: the console's URL, for links. Empty if it is not configured.
     """
 
     def __init__(self, node: str, store: Store, clock: Clock, sender: Sender, console: str):
@@ -57,14 +58,14 @@ class Mentions:
         self._console = console
 
     async def run(self) -> None:
-        """Tell people until cancelled."""
-        seen, again_us = -1, 0
+        """Deliver pending mentions periodically, until cancelled."""
+        seen_changes, again_us = -1, 0
         while True:
             await asyncio.sleep(PACE_S)
             view, now = self._store.view, self._clock.now_us()
-            if view.resource_changes == seen and now < again_us:
+            if view.resource_changes == seen_changes and now < again_us:
                 continue
-            seen, again_us = view.resource_changes, now + int(AGAIN_S * 1e6)
+            seen_changes, again_us = view.resource_changes, now + int(AGAIN_S * 1e6)
             discussions = view.resources(DISCUSSION)
             try:
                 for discussion in discussions:
@@ -77,46 +78,47 @@ class Mentions:
                         report_item_failure("discussion", discussion.key, error)
                 await self._forget(discussions)
             except ChronosError as error:
-                log.warning("who was mentioned is told later", error=str(error))
+                log.warning("mention delivery postponed", error=str(error))
 
     async def _tell(self, discussion: Resource, now: Instant) -> None:
-        """Send what waits in one discussion, and note what arrived."""
-        told: set[tuple[str, str]] = set()
+        """Send the pending mentions of one discussion, and record which were delivered."""
+        finished: set[tuple[str, str]] = set()
         for comment in comments_of(discussion):
             for key in comment[WAITING]:
                 try:
                     await asyncio.to_thread(self._send, discussion, comment, key, now)
                 except Undelivered as error:
-                    log.warning("a mention did not arrive", channel=key, error=str(error))
+                    log.warning("mention not delivered", channel=key, error=str(error))
                     if not error.is_final and now - comment["at_us"] < GIVEN_UP_US:
                         continue
                 except Exception as error:
                     report_item_failure("channel", key, error)
                     if now - comment["at_us"] < GIVEN_UP_US:
                         continue
-                told.add((comment["id"], key))
+                finished.add((comment["id"], key))
         latest = self._store.view.resource(discussion.key)
-        if not told or latest is None:
+        if not finished or latest is None:
             return
         comments = [
-            one | {WAITING: [key for key in one[WAITING] if (one["id"], key) not in told]}
-            for one in comments_of(latest)
+            stored
+            | {WAITING: [key for key in stored[WAITING] if (stored["id"], key) not in finished]}
+            for stored in comments_of(latest)
         ]
         await self._propose(ApplyResources(save=(_draft(latest, comments),)))
 
     def _send(self, discussion: Resource, comment: Document, key: str, now: Instant) -> None:
-        """Send one message; in a thread."""
+        """Send one mention to a channel or on-call schedule. Called in a thread."""
         about, job = str(discussion.body["about"]), discussion.body.get("job", "")
-        known = self._store.view.job(job)
-        what, _, identity = about.partition("/")
-        name = f"{known.namespace}/{known.name}" if known else identity
-        page, asked = _PAGES[what]
-        link = page_at(self._console, page, **{asked: identity})
-        title = f"{comment['by']} mentioned you on {'' if what == 'job' else f'a {what} of '}{name}"
+        current_job = self._store.view.job(job)
+        kind, _, identity = about.partition("/")
+        name = f"{current_job.namespace}/{current_job.name}" if current_job else identity
+        page, parameter = _PAGES[kind]
+        link = page_at(self._console, page, **{parameter: identity})
+        title = f"{comment['by']} mentioned you on {'' if kind == 'job' else f'a {kind} of '}{name}"
         note = Note(
             id=comment["id"],
             thread=comment["id"],
-            news=News.RESOLVED,  # so that no service calls anybody out of bed
+            news=News.RESOLVED,  # so that no service pages anyone
             title=title,
             text="\n".join(filter(None, (comment["text"], link))),
             link=link,
@@ -136,21 +138,27 @@ class Mentions:
             self._sender.carry(channel, note)
 
     def _channels(self, key: str, now: Instant) -> Iterator[str]:
-        """The channel, or that of whoever is on call."""
+        """Yield the channel's key, or for an on-call schedule, that of whoever is on call."""
         kind, namespace, _ = key.split("/")
         rota = self._store.view.resource(key) if kind == "rota" else None
         if rota is None:
             yield key
             return
-        place, _, name = RotaSpec.model_validate(rota.body).on_call(now).rpartition("/")
-        yield key_of("channel", place or namespace or EVERYBODYS, name)
+        channel_namespace, _, name = RotaSpec.model_validate(rota.body).on_call(now).rpartition("/")
+        yield key_of("channel", channel_namespace or namespace or EVERYBODYS, name)
 
     async def _forget(self, discussions: list[Resource]) -> None:
-        """Remove the discussions of runs and findings that were silent for longest."""
-        passing = [one for one in discussions if not str(one.body["about"]).startswith("job/")]
+        """Delete the least recently active discussions of runs and anomalies over the limit."""
+        passing = [
+            discussion
+            for discussion in discussions
+            if not str(discussion.body["about"]).startswith("job/")
+        ]
         if len(passing) > KEPT_MAX:
-            old = sorted(passing, key=lambda one: one.updated_us)[: len(passing) - KEPT_MAX]
-            await self._propose(ApplyResources(delete=tuple(one.key for one in old)))
+            old = sorted(passing, key=lambda discussion: discussion.updated_us)[
+                : len(passing) - KEPT_MAX
+            ]
+            await self._propose(ApplyResources(delete=tuple(discussion.key for discussion in old)))
 
     async def _propose(self, command: ApplyResources) -> None:
         await self._store.propose(command, actor=self._node, request_id=new_request_id())

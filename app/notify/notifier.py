@@ -1,7 +1,7 @@
-"""The leader's notifier: makes incidents of alerts, and sends their messages until they arrive.
+"""Leader task that turns alerts into incidents, and delivers their messages with retries.
 
-What it knows is in the log before anything is sent. So the next leader sends what this one did not,
-under the same ids.
+Incidents are written to the Raft log before anything is sent. The next leader can therefore send
+the remaining messages under the same IDs.
 """
 
 from __future__ import annotations
@@ -30,31 +30,31 @@ from engine.state.messages.incidents import RecordIncidents
 
 PACE_S: Final = 0.5
 LOOK_US: Final = 5_000_000
-"""What lasts is looked up so often; more seldom where that takes long."""
+"""Minimum interval between evaluations of ongoing conditions. Longer if they are slow."""
 TALLY_US: Final = 300_000_000
 MONTH_US: Final = 30 * 86_400_000_000
 AT_ONCE: Final = 8
 FIRST_WAIT_US: Final = 5_000_000
 WAIT_US_MAX: Final = 600_000_000
 GIVEN_UP_US: Final = 86_400_000_000
-"""A message that no attempt delivered within a day is undelivered."""
+"""Time (one day) after which a message that could not be delivered is abandoned."""
 log = structlog.get_logger(__name__)
 
 Send = Callable[[Incident, Message], None]
 
 
 class Notifier:
-    """See the module.
+    """Opens and resolves incidents, and sends their notifications.
 
     Args:
-        node: this node's id, the actor of what is proposed.
-        epoch: under which this node leads; 0 where it does not.
-        level: what all members understand.
-        alarms: what the cluster says of itself.
+        node: this node's ID, recorded as the actor of its commands.
+        epoch: returns the epoch of this node's leadership, or 0 if it is not the leader.
+        level: returns the log format level that all nodes support.
+        alarms: returns the cluster's alarms.
         send: delivers a message; called in a thread.
-        tallies: how the runs of each job went since an instant; called in a thread.
-        foreseen: what forecasts say is late; None where nobody looked yet.
-        spent: what is to be said of budgets, likewise.
+        tallies: returns each job's run and failure counts since an instant; called in a thread.
+        foreseen: returns the alerts for forecast delays, or None if not evaluated yet.
+        spent: returns the alerts for cost budgets, or None if not evaluated yet.
         past_failures: `recent_failures` of this node's history; called in a thread.
     """
 
@@ -101,7 +101,7 @@ class Notifier:
         self._sent: dict[str, Message] = {}
 
     async def run(self) -> None:
-        """Notify until cancelled; what fails is tried again in the next round."""
+        """Process alerts until cancelled, retrying anything that fails in the next round."""
         epoch = self._epoch()
         if epoch != self._failed_epoch:  # a restart must not repeat what was sent but not recorded
             self._forget()
@@ -113,7 +113,7 @@ class Notifier:
                 try:
                     await self._round(pool)
                 except (ChronosError, ValueError) as error:
-                    log.warning("a round of the notifier failed", error=str(error))
+                    log.warning("notifier round failed", error=str(error))
         except Exception:
             self._failed_epoch = epoch
             raise
@@ -129,24 +129,26 @@ class Notifier:
             self._number = number
             return
         # A failure that was still being committed during the previous round has an earlier time
-        # than the recoveries noted in that round, but it is news.
+        # than the recoveries recorded in that round, but it is new.
         alerts = [alert._replace(seen=max(alert.seen, self._planned_us + 1)) for alert in alerts]
         rules = rules_of(view)
         if now >= self._look_at:
-            said = self._foreseen(), self._spent()
+            external_alerts = self._foreseen(), self._spent()
             self._lasting = await asyncio.to_thread(
                 lambda: list(
-                    lasting(view, rules, self._alarms, self._tallies(rules, now), now, *said)
+                    lasting(
+                        view, rules, self._alarms, self._tallies(rules, now), now, *external_alerts
+                    )
                 )
             )
             took = self._clock.now_us() - now
             self._look_at = now + max(LOOK_US, 20 * took)
-        news = {one.id: one for one in view.incidents() if self._is_sent(one)}
+        news = {current.id: current for current in view.incidents() if self._is_sent(current)}
         changed = plan(view, rules, (*alerts, *self._lasting), now, level=self._level())
         news |= {incident.id: incident for incident in changed}
         if news:
             sent = self._sent.copy()
-            incidents = tuple(_updated(one, sent) for one in news.values())
+            incidents = tuple(_updated(current, sent) for current in news.values())
             command = RecordIncidents(epoch=epoch, incidents=incidents)
             _, rejected = await propose_batch(self._store, command, actor=self._node)
             for incident, error in rejected:
@@ -163,7 +165,7 @@ class Notifier:
                     pool.submit(self._deliver, incident, message)
 
     async def _recall_skipped_entries(self) -> None:
-        """Read the failures that a snapshot covers from the history: they may be unreported."""
+        """Read possibly unreported failures that a snapshot replaced from the history."""
         through = self._heard.skipped_through
         if through == self._recalled_through:
             return
@@ -179,27 +181,27 @@ class Notifier:
                 self._planned_us = 0
 
     def _tallies(self, rules: Sequence[Rule], now: Instant) -> Mapping[JobId, Tally]:
-        """How runs went in 30 days, counted now and then, and only where a rule asks."""
+        """Return cached 30-day run counts, refreshed only if an alert rule has an objective."""
         if any(rule.spec.objective for rule in rules) and now - self._tallied[0] > TALLY_US:
             self._tallied = now, self._tally(now - MONTH_US)
         return self._tallied[1]
 
     def _is_sent(self, incident: Incident) -> bool:
-        """Whether something became of one of its messages since the last round."""
-        return bool(self._sent) and any(one.id in self._sent for one in incident.messages)
+        """Return whether a delivery of one of an incident's messages ended since the last round."""
+        return bool(self._sent) and any(message.id in self._sent for message in incident.messages)
 
     def _deliver(self, incident: Incident, message: Message) -> None:
-        """Send one message, and note how it went; in a thread."""
+        """Send one message and record the outcome. Called in a thread."""
         self._sent[message.id] = attempt_delivery(self._send, self._clock, incident, message)
         self._sending.discard(message.id)
 
 
 def attempt_delivery(send: Send, clock: Clock, incident: Incident, message: Message) -> Message:
-    """Send a message once, and return it with the outcome and the time of any retry. Blocks."""
+    """Send a message once, and return it with the outcome and the next retry time. Blocks."""
     attempts = message.attempts + 1
     try:
         send(incident, message)
-    except Exception as error:  # also a fault of a channel's library: the message waits
+    except Exception as error:  # includes bugs in a channel's library: the message is retried
         now = clock.now_us()
         is_final = isinstance(error, Undelivered) and error.is_final
         wait_us = min(FIRST_WAIT_US << min(attempts - 1, 10), WAIT_US_MAX)
@@ -212,5 +214,5 @@ def attempt_delivery(send: Send, clock: Clock, incident: Incident, message: Mess
 
 
 def _updated(incident: Incident, sent: Mapping[str, Message]) -> Incident:
-    messages = tuple(sent.get(one.id, one) for one in incident.messages)
+    messages = tuple(sent.get(message.id, message) for message in incident.messages)
     return structs.replace(incident, messages=messages)

@@ -1,4 +1,4 @@
-"""Rebuilds the events of failed and missed runs from the history, as far as alerts need them."""
+"""Rebuilds the events of failed and missed runs from the history, for use in alerts."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 
 
 def failure_event(failure: PastFailure, job: Job) -> ExecutionEnded | FiresSkipped:
-    """The event that reported a failure, with the job as it is now."""
+    """Rebuild the event for a past failure, using the job's current definition."""
     fire_us, ended_us = failure.scheduled_us, failure.recorded_us
     if failure.status == Status.SKIPPED:
         return FiresSkipped(

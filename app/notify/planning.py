@@ -30,7 +30,7 @@ from engine.state.view import View
 GATHERED_US: Final = 2_000_000
 """How long a new incident collects jobs before its first message."""
 ENDED_US: Final = 3_600_000_000
-"""An incident that was resolved this long ago produces no more messages."""
+"""Time after its resolution at which an incident stops producing messages."""
 
 
 def plan(
@@ -42,27 +42,29 @@ def plan(
     incidents: Iterable[Incident] | None = None,
     level: int = TRACKING_LEVEL,
 ) -> list[Incident]:
-    """The incidents that are new or have changed, with the messages to send.
+    """Return the incidents that are new or have changed, with the messages to send.
 
     Args:
-        view: where incidents, jobs and channels are known.
+        view: the cluster state, with incidents, jobs and channels.
         rules: the enabled alert rules.
-        alerts: those that are new, and all that last.
-        now: microseconds UTC.
-        incidents: the existing incidents, if they are not those of `view`.
-        level: the log level that all nodes understand.
+        alerts: the new alerts, and all ongoing ones.
+        now: the current time, in microseconds UTC.
+        incidents: the existing incidents, to use instead of those in `view`.
+        level: the log format level that all nodes support.
     """
     existing = view.incidents() if incidents is None else incidents
-    known = {incident.key: incident for incident in existing}  # the latest of each cause
+    latest_by_key = {
+        incident.key: incident for incident in existing
+    }  # the latest incident for each cause
     causes: dict[str, list[Alert]] = defaultdict(list)
-    for alert in Grouper(view, known, now).assign(alerts):
+    for alert in Grouper(view, latest_by_key, now).assign(alerts):
         causes[alert.key].append(alert)
     changed = []
-    for key in known | causes:
-        before, found = known.get(key), causes.get(key, [])
+    for key in latest_by_key | causes:
+        before, key_alerts = latest_by_key.get(key), causes.get(key, [])
         try:
-            incident = _with_alerts(before and upgraded(view, before), found, now)
-            incident = _advance(view, incident, rules, found, now)
+            incident = _with_alerts(before and upgraded(view, before), key_alerts, now)
+            incident = _advance(view, incident, rules, key_alerts, now)
         except Exception as error:
             report_item_failure("incident", key, error)
             continue
@@ -76,7 +78,7 @@ def plan(
 def _advance(
     view: View, incident: Incident, rules: Sequence[Rule], alerts: list[Alert], now: Instant
 ) -> Incident:
-    """The incident with the messages that are due, resolved if it is over."""
+    """Add the messages that are due to an incident, and resolve it if it is over."""
     if not incident.is_open:
         is_recent = now - incident.resolved_us < ENDED_US
         return with_messages(view, incident, rules, now) if is_recent else incident
@@ -90,32 +92,39 @@ def _advance(
 
 
 def _is_over(incident: Incident, now: Instant) -> bool:
-    """Whether an incident that has no current alert can be resolved."""
+    """Return whether an incident that has no current alert can be resolved."""
     is_flapping = incident.openings > 1 and now - incident.last_us < BACK_US
     if incident.kind in TRACKED and is_flapping:
         return False
     return all(job.recovered_us for job in incident.affected.values())
 
 
-def _with_alerts(known: Incident | None, alerts: list[Alert], now: Instant) -> Incident:
-    """The incident with these alerts; the same one if they add nothing."""
-    if known is not None and not known.is_open:
+def _with_alerts(existing: Incident | None, alerts: list[Alert], now: Instant) -> Incident:
+    """Return an incident updated with alerts, or the same object if they add nothing."""
+    if existing is not None and not existing.is_open:
         alerts = [
             alert
             for alert in alerts
-            if alert.seen > known.resolved_us or (alert.group and alert.job_id not in known.jobs)
+            if alert.seen > existing.resolved_us
+            or (alert.group and alert.job_id not in existing.jobs)
         ]
-    if known is not None and not alerts:
-        return known
+    if existing is not None and not alerts:
+        return existing
     latest = alerts[-1]
-    incident = known if known is not None and known.is_open else _opened(known, latest, now)
+    incident = (
+        existing if existing is not None and existing.is_open else _opened(existing, latest, now)
+    )
     jobs = (*dict.fromkeys((*incident.jobs, *(alert.job_id for alert in alerts if alert.job_id))),)
     last_us = max(alert.at for alert in alerts)
     if incident.kind in TRACKED:
         incident = with_failures(incident, alerts, now)
         last_us = max(last_us, incident.last_us)
-    if incident is known and len(jobs) == len(known.jobs) and last_us - known.last_us < NOTED_US:
-        return known
+    if (
+        incident is existing
+        and len(jobs) == len(existing.jobs)
+        and last_us - existing.last_us < NOTED_US
+    ):
+        return existing
     return structs.replace(
         incident,
         jobs=jobs[:JOBS_MAX],
@@ -127,8 +136,8 @@ def _with_alerts(known: Incident | None, alerts: list[Alert], now: Instant) -> I
 
 
 def _opened(resolved: Incident | None, alert: Alert, now: Instant) -> Incident:
-    """An open incident without jobs: a recently resolved one again, or a new one."""
-    # A forecast is of one day's batch, whenever it changes.
+    """Reopen a recently resolved incident, or open a new one. It has no jobs yet."""
+    # A forecast incident covers one day's batch, however much later it changes.
     is_same = alert.kind is AlertKind.FORECAST
     if resolved is not None and (is_same or now - resolved.resolved_us < BACK_US):
         return structs.replace(

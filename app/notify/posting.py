@@ -1,4 +1,4 @@
-"""What is posted to a web address, and what the answer means for a message."""
+"""Posts notifications over HTTP, and turns failed responses into delivery errors."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ _JSON: Final = {"Content-Type": "application/json"}
 
 
 def post(url: str, document: Any, headers: Mapping[str, str] | None = None) -> None:
-    """Post a document as JSON; as `deliver`."""
+    """Post a notification as JSON. Raises the same errors as `deliver`."""
     deliver(url, orjson.dumps(document), _JSON | dict(headers or {}))
 
 
 def deliver(
     url: str, body: bytes, headers: Mapping[str, str], gone: Collection[int] = frozenset()
 ) -> None:
-    """Post a body; by a status of `gone`, nobody is there any more and never will be.
+    """Post a notification's body. A status in `gone` is a permanent failure.
 
     Raises:
-        Undelivered: the host is not allowed, there is no response, or it is not a success.
+        Undelivered: the host is not allowed, does not respond, or returns a non-2xx status.
     """
     route, all_headers = current_route(), {"User-Agent": "chronos", **headers}
     try:

@@ -1,4 +1,4 @@
-"""Applies the alert rules to an incident: which channels are sent which messages."""
+"""Applies alert rules to an incident, to decide which messages go to which channels."""
 
 from __future__ import annotations
 
@@ -24,18 +24,18 @@ from engine.model.workflow import workflow_id
 from engine.state.view import View
 
 UPDATE_FIRST_US: Final = 2_000_000
-"""How long jobs that join an incident are collected. It doubles with each update to a channel."""
+"""Delay for collecting jobs that join an incident. It doubles with each update to a channel."""
 UPDATE_MAX_US: Final = 300_000_000
 JOBS_NAMED: Final = 10
 REPEATS_MAX: Final = 10
-"""The number of finished updates, and of reminders, that an incident retains for each channel."""
+"""Maximum finished updates, and reminders, that an incident retains for each channel."""
 _OF_A_RULE: Final = frozenset(
     {AlertKind.LONG, AlertKind.NOT_DONE, AlertKind.BUDGET, AlertKind.FORECAST}
 )
 
 
 def with_messages(view: View, incident: Incident, rules: Sequence[Rule], now: Instant) -> Incident:
-    """The incident with the messages that are due; the same one if there are none."""
+    """Return an incident with its due messages added, or the same object if none is due."""
     outbox = _Outbox(incident, now)
     if not incident.is_open:
         outbox.resolve()
@@ -72,7 +72,7 @@ class Router:
         self._rules = [(rule, _on_call(view, rule, rule.spec.channels, now)) for rule in rules]
 
     def routes(self, job: Job, kind: AlertKind) -> Iterator[tuple[RuleSpec, str]]:
-        """Each rule and channel key for an alert, regardless of quiet hours and `after`."""
+        """Yield each rule and channel key for a job's alert, ignoring quiet hours and `after`."""
         for rule, named in self._rules:
             if kind in rule.spec.on and rule.applies_to(job, kind):
                 for channel in named or _channels_for(self._channels, (job.namespace,)):
@@ -87,7 +87,7 @@ class _Outbox:
         self._now = now
 
     def add(self, channel: str, news: News, jobs: Sequence[JobId] = ()) -> None:
-        """Add a message unless it exists, and drop the oldest of a kind that repeats."""
+        """Add a message unless it exists, and drop the oldest repeated ones over the limit."""
         if self._find(channel, news) is not None:
             return
         message = self.incident.message(channel, news, self._now)
@@ -96,11 +96,13 @@ class _Outbox:
             finished = [
                 old for old in self._sent_to(channel) if old.news is news and old.due_us is None
             ]
-            messages = [kept for kept in messages if kept not in finished[:-REPEATS_MAX]]
+            messages = [
+                existing for existing in messages if existing not in finished[:-REPEATS_MAX]
+            ]
         self.incident = structs.replace(self.incident, messages=tuple(messages))
 
     def announce(self, channel: str, jobs: list[JobId]) -> None:
-        """Send a channel its first message, or an update about jobs that have joined since."""
+        """Send a channel an incident's first message, or an update on jobs that joined since."""
         affected, acknowledged_us = self.incident.affected, self.incident.acknowledged_us
         new = {
             job_id: job
@@ -139,26 +141,28 @@ class _Outbox:
             self.add(channel, News.REMINDER, jobs)
 
     def resolve(self) -> None:
-        """Report the end to the channels that were notified since the incident last opened."""
+        """Report an incident's resolution to the channels notified since it last opened."""
         for channel in dict.fromkeys(message.channel for message in self.incident.messages):
             if self._find(channel, News.OPENED) or self._find(channel, News.ESCALATED):
                 self.add(channel, News.RESOLVED)
 
     def age(self, channels: Iterable[str]) -> int:
-        """Microseconds since the first of these channels was notified."""
+        """Return the microseconds since the first of these channels was notified."""
         opened = (self._find(channel, News.OPENED) for channel in channels)
         return max((self._now - message.made_us for message in opened if message), default=0)
 
     def _find(self, channel: str, news: News) -> Message | None:
-        wanted = self.incident.message(channel, news, self._now).id
-        return next((message for message in self.incident.messages if message.id == wanted), None)
+        message_id = self.incident.message(channel, news, self._now).id
+        return next(
+            (message for message in self.incident.messages if message.id == message_id), None
+        )
 
     def _sent_to(self, channel: str) -> list[Message]:
         return [message for message in self.incident.messages if message.channel == channel]
 
 
 def _reported_jobs(view: View, rule: Rule, incident: Incident, now: Instant) -> list[JobId] | None:
-    """The jobs of an incident that a rule reports now; None if the rule does not apply."""
+    """Return the jobs of an incident that a rule reports now, or None if it does not apply."""
     spec, kind = rule.spec, incident.kind
     if kind not in spec.on or spec.is_quiet(now):
         return None
@@ -176,15 +180,18 @@ def _reported_jobs(view: View, rule: Rule, incident: Incident, now: Instant) -> 
         affected = incident.affected.get(job_id)
         # A rule without selectors applies to the job itself, unless it yields to another rule.
         outer = affected.workflows if affected and (spec.jobs or spec.tags) else ()
-        workflows = (found for found in map(view.job, outer) if found)
-        candidates = (job, *(found for found in workflows if found.namespace == job.namespace))
+        workflows = (workflow for workflow in map(view.job, outer) if workflow)
+        candidates = (
+            job,
+            *(workflow for workflow in workflows if workflow.namespace == job.namespace),
+        )
         if any(_is_reported(view, rule, candidate, kind) for candidate in candidates):
             jobs.append(job_id)
     return jobs or None
 
 
 def _is_reported(view: View, rule: Rule, job: Job, kind: AlertKind) -> bool:
-    """Whether a rule applies to a job, and the job has failed as often as the rule requires."""
+    """Return whether an alert rule applies to a job and its failure threshold is reached."""
     if kind is AlertKind.FAILED and rule.spec.after > 1:
         last = view.last_run(workflow_id(job.id))
         if last is None or last.failures < rule.spec.after:
@@ -193,7 +200,7 @@ def _is_reported(view: View, rule: Rule, job: Job, kind: AlertKind) -> bool:
 
 
 def _near(view: View, incident: Incident) -> list[str]:
-    """The channels of a rule that names none: those of `default` and of the jobs' namespace."""
+    """Return the channels for a rule that names none: in `default` and the jobs' namespace."""
     namespaces = {incident.namespace}
     if not is_shared(incident):
         namespaces = {job.namespace for job in map(view.job, incident.jobs) if job is not None}
@@ -205,7 +212,7 @@ def _channels_for(channels: Iterable[Resource], namespaces: Collection[str]) -> 
 
 
 def _on_call(view: View, rule: Rule, names: tuple[str, ...], now: Instant) -> list[str]:
-    """The keys of a rule's channels, with each rota replaced by the channel that is on call."""
+    """Return a rule's channel keys, resolving on-call schedules to the channel on call."""
     channels: list[str] = []
     for key in channel_keys(names, rule.namespace):
         rota = view.resource(key)

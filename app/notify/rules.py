@@ -1,4 +1,4 @@
-"""The rules that hold: what people wrote, and one for everybody who wrote none."""
+"""The alert rules in effect: those that users defined, plus a built-in default rule."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from engine.timing.local_days import DAY_US, landing, wall_at
 from engine.timing.zones import find_zone
 
 DEFAULT: Final = key_of("rule", "default", "default")
-"""Where nobody wrote a rule of this name, all jobs and all channels have this one."""
+"""Key of the default alert rule. Unless a user defines it, it covers all jobs and channels."""
 
 
 _MINUTE_US: Final = 60_000_000
 
 
 class Rule(NamedTuple):
-    """An alert rule. `overrides` are the rules that take jobs away from it; see `applies_to`."""
+    """An alert rule. `overrides` are rules that take precedence over it; see `applies_to`."""
 
     key: str
     namespace: str
@@ -30,13 +30,13 @@ class Rule(NamedTuple):
     overrides: tuple[RuleSpec, ...] = ()
 
     def applies_to(self, job: Job, kind: AlertKind) -> bool:
-        """Whether the rule reports this kind of alert for a job.
+        """Return whether the alert rule reports this kind of alert for a job.
 
         A rule named `default` yields to other rules that name the job, but only for the kinds of
         alert that they report. A deadline for a job therefore does not silence its failures.
         """
         return self.spec.covers(job) and not any(
-            _reports(other, kind) and other.covers(job) for other in self.overrides
+            _reports(override, kind) and override.covers(job) for override in self.overrides
         )
 
 
@@ -50,7 +50,7 @@ def _reports(spec: RuleSpec, kind: AlertKind) -> bool:
 
 
 def rules_of(view: View) -> list[Rule]:
-    """All that are enabled."""
+    """Return all enabled alert rules, including the built-in default if it applies."""
     written = []
     for rule in view.resources("rule"):
         if view.suspension(rule.key):
@@ -60,13 +60,13 @@ def rules_of(view: View) -> list[Rule]:
     enabled = [rule for rule in written if rule.spec.enabled]
     if all(rule.key != DEFAULT for rule in written):
         return [*enabled, Rule(DEFAULT, "default", RuleSpec())]
-    others = (rule.spec for rule in enabled if rule.key != DEFAULT)
-    specific = tuple(spec for spec in others if spec.jobs or spec.tags)
+    other_specs = (rule.spec for rule in enabled if rule.key != DEFAULT)
+    specific = tuple(spec for spec in other_specs if spec.jobs or spec.tags)
     return [rule._replace(overrides=specific) if rule.key == DEFAULT else rule for rule in enabled]
 
 
 def deadlines(spec: RuleSpec, now: Instant) -> tuple[Instant, Instant, Instant]:
-    """The last two moments of `done_by` that are past, and the next one."""
+    """Return an alert rule's last two `done_by` deadlines that have passed, and its next."""
     zone = find_zone(spec.timezone)
     wall = wall_at(zone, now)
     due = wall // DAY_US * DAY_US + minute_of(spec.done_by) * _MINUTE_US

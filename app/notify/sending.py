@@ -1,4 +1,4 @@
-"""What a channel says of an incident, and which program of `channels` carries it."""
+"""Renders the notifications for incidents, and sends them through channel backends."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ V = TypeVar("V")
 
 
 class Undelivered(ChronosError):
-    """A message did not arrive; `is_final` where it never will."""
+    """A notification was not delivered. `is_final` means that retrying cannot help."""
 
     def __init__(self, reason: str, *, is_final: bool = False):
         super().__init__(reason)
@@ -53,19 +53,19 @@ class Undelivered(ChronosError):
 
 
 class Note(NamedTuple):
-    """A message in words, for people; `document` is for programs.
+    """A rendered notification: text for people, and `document` for programs.
 
     Attributes:
-        id: the same whenever it is sent again.
-        thread: the same for all of an incident.
-        link: to the incident in the console, or else in the REST API.
-        answer: the path at the REST API by which it is acknowledged without a key, while it lasts.
-        command: what acknowledges it in Slack, while it lasts and Slack is a chat of ours.
+        id: the message ID, which stays the same on retries.
+        thread: an ID shared by all messages about one incident.
+        link: the incident's URL in the console, or else in the REST API.
+        answer: the REST API path that acknowledges the open incident without an API key.
+        command: the Slack command that acknowledges the open incident, if a Slack chat is set up.
         output: the end of the run's output or response, which `text` also ends with. It is
             untrusted, so a channel that renders markup must escape it.
         is_shared: further jobs may join the incident.
         links: the URLs in `text` that may be shown as links. The rest of `text`, and `title`, can
-            come from users and targets; `markup.py` escapes them.
+            come from users and targets and must be escaped.
     """
 
     id: str
@@ -83,25 +83,28 @@ class Note(NamedTuple):
 
     @property
     def summary(self) -> str:
-        """The text without the output."""
+        """The notification's text without the run's output."""
         return self.text.removesuffix(OUTPUT_HEADING + self.output)
 
 
 Carry = Callable[[str, Note], None]
-"""Delivers a note to an address, by `current_route`. Raises `Undelivered` or a network error."""
+"""Delivers a notification to an address over `current_route`.
+
+Raises `Undelivered` or a network error on failure.
+"""
 
 _route: Final[ContextVar[Route]] = ContextVar("route")
-"""Not an argument of `Carry`, because other packages implement that signature."""
+"""The current network route. Not an argument of `Carry`, which other packages implement."""
 
 
 def current_route() -> Route:
-    """The route of the channel that is being sent to; outside of `using_route`, a default one."""
+    """Return the network route of the channel being sent to, or a default route if none."""
     return _route.get(None) or Route()
 
 
 @contextmanager
 def using_route(route: Route) -> Iterator[None]:
-    """Send the messages within this context by a route."""
+    """Use a network route for all notifications sent within this context."""
     token = _route.set(route)
     try:
         yield
@@ -112,24 +115,24 @@ def using_route(route: Route) -> Iterator[None]:
 CARRIERS: Final[Registry[Carry]] = Registry(
     "channel", package="app.notify.channels", group="chronos.channels"
 )
-"""By the scheme of their addresses."""
+"""Registry of channel backends, by the URL scheme of their addresses."""
 OTHERS: Final = "apprise"
-"""Carries to all services that have no program of their own here."""
+"""The backend for all address schemes that have no backend of their own."""
 
 
 class Sender:
-    """Sends the messages of incidents.
+    """Renders and sends the messages of incidents.
 
     Args:
-        view: where channels and jobs are known.
-        keyring: opens the addresses.
-        console: the URL of the console, for links; empty where nobody said it.
-        api: the URL of the REST API as receivers reach it, likewise.
-        successes: when jobs last ran well.
-        trace: the page of a run's trace; empty where there is none.
-        output: the recorded output or response of a run, in which secrets are already masked.
+        view: the cluster state, with channels and jobs.
+        keyring: decrypts channel addresses.
+        console: the console's URL, for links. Empty if it is not configured.
+        api: the REST API's URL as recipients reach it. Empty if it is not configured.
+        successes: returns when each job last succeeded.
+        trace: returns the URL of a run's trace, or "" if there is none.
+        output: returns the recorded output or response of a run, with secrets already redacted.
         node_url: the URL of this node's API, for links when no other URL is configured.
-        egress: provides the routes; by default with the proxies of the environment.
+        egress: provides network routes. The default uses the proxies of the environment.
     """
 
     def __init__(
@@ -155,23 +158,24 @@ class Sender:
         self._egress = egress or Egress(HttpSettings(), view.reach)
 
     def send(self, incident: Incident, message: Message) -> None:
-        """Send one message; returns when its channel has taken it.
+        """Send one message of an incident, and return once its channel has accepted it.
 
         Raises:
-            Undelivered: it has not, or there is no such channel any more.
+            Undelivered: the channel did not accept it, or no longer exists.
         """
         note = self.note(incident, message)
         if incident.kind is AlertKind.ALARM and incident.title == SUSPENSION_ALARM:
-            self._deliver(message.channel, note)  # or alerts could stop without anyone noticing
+            # even if the channel is suspended, or alerts could stop unnoticed
+            self._deliver(message.channel, note)
         else:
             self.carry(message.channel, note)
 
     def has(self, channel: str) -> bool:
-        """Whether there is a channel of that key."""
+        """Return whether a channel with this key exists."""
         return self._view.resource(channel) is not None
 
     def carry(self, channel: str, note: Note) -> None:
-        """Send a note to a channel by its key; as `send`."""
+        """Send a notification to the channel with this key. Raises the same errors as `send`."""
         if reason := self._view.suspension(channel):
             raise Undelivered(f"the channel is {reason}")
         self._deliver(channel, note)
@@ -184,16 +188,16 @@ class Sender:
         try:
             with using_route(self._egress.route(resource.namespace)):
                 carrier_of(address)(address, note)
-        except Exception as error:  # a server may repeat what it was asked for
-            said = redact(str(error) or type(error).__name__, _hidden_in(address))
+        except Exception as error:  # a server's error may quote the secret address
+            reason = redact(str(error) or type(error).__name__, _hidden_in(address))
             is_final = (
                 error.is_final if isinstance(error, Undelivered) else isinstance(error, HostRefused)
             )
-            raise Undelivered(said, is_final=is_final) from None
+            raise Undelivered(reason, is_final=is_final) from None
 
     def test(self, channel: str, actor: str, now: Instant) -> None:
-        """Send a message that nobody has to act on; as `send`."""
-        cause = f"{actor} has tried this channel"
+        """Send a test message to a channel. Raises the same errors as `send`."""
+        cause = f"{actor} sent a test message to this channel"
         incident = Incident(
             id=incident_id(f"test:{actor}", now),
             key="test",
@@ -202,17 +206,17 @@ class Sender:
             cause=cause,
             opened_us=now,
             last_us=now,
-            resolved_us=now,  # so that no service calls anybody
+            resolved_us=now,  # so that no service pages anyone
         )
         note = self.note(incident, incident.message(channel, News.RESOLVED, now))
         self.carry(channel, note._replace(title=incident.title, text=cause))
 
     def note(self, incident: Incident, message: Message) -> Note:
-        """The content of a message. Blocks while it reads the history."""
+        """Render a message of an incident. Blocks while it reads the history."""
         names = self._names(incident, message)
         jobs = list(names.values())[:JOBS_SHOWN]
-        rest = incident.jobs_total - len(jobs)
-        more = f" and {rest} more" if rest > 0 else ""
+        omitted = incident.jobs_total - len(jobs)
+        omitted_text = f" and {omitted} more" if omitted > 0 else ""
         incident = _focused(incident, message)
         is_over = message.news is News.RESOLVED
         # An incident of an earlier release may be about a run in another namespace.
@@ -228,10 +232,10 @@ class Sender:
         lines = [
             printable(incident.cause)[:CAUSE_SHOWN],
             f"Newly affected: {', '.join(joined)}" if message.news is News.UPDATED else "",
-            f"Jobs: {', '.join(jobs)}{more}" if jobs else "",
+            f"Jobs: {', '.join(jobs)}{omitted_text}" if jobs else "",
             f"Recovered: {', '.join(recovered)}" if recovered and not is_over else "",
             f"Since {_to_the_second(incident.opened_us)}",
-            f"Over at {_to_the_second(incident.resolved_us)}" if incident.resolved_us else "",
+            f"Resolved at {_to_the_second(incident.resolved_us)}" if incident.resolved_us else "",
             *help_lines,
             link,
         ]
@@ -243,7 +247,7 @@ class Sender:
             "output": output,
         }
         chats = self._view.resources("chat") if incident.is_open else ()
-        has_slack = any(one.body["service"] == "slack" for one in chats)
+        has_slack = any(chat.body["service"] == "slack" for chat in chats)
         return Note(
             id=message.id,
             thread=incident.id,
@@ -260,10 +264,10 @@ class Sender:
         )
 
     def _help(self, incident: Incident, run: ExecutionId, answer: str) -> Iterator[str]:
-        """What helps whoever is called: when it last went well, and where to go."""
+        """Yield lines that help a responder: the last successful run, and related links."""
         successes = _optional(self._successes, incident.jobs) if incident.jobs_total == 1 else None
-        if successes and (at := successes.get(incident.jobs[0])):
-            yield f"Last good run: {_to_the_second(at)}"
+        if successes and (success_us := successes.get(incident.jobs[0])):
+            yield f"Last successful run: {_to_the_second(success_us)}"
         if run and self._console:
             yield f"The run: {self._page('execution', id=run)}"
             yield f"Step by step: {self._page('replay', id=run)}"
@@ -273,18 +277,18 @@ class Sender:
         if run and incident.kind is AlertKind.FAILED and (trace := self._trace(run)):
             yield f"Its trace: {trace}"
         if self._api and answer:
-            yield f"I look after it: {self._api}{answer}"
+            yield f"Acknowledge: {self._api}{answer}"
 
-    def _page(self, name: str, **asked: str) -> str:
-        return page_at(self._console, name, **asked)
+    def _page(self, name: str, **query: str) -> str:
+        return page_at(self._console, name, **query)
 
     def _resource(self, path: str) -> str:
-        """A link into the REST API, for when the address of the console is unknown."""
+        """Return a REST API URL, for use when the console's address is unknown."""
         base = self._api or self._node_url
         return f"{base}/api/v1/{path}" if base else ""
 
     def _names(self, incident: Incident, message: Message) -> dict[JobId, str]:
-        """The names of the jobs, those of the message first.
+        """Return the names of an incident's jobs, starting with those in the message.
 
         If the jobs are in several namespaces, a channel gets only those of its own.
         """
@@ -296,7 +300,7 @@ class Sender:
 
 
 def _focused(incident: Incident, message: Message) -> Incident:
-    """A shared incident with the cause and the run of the first job that a message reports."""
+    """Return a shared incident with the cause and run of the message's first job."""
     job = incident.affected.get(message.jobs[0]) if message.jobs else None
     if job is None or not job.cause or incident.jobs_total == 1:
         return incident
@@ -304,25 +308,25 @@ def _focused(incident: Incident, message: Message) -> Incident:
 
 
 def _optional(query: Callable[[K], V], key: K) -> V | None:
-    """The result of a history query, or None: a broken history must not hold back a message."""
+    """Run a history query, returning None on error so that it cannot block a notification."""
     try:
         return query(key)
     except Exception as error:
-        log.warning("a notification is sent without details from the history", error=str(error))
+        log.warning("notification sent without history details", error=str(error))
         return None
 
 
-def _to_the_second(at: Instant) -> str | None:
-    return rfc3339(at - at % 1_000_000)
+def _to_the_second(instant: Instant) -> str | None:
+    return rfc3339(instant - instant % 1_000_000)
 
 
 def page_at(console: str, name: str, **asked: str) -> str:
-    """The address of a page of the console; empty where nobody said where that is."""
+    """Return the URL of a console page, or "" if the console's URL is not configured."""
     return f"{console.rstrip('/')}/{name}?{urlencode(asked)}" if console else ""
 
 
 def _hidden_in(address: str) -> Iterator[str]:
-    """What of an address nobody may read: where there is a path, it often is the key."""
+    """Yield the parts of a channel's address to redact. The path often contains the key."""
     url, _, key = address.partition("#")
     parts = urlsplit(url)
     yield from (address, url, f"{parts.path}?{parts.query}", parts.path, parts.query, key)
@@ -330,13 +334,13 @@ def _hidden_in(address: str) -> Iterator[str]:
 
 
 def carrier_of(address: str) -> Carry:
-    """What carries to an address."""
+    """Return the channel backend that delivers to an address."""
     scheme = urlsplit(address).scheme.lower()
     return CARRIERS.get(scheme if scheme in CARRIERS.names() else OTHERS)
 
 
 def incident_document(incident: Incident, jobs: list[str]) -> Document:
-    """An incident as the public sees it, with the names of its first jobs."""
+    """Return the public JSON form of an incident, with the names of its first jobs."""
     return {
         "id": incident.id,
         "kind": incident.kind.value,

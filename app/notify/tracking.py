@@ -19,12 +19,12 @@ TRACKED: Final = frozenset({AlertKind.FAILED, AlertKind.MISSED, AlertKind.EXPERI
 BACK_US: Final = 600_000_000
 """A problem that returns within this time counts as the same problem."""
 NOTED_US: Final = 60_000_000
-"""Repeated failures are written to the log at most this often."""
+"""Minimum interval between writes of a repeated failure to the Raft log."""
 CAUSE_MAX: Final = 300
 
 
 def with_failures(incident: Incident, alerts: Sequence[Alert], now: Instant) -> Incident:
-    """The incident with the jobs of these alerts marked as failing; the same one if they are."""
+    """Mark the alerts' jobs as failing in an incident. Return it as is if they already are."""
     changes, members = {}, set(incident.jobs)
     for alert in alerts:
         old = incident.affected.get(alert.job_id) if alert.job_id in members else None
@@ -41,7 +41,7 @@ def with_failures(incident: Incident, alerts: Sequence[Alert], now: Instant) -> 
         step = incident.affected.get(alert.failed_step.job_id) if alert.failed_step else None
         if step is not None and step.joined_us >= alert.at:  # this run's failure was announced
             job = structs.replace(job, notified=step.notified)
-        # A job that flaps is not announced again: the channels still take it to be failing.
+        # A flapping job is not announced again: the channels still consider it failing.
         if old is not None and (not old.recovered_us or now - old.recovered_us < BACK_US):
             workflows = (*dict.fromkeys((*old.workflows, *alert.workflows)),)
             job = structs.replace(
@@ -67,7 +67,7 @@ def _is_change(job: AffectedJob, alert: Alert) -> bool:
 def with_recoveries(
     view: View, incident: Incident, failing: Collection[JobId], now: Instant
 ) -> Incident:
-    """The incident with the recoveries noted, except for the jobs that are `failing` now."""
+    """Record in an incident which jobs have recovered, except those that are `failing` now."""
     recovered = {
         job_id: structs.replace(job, recovered_us=now)
         for job_id, job in incident.affected.items()
@@ -79,7 +79,7 @@ def with_recoveries(
 
 
 def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
-    """Whether a job has succeeded since its failure, or was deleted, disabled or moved."""
+    """Return whether a job has succeeded since it failed, or was deleted, disabled or moved."""
     job, failure = view.job(job_id), incident.affected[job_id]
     if job is None or not (job.enabled or failure.runs_disabled):
         return True
@@ -101,7 +101,7 @@ def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
 
 
 def _is_workflow_open(view: View, failure: AffectedJob) -> bool:
-    """Whether a workflow run that may contain the failure is still open.
+    """Return whether a workflow run that may contain a job's failure is still open.
 
     Until it ends, a success of the job can be another entry of the same fan-out.
     """
@@ -110,7 +110,10 @@ def _is_workflow_open(view: View, failure: AffectedJob) -> bool:
 
 
 def recently_ended(resolved: Incident, now: Instant) -> dict[JobId, AffectedJob]:
-    """The records that a reopened incident retains, so that no new leader repeats their alerts."""
+    """Return the job records that an incident keeps when it is reopened.
+
+    They stop a new leader from repeating the alerts of those jobs.
+    """
     return {
         job_id: AffectedJob(fire_us=job.fire_us, joined_us=job.joined_us, recovered_us=ended_us)
         for job_id, job in resolved.affected.items()
@@ -119,7 +122,7 @@ def recently_ended(resolved: Incident, now: Instant) -> dict[JobId, AffectedJob]
 
 
 def upgraded(view: View, incident: Incident) -> Incident:
-    """An open incident that was recorded without `affected`, with an estimate of that field."""
+    """Estimate `affected` for an open incident that an older release recorded without it."""
     if incident.affected or not incident.is_open or incident.kind not in TRACKED:
         return incident
     notified = tuple(
@@ -140,7 +143,7 @@ def upgraded(view: View, incident: Incident) -> Incident:
 
 
 def downgraded(incident: Incident) -> Incident:
-    """The incident without the fields and messages that nodes of an older release cannot read."""
+    """Remove the fields and messages that older releases cannot read from an incident."""
     messages = tuple(
         structs.replace(message, jobs=())
         for message in incident.messages

@@ -1,4 +1,7 @@
-"""Tells a watcher outside that the cluster is well: what it cannot report itself is its own end."""
+"""Pings an external monitor while the cluster is healthy (a dead man's switch).
+
+A cluster cannot report its own outage, so the monitor alerts when the pings stop.
+"""
 
 from __future__ import annotations
 
@@ -19,11 +22,11 @@ log = structlog.get_logger(__name__)
 
 
 class Watcher:
-    """Calls an address each minute while this node leads and is well.
+    """Requests a URL every minute while this node is the leader and is healthy.
 
     Args:
-        url: such as that of a check at Healthchecks, or of a heartbeat of another cluster.
-        is_well: whether this node can serve.
+        url: the URL to ping, such as a Healthchecks check or a heartbeat of another cluster.
+        is_well: returns whether this node can serve requests.
         route: the node's proxies and certificate authorities.
     """
 
@@ -33,12 +36,12 @@ class Watcher:
         self._is_well = is_well
 
     async def run(self) -> None:
-        """Call until cancelled."""
+        """Ping the external monitor every minute, until cancelled."""
         async with http_client(self._route, Connection(self._url), timeout=TIMEOUT_S) as client:
             while True:
                 if self._is_well():
                     try:
                         (await client.get(self._url)).raise_for_status()
                     except (httpx.HTTPError, httpx.InvalidURL) as error:
-                        log.warning("the watcher outside was not reached", error=str(error))
+                        log.warning("external monitor unreachable", error=str(error))
                 await asyncio.sleep(PACE_S)

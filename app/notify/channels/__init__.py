@@ -1,1 +1,1 @@
-"""One kind of channel a module: it carries a note to an address, or says why not."""
+"""Notification channel types, one per module. Each delivers a message to an address."""

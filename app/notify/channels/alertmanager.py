@@ -1,7 +1,7 @@
-"""Prometheus' Alertmanager, which groups, silences and routes by itself.
+"""Channel for Prometheus Alertmanager, which does its own grouping, silencing and routing.
 
-`alertmanager+http://host:9093`. It takes an alert for over that it does not hear of again, so each
-is said to last until the message that ends it.
+The address is `alertmanager+http://host:9093`. Alertmanager resolves alerts that are not repeated,
+so each alert is sent with a distant end time, and a later message resolves it.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ LASTS: Final = timedelta(days=30)
 @CARRIERS.register("alertmanager+http")
 @CARRIERS.register("alertmanager+https")
 def send(address: str, note: Note) -> None:
-    """Raise an alert, or end it."""
+    """Raise or resolve an alert in Alertmanager."""
     incident = note.document
     begins, ends = incident["opened_at"], incident["resolved_at"]
     labels = {"alertname": f"Chronos_{incident['kind']}", "incident": incident["id"]}

@@ -1,6 +1,7 @@
-"""All other services, by Apprise: Matrix, Signal, SMS and a hundred more, at its own addresses.
+"""Channel for the services that Apprise supports: Matrix, Signal, SMS and about 100 more.
 
-It runs as a process of its own: to load all that it knows takes seconds.
+Addresses are Apprise URLs. Apprise runs in a separate process, because loading all of its plugins
+takes seconds.
 """
 
 from __future__ import annotations
@@ -24,11 +25,11 @@ TIMEOUT_S: Final = 180.0
 MARKDOWN_SCHEMES: Final = frozenset({"discord", "guilded", "mmost", "mmosts", "revolt", "zulip"})
 """Services that render Markdown although Apprise passes plain text to them unescaped."""
 HOST_REFUSED: Final = 3
-"""The exit status if the namespace may not call the service."""
+"""Exit status of the Apprise process if the namespace may not call the service."""
 
 
 class _Order(msgspec.Struct):
-    """What the process reads from its standard input."""
+    """The message that the Apprise process reads from its standard input."""
 
     address: str
     title: str
@@ -39,33 +40,38 @@ class _Order(msgspec.Struct):
 
 @CARRIERS.register("apprise")
 def send(address: str, note: Note) -> None:
-    """Send one message."""
-    if lacking := lacks("notify"):
-        raise Undelivered(lacking)
+    """Send one notification through an Apprise subprocess."""
+    if missing_extra := lacks("notify"):
+        raise Undelivered(missing_extra)
     kind = "success" if note.news is News.RESOLVED else "failure"
     order = _Order(address, kind=kind, route=current_route(), **escaped_message(address, note))
-    given = msgspec.json.encode(order, enc_hook=str).decode()
+    payload = msgspec.json.encode(order, enc_hook=str).decode()
     command = program(__name__)
     try:
         done = subprocess.run(
-            command, input=given, capture_output=True, text=True, timeout=TIMEOUT_S, check=False
+            command, input=payload, capture_output=True, text=True, timeout=TIMEOUT_S, check=False
         )
     except subprocess.TimeoutExpired:
-        raise Undelivered(f"no end after {TIMEOUT_S:.0f} s") from None
+        raise Undelivered(f"Apprise did not finish within {TIMEOUT_S:.0f} s") from None
     if done.returncode:
-        reason = done.stderr.strip().rpartition("\n")[2] or "the service did not take it"
+        reason = done.stderr.strip().rpartition("\n")[2] or (
+            "the service did not accept the message"
+        )
         raise Undelivered(reason, is_final=done.returncode == HOST_REFUSED)
 
 
 def escaped_message(address: str, note: Note) -> dict[str, str]:
-    """The title and body. Apprise escapes formatting for most services, but never mentions."""
+    """Return the escaped title and body of a notification for Apprise.
+
+    Apprise escapes formatting for most services, but never mentions.
+    """
     is_markdown = address.partition(":")[0].lower() in MARKDOWN_SCHEMES
     escape = escape_markdown if is_markdown else break_mentions_and_links
     return {"title": escape(note.title), "body": escape(note.text, note.links)}
 
 
 def _main() -> None:
-    """Send what stands at standard input; the last line of standard error says why not."""
+    """Send the message on standard input. On failure, stderr ends with the reason."""
     from app.notify.confinement import Confinement
 
     order = msgspec.json.decode(sys.stdin.read(), type=_Order, dec_hook=lambda _, path: Path(path))
@@ -79,13 +85,13 @@ def _main() -> None:
 
 
 def _notify(order: _Order) -> str:
-    """Send a message; returns the error, or "" on success."""
+    """Send a message with Apprise, and return the error, or "" on success."""
     import apprise
 
     service = apprise.Apprise()
     if not service.add(order.address):
-        return "Apprise knows no such address"
-    errors = ["the service did not take it"]
+        return "Apprise does not recognize this address"
+    errors = ["the service did not accept the message"]
     is_sent = service.notify(
         title=order.title,
         body=order.body,

@@ -1,7 +1,8 @@
-"""Services whose webhooks take JSON, each in a form of its own.
+"""Channels for chat services whose webhooks each accept their own JSON format.
 
-They are known by their host. One that is hosted elsewhere is named before the address, as in
-`slack+https://chat.example.org/hooks/...`, whose form Mattermost and Rocket.Chat take, too.
+A service is recognized by its host name. For a self-hosted one, prefix the address with the
+service, as in `slack+https://chat.example.org/hooks/...`. Mattermost and Rocket.Chat also accept
+Slack's format.
 """
 
 from __future__ import annotations
@@ -17,11 +18,11 @@ from engine.model.incident import News
 from engine.model.job import Document
 
 TEXT_MAX: Final = 1_900
-"""Discord takes 2,000 characters, all others more."""
+"""Maximum message length. Discord accepts 2,000 characters, and the other services more."""
 OUTPUT_MIN: Final = 400
-"""The part of `TEXT_MAX` that is reserved for the output."""
+"""The part of `TEXT_MAX` that is reserved for a run's output."""
 HEADING_MAX: Final = 150
-"""Slack's."""
+"""Slack's maximum length of a header block."""
 HOSTS: Final = {
     "hooks.slack.com": "slack",
     "discord.com": "discord",
@@ -32,10 +33,10 @@ HOSTS: Final = {
     "powerplatform.com": "teams",
     "webhook.office.com": "teams",
 }
-"""Services by the end of their hosts' names."""
+"""Chat services by the suffix of their host names."""
 
 Form: TypeAlias = Callable[[str, Note], tuple[str, Document]]
-"""Of an address and a note: where to post what."""
+"""A function from an address and a notification to the URL and JSON body to post."""
 
 
 def _slack(url: str, note: Note) -> tuple[str, Document]:
@@ -52,7 +53,7 @@ def _slack(url: str, note: Note) -> tuple[str, Document]:
     if sections:
         blocks.append({"type": "rich_text", "elements": sections})
     if note.command:
-        label = {"type": "plain_text", "text": "I look after it"}
+        label = {"type": "plain_text", "text": "Acknowledge"}
         button = {"type": "button", "action_id": "0", "text": label, "value": note.command}
         blocks.append({"type": "actions", "elements": [button]})
     return url, {"text": markup.slack_fallback(note.title), "blocks": blocks}
@@ -68,13 +69,21 @@ def _discord(url: str, note: Note) -> tuple[str, Document]:
 
 
 def _telegram(url: str, note: Note) -> tuple[str, Document]:
-    """The address says to whom: `.../bot<token>/sendMessage?chat_id=-100123`."""
-    place, _, query = url.partition("?")
+    """Build a Telegram request. The address names the recipient in its `chat_id`.
+
+    For example: `.../bot<token>/sendMessage?chat_id=-100123`.
+    """
+    endpoint, _, query = url.partition("?")
     is_silent = note.news is News.RESOLVED
     text = f"{note.title}\n{note.text}"
     options = {name: value for name, value in parse_qsl(query) if name != "parse_mode"}
     entities = markup.telegram_entities(text, note.links)
-    return place, {"text": text, "entities": entities, "disable_notification": is_silent, **options}
+    return endpoint, {
+        "text": text,
+        "entities": entities,
+        "disable_notification": is_silent,
+        **options,
+    }
 
 
 def _ntfy(url: str, note: Note) -> tuple[str, Document]:
@@ -113,10 +122,10 @@ FORMS: Final[dict[str, Form]] = {
 
 
 def form_at(address: str) -> Form | None:
-    """The form that the service at a web address wants; None where it is one's own."""
+    """Return the payload builder for a URL's chat service, or None for a custom webhook."""
     host = f".{urlsplit(address).hostname}"
-    found = (FORMS[name] for end, name in HOSTS.items() if host.endswith(f".{end}"))
-    return next(found, None)
+    matches = (FORMS[name] for end, name in HOSTS.items() if host.endswith(f".{end}"))
+    return next(matches, None)
 
 
 def _carry(form: Form) -> Carry:

@@ -1,6 +1,7 @@
-"""PagerDuty's Events API v2: its incident begins and ends with ours.
+"""Channel for PagerDuty's Events API v2, whose incidents open and resolve with Chronos's.
 
-`pagerduty://INTEGRATION_KEY`, or `pagerduty://KEY@events.eu.pagerduty.com` for accounts in the EU.
+The address is `pagerduty://INTEGRATION_KEY`, or `pagerduty://KEY@events.eu.pagerduty.com` for
+accounts in the EU.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ SUMMARY_MAX: Final = 1_024
 @CARRIERS.register("pagerduty")
 @CARRIERS.register("pagerduty+http")
 def send(address: str, note: Note) -> None:
-    """Trigger an incident, or resolve it."""
+    """Trigger or resolve a PagerDuty incident."""
     scheme = "http" if address.startswith("pagerduty+http:") else "https"
     key, _, host = urlsplit(address).netloc.rpartition("@")
     if not key:

@@ -1,7 +1,11 @@
-"""Mail: `smtp://user:password@host:587?to=ops@example.com&from=chronos@example.com`.
+"""Email channel, which sends notifications over SMTP.
 
-`smtps` is encrypted from the first byte; `smtp` is wherever the server can, and must be before a
-password is sent. All mails of an incident are one thread.
+Example address:
+
+`smtp://user:password@host:587?to=ops@example.com&from=chronos@example.com`
+
+With `smtps`, TLS is used from the start. `smtp` uses STARTTLS if the server offers it, and requires
+it before sending a password. All emails about one incident form one thread.
 """
 
 from __future__ import annotations
@@ -24,30 +28,35 @@ PORTS: Final = {"smtp": 587, "smtps": 465}
 
 
 class _Smtp(smtplib.SMTP):
-    """Connects only to addresses that the channel's namespace may call."""
+    """An SMTP client that connects only to addresses that the channel's namespace may call."""
 
     def _get_socket(self, host: str, port: int, timeout: float) -> socket.socket:
         return current_route().connect(host, port, timeout)
 
 
 class _SmtpOverTls(smtplib.SMTP_SSL, _Smtp):
-    """`SMTP_SSL` wraps the socket that `_Smtp` opens."""
+    """An SMTP client that wraps the restricted socket of `_Smtp` in TLS."""
 
 
 @CARRIERS.register("smtp")
 @CARRIERS.register("smtps")
 def send(address: str, note: Note) -> None:
-    """Hand one mail to a server."""
+    """Send one notification as an email."""
     parts = urlsplit(address)
-    host, asked = parts.hostname or "", parse_qs(parts.query)
-    people = [one.strip() for text in asked.get("to", ()) for one in text.split(",") if one.strip()]
+    host, query = parts.hostname or "", parse_qs(parts.query)
+    people = [
+        recipient.strip()
+        for text in query.get("to", ())
+        for recipient in text.split(",")
+        if recipient.strip()
+    ]
     if not host or not people:
         raise Undelivered(
-            "the address names no server or nobody: smtp://host?to=...", is_final=True
+            "the address has no server or no recipient: use smtp://host?to=...", is_final=True
         )
     mail = EmailMessage()
     mail["Subject"] = " ".join(note.title.split())
-    mail["From"] = asked.get("from", [f"chronos@{host}"])[0]
+    mail["From"] = query.get("from", [f"chronos@{host}"])[0]
     mail["To"] = ", ".join(people)
     mail["Date"] = formatdate(localtime=False)
     mail["Message-ID"] = f"<{note.id}@{host}>"

@@ -1,6 +1,7 @@
-"""A webhook of one's own: JSON, signed by the Standard Webhooks scheme where the address has a key.
+"""Channel for custom webhooks, which receive JSON.
 
-The key is the fragment, which is never sent: `https://example.com/hook#whsec_...`.
+If the address has a key, requests are signed according to Standard Webhooks. The key is the URL
+fragment, which is never sent: `https://example.com/hook#whsec_...`.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ KEY: Final = "whsec_"
 @CARRIERS.register("http")
 @CARRIERS.register("https")
 def send(address: str, note: Note) -> None:
-    """Post one message, in the form of the service where the address is that of one."""
+    """Post a notification, in a chat service's format if the URL belongs to one."""
     url, key = urldefrag(address)
     if form := form_at(url):
         post(*form(url, note))
@@ -34,15 +35,15 @@ def send(address: str, note: Note) -> None:
 
 
 def _headers(note: Note, key: str) -> dict[str, str]:
-    """The headers by which a receiver knows the sender, and a repetition."""
-    at = str(int(time.time()))
-    headers = {"webhook-id": note.id, "webhook-timestamp": at}
+    """Return the headers with which a receiver verifies the sender and detects duplicates."""
+    timestamp = str(int(time.time()))
+    headers = {"webhook-id": note.id, "webhook-timestamp": timestamp}
     if key:
         try:
             secret = base64.b64decode(key.removeprefix(KEY), validate=True)
         except binascii.Error:
             raise Undelivered("the key after # is not base64", is_final=True) from None
-        signed = f"{note.id}.{at}.".encode() + orjson.dumps(note.document)
+        signed = f"{note.id}.{timestamp}.".encode() + orjson.dumps(note.document)
         digest = hmac.new(secret, signed, hashlib.sha256).digest()
         headers["webhook-signature"] = f"v1,{base64.b64encode(digest).decode()}"
     return headers
