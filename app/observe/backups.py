@@ -1,4 +1,4 @@
-"""How backups do: a metric, which the leader shows, and alarms, which every node has."""
+"""Backup monitoring: a metric that the leader exports, and alarms on every node."""
 
 from __future__ import annotations
 
@@ -15,25 +15,28 @@ from engine.model.resource import BACKUP, Resource
 from engine.state.view import View
 
 STALLED_US: Final = 3_600 * SECOND_US
-"""A working backup advances every minute, except while it copies a large state or history."""
+"""Time without progress after which a backup counts as stalled.
+
+A working backup advances every minute, except while it copies a large state or history.
+"""
 
 
 def kept(view: View) -> Iterator[tuple[str, Archived]]:
-    """The backups that are on, and how far each is."""
-    for one in view.resources(BACKUP):
-        if one.body.get("enabled", True):
-            yield one.name, view.archived(one.name)
+    """Yield the name and progress of each enabled backup."""
+    for backup in view.resources(BACKUP):
+        if backup.body.get("enabled", True):
+            yield backup.name, view.archived(backup.name)
 
 
 def is_failing(view: View, backup: Resource, now_us: Instant, uptime_s: float) -> bool:
-    """Whether an enabled backup has an error or has stopped advancing."""
+    """Return whether an enabled backup has an error or has stopped advancing."""
     archived = view.archived(backup.name)
     idle_us = min(now_us - max(archived.through_us, backup.updated_us), uptime_s * SECOND_US)
     return bool(archived.fault) or idle_us > STALLED_US
 
 
 def backup_alarms(view: View, now_us: Instant, uptime_s: float) -> Iterator[str]:
-    """The alarms for backups that fail, or that hang without an error.
+    """Yield an alarm for each backup that fails, or that hangs without an error.
 
     The text identifies the incident, so it omits the error, which may vary between retries. A node
     that has just started gives the leader time to catch up.
@@ -49,11 +52,11 @@ def backup_alarms(view: View, now_us: Instant, uptime_s: float) -> Iterator[str]
 
 
 class BackupMetrics(Collector):
-    """Shows what the log knows of backups.
+    """Prometheus collector for the progress of backups.
 
     Args:
-        view: where they are known.
-        leads: whether this node is the leader.
+        view: the cluster state.
+        leads: returns whether this node is the leader.
     """
 
     def __init__(self, view: View, leads: Callable[[], bool]):
@@ -61,10 +64,10 @@ class BackupMetrics(Collector):
         self._leads = leads
 
     def collect(self) -> Iterator[Metric]:
-        """A series for each."""
+        """Yield the latest restorable time of each enabled backup, on the leader only."""
         through = GaugeMetricFamily(
             "chronos_backup_through_timestamp_seconds",
-            "The last moment that can be restored from a backup.",
+            "Latest point in time that can be restored from the backup.",
             labels=("backup",),
         )
         for name, archived in kept(self._view) if self._leads() else ():
@@ -72,5 +75,5 @@ class BackupMetrics(Collector):
         yield through
 
     def describe(self) -> Iterator[Metric]:
-        """Nothing, so that registering does not ask the node before it runs."""
+        """Describe no metrics, so that registration does not query the node before it starts."""
         return iter(())

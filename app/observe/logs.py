@@ -1,4 +1,4 @@
-"""structlog set-up: one line an event, JSON for machines or text for people, secrets struck out."""
+"""Configures structlog: one line per event, as JSON or text, with secrets redacted."""
 
 from __future__ import annotations
 
@@ -24,9 +24,9 @@ PRIVATE_MODE: Final = 0o600
 
 
 def set_up_logging(settings: LoggingSettings, data_dir: Path) -> None:
-    """Send what the program logs, ours and the libraries', to the configured place and form.
+    """Send the logs of Chronos and its libraries to the configured output and format.
 
-    A file beside the node's own in `data_dir` is as private as they are.
+    A log file directly in `data_dir` gets the same private permissions as the node's other files.
     """
     shared: list[Any] = [
         structlog.contextvars.merge_contextvars,
@@ -65,14 +65,14 @@ def set_up_logging(settings: LoggingSettings, data_dir: Path) -> None:
     root = logging.getLogger()
     root.handlers[:] = [handler]
     root.setLevel(settings.level.upper())
-    for name in ("httpx", "httpcore"):  # they tell of each request, with addresses that are secret
+    for name in ("httpx", "httpcore"):  # they log every request, and URLs may be secret
         logging.getLogger(name).setLevel(logging.WARNING)
 
 
 def hide_secrets(
     _logger: object, _method: str, event: MutableMapping[str, Any]
 ) -> MutableMapping[str, Any]:
-    """Replace the values of keys that carry credentials."""
+    """Redact the values of log fields whose names indicate credentials."""
     for key in event:
         if key.lower() in SECRET_KEYS:
             event[key] = "***"
@@ -80,15 +80,15 @@ def hide_secrets(
 
 
 def reopen_logs() -> None:
-    """Go on in a new file where the log was renamed: what logrotate sends SIGHUP for."""
+    """Reopen the log file if it was renamed, as logrotate requests with SIGHUP."""
     for handler in logging.getLogger().handlers:
         if isinstance(handler, _LogFile):
             handler.reopenIfNeeded()
-    structlog.get_logger(__name__).info("log opened anew")
+    structlog.get_logger(__name__).info("log file reopened")
 
 
 class _LogFile(WatchedFileHandler):
-    """A log file that outlives its renaming; each new one is made with `mode`."""
+    """A log file handler that survives rotation, and creates each new file with `mode`."""
 
     def __init__(self, path: Path, mode: int):
         self._mode = mode
@@ -108,5 +108,5 @@ def _handler(output: str, data_dir: Path) -> logging.Handler:
     path = Path(output)
     path.parent.mkdir(parents=True, exist_ok=True)
     is_beside = path.parent.resolve() == data_dir.resolve()
-    # Elsewhere the group may read it, as those who gather logs do.
+    # Elsewhere the file is group-readable, so that log collectors can read it.
     return _LogFile(path, PRIVATE_MODE if is_beside else FILE_MODE)

@@ -1,7 +1,7 @@
-"""Ends a process one of whose threads hangs, so that a healthy node takes over.
+"""Watchdog that exits the process when a thread hangs, so a healthy node takes over.
 
-A node whose Raft thread is well keeps leading, even while the thread that plans or the one that
-dispatches stands still for ever. Python cannot end a thread; what is safe is what a crash does.
+A node whose Raft thread is healthy remains the leader even if its planner or dispatcher thread is
+stuck. Python cannot kill a thread, so the only safe remedy is to exit as in a crash.
 """
 
 from __future__ import annotations
@@ -21,11 +21,14 @@ log = structlog.get_logger(__name__)
 
 LOOK_S = 5.0
 LOOKS_MAX = 6
-"""So many looks in a row without a beat are a hang. A count and no time: a process that was
-stopped, or a machine that slept, has not looked meanwhile."""
+"""Number of consecutive checks without progress after which a thread counts as hung.
+
+Checks are counted instead of time, so that a stopped process or a suspended machine is not mistaken
+for a hang.
+"""
 
 EXIT_CODE = 70
-"""EX_SOFTWARE: a supervisor starts the node again, as after a crash."""
+"""EX_SOFTWARE, which makes a supervisor restart the node as after a crash."""
 
 
 def end_process() -> None:
@@ -35,14 +38,14 @@ def end_process() -> None:
 
 
 class LoopBeat:
-    """The beat of an event loop: a look has it count once more, by the next look, if it moves."""
+    """Progress counter for an event loop. Each call schedules an increment on the loop."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop):
         self._loop = loop
         self._count = 0
 
     def __call__(self) -> int:
-        """What was counted so far; called in the watching thread."""
+        """Return the event loop's progress count. Called in the watchdog thread."""
         self._loop.call_soon_threadsafe(self._move)
         return self._count
 
@@ -51,11 +54,11 @@ class LoopBeat:
 
 
 class Pulse:
-    """Watches counters that grow while their threads are well.
+    """Detects hung threads by watching counters that increase while they are healthy.
 
     Args:
-        beats: what to ask, by name; called in the watching thread.
-        on_hang: what to do about a hang, after it was logged.
+        beats: functions that return each thread's counter, by name; called in the watchdog thread.
+        on_hang: called when a thread hangs, after this has been logged.
     """
 
     def __init__(
@@ -69,11 +72,11 @@ class Pulse:
         self._thread = supervised_thread("pulse", self._run, is_stopped=self._stopped.is_set)
 
     def start(self) -> None:
-        """Begin to watch."""
+        """Start the watchdog thread."""
         self._thread.start()
 
     def stop(self) -> None:
-        """Watch no longer: threads are about to end."""
+        """Stop the watchdog, because the watched threads are about to end."""
         self._stopped.set()
 
     def _run(self) -> None:
@@ -81,14 +84,14 @@ class Pulse:
             self.look()
 
     def look(self) -> None:
-        """Ask each once, and count how often in a row it had nothing new to say."""
+        """Read each thread's counter once, and count consecutive checks without progress."""
         for name, beat in self._beats.items():
             count = beat()
             self._still[name] = self._still[name] + 1 if count == self._last.get(name) else 0
             self._last[name] = count
             if self._still[name] == LOOKS_MAX and not self._stopped.is_set():
                 seconds = round(LOOKS_MAX * LOOK_S)
-                log.critical("a thread hangs; the node ends", thread=name, seconds=seconds)
+                log.critical("thread is hung; exiting", thread=name, seconds=seconds)
                 self._on_hang()
             elif self._still[name] > 1:
-                log.error("a thread does not move", thread=name, looks=self._still[name])
+                log.error("thread is not making progress", thread=name, looks=self._still[name])

@@ -9,9 +9,10 @@ from engine.state.view import View
 
 
 def repository_alarms(view: View) -> Iterator[str]:
-    """The alarms for enabled repositories whose sync fails or waits for approval.
+    """Yield an alarm for each enabled repository whose sync fails or waits for approval.
 
-    They omit the error: every user can read alarms, and a changing text would open a new incident.
+    The alarms omit the error: every user can read alarms, and a changing text would open a new
+    incident.
     """
     for repository in view.resources(REPOSITORY):
         name, synced = repository.name, view.synced(repository.name)

@@ -1,10 +1,10 @@
-"""What is counted of the runs, by job, as the log tells it.
+"""Per-job Prometheus metrics of runs, derived from the Raft log.
 
-Each entry is counted by one node, the one that owned scheduling when it was committed: sums over
-the nodes are the cluster's, across changes of leader too, and nothing is counted again when a node
-reads its log after a start. What holds of a job *now* is shown by the leader alone.
+Each log entry is counted only by the node that owned scheduling when it was committed. Sums over
+all nodes therefore give cluster totals, even across leader changes, and nothing is counted again
+when a node replays its log at startup. Only the leader exports a job's current state.
 
-Jobs are labelled up to a limit, the oldest first; all others are counted together.
+Jobs get their own labels up to a limit, oldest first. All other jobs share one series.
 """
 
 from __future__ import annotations
@@ -40,20 +40,22 @@ log = structlog.get_logger(__name__)
 
 LABELS: Final = ("job_id", "job_name")
 OTHERS: Final = ("", "")
-"""The labels of all jobs beyond the limit together."""
+"""The label values shared by all jobs beyond the limit."""
 
 DURATIONS_S: Final = (0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800)
 LATENESS_S: Final = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5, 15, 60, 300)
 ALWAYS: Final = (Status.SUCCESS.value, Status.FAILED.value)
-"""Shown from the first scrape on: a counter that appears with its first failure hides that one.
-So are retries."""
+"""Statuses exported from the first scrape, as are retries.
+
+A counter that only appears with the first failure would hide that failure.
+"""
 MISSED: Final = "missed"
-"""How the reason begins for which the planner skips what nobody could decide in time."""
+"""Prefix of the skip reason for fire times that the planner could not handle in time."""
 _US: Final = 1e6
 
 
 class _Histogram:
-    """Values counted in buckets."""
+    """A minimal histogram of durations in seconds."""
 
     __slots__ = ("bounds", "counts", "total")
 
@@ -72,7 +74,7 @@ class _Histogram:
 
 
 class _Runs:
-    """What was counted here of one job, or of all beyond the limit."""
+    """This node's run counters for one job, or for all jobs beyond the label limit."""
 
     __slots__ = ("durations", "ended", "late_us", "missed_us", "retries", "succeeded_us")
 
@@ -85,27 +87,27 @@ class _Runs:
         self.succeeded_us: Instant = 0
 
     def add(self, other: _Runs) -> None:
-        """Take over the counts of a job that has no labels any more."""
+        """Add the counters of a job that no longer has its own labels."""
         for status, count in other.ended.items():
             self.ended[status] = self.ended.get(status, 0) + count
-        for place, count in enumerate(other.durations.counts):
-            self.durations.counts[place] += count
+        for index, count in enumerate(other.durations.counts):
+            self.durations.counts[index] += count
         self.durations.total += other.durations.total
         self.retries += other.retries
 
 
 _Rows: TypeAlias = Collection[tuple[tuple[str, str], _Runs]]
-"""Labels, and what was counted under them."""
+"""Pairs of label values and the run counters for them."""
 
 
 class RunMetrics(Collector):
-    """A subscriber of the log that counts, and a collector that shows it.
+    """Counts runs as a Raft log subscriber, and exports them as a Prometheus collector.
 
     Args:
-        view: where jobs are known.
-        epoch: under which this node owns scheduling; 0 where it does not.
-        jobs_max: so many jobs have series of their own.
-        successes: when jobs last succeeded, by the history; asked once a leadership.
+        view: the cluster state.
+        epoch: returns the epoch in which this node owns scheduling, or 0 if it does not.
+        jobs_max: the maximum number of jobs with their own series.
+        successes: returns when jobs last succeeded, from the history; called once per leadership.
     """
 
     def __init__(
@@ -130,21 +132,21 @@ class RunMetrics(Collector):
     # ---- counting, in the tick thread --------------------------------------------------------
 
     def take(self, committed: Committed) -> None:
-        """Count what an entry says, where this node owns scheduling."""
+        """Count the events of a committed log entry, if this node owns scheduling."""
         if not committed.events:
             return
         epoch = self._epoch()
         if epoch and epoch != self._own_epoch:
             self._own_epoch = epoch
             for runs in (*self._runs.copy().values(), self._others):
-                runs.late_us = None  # another node has begun runs since
+                runs.late_us = None  # another node has started runs since
         if self._own_epoch != self._view.epoch:
             return
         with self._lock:
             for event in committed.events:
                 kind = type(event)
                 if kind is AttemptBegun:
-                    self._begun(event)  # type: ignore[arg-type]  # by its exact type, for speed
+                    self._begun(event)  # type: ignore[arg-type]  # exact type, for speed
                 elif kind is ExecutionEnded:
                     self._ended(event)  # type: ignore[arg-type]  # as above
                 elif kind is FiresSkipped:
@@ -173,32 +175,32 @@ class RunMetrics(Collector):
 
     def _ended(self, event: ExecutionEnded) -> None:
         execution, runs = event.execution, self._of(event.execution.job_id)
-        status = event.status  # text as it is
+        status = event.status  # already a string
         runs.ended[status] = runs.ended.get(status, 0) + 1
         if execution.started_us:
             runs.durations.add((event.completed_us - execution.started_us) / _US)
         if event.status is Status.SUCCESS:
             runs.succeeded_us = event.completed_us
 
-    def _skipped(self, event: FiresSkipped, at: Instant) -> None:
+    def _skipped(self, event: FiresSkipped, skipped_us: Instant) -> None:
         runs = self._of(event.job.id)
         status = Status.SKIPPED.value
         runs.ended[status] = runs.ended.get(status, 0) + event.fires
         if event.reason.startswith(MISSED):
             self._missed += event.fires
-            runs.missed_us = at
+            runs.missed_us = skipped_us
 
-    # ---- showing, in the thread of a scrape --------------------------------------------------
+    # ---- exporting, in the scrape's thread ----
 
     def collect(self) -> Iterator[Metric]:
-        """All series, of jobs that exist."""
+        """Yield all run metrics for the jobs that currently exist."""
         jobs = self._view.oldest_jobs(self._jobs_max)
         epoch = self._epoch()
         with self._lock:
             self._keep_to(jobs)
         if epoch and epoch != self._asked_epoch and self._recall(jobs):
             self._asked_epoch = epoch
-        # Without the lock: one thread counts, and what it adds meanwhile is in the next scrape.
+        # No lock: only one thread counts, and anything that it adds now is in the next scrape.
         rows = [(_labels(job), self._of(job.id)) for job in jobs]
         yield from _counted([*rows, (OTHERS, self._others)])
         yield from self._totals()
@@ -207,58 +209,61 @@ class RunMetrics(Collector):
             yield from _latest([*rows, (OTHERS, self._others)])
 
     def describe(self) -> Iterator[Metric]:
-        """Nothing, so that registering does not ask the node before it runs."""
+        """Describe no metrics, so that registration does not query the node before it starts."""
         return iter(())
 
     def _keep_to(self, jobs: Collection[Job]) -> None:
-        """Label these jobs and no others."""
-        known = {job.id for job in jobs}
-        for job_id in [job_id for job_id in self._runs if job_id not in known]:
+        """Keep separate counters for exactly these jobs."""
+        job_ids = {job.id for job in jobs}
+        for job_id in [job_id for job_id in self._runs if job_id not in job_ids]:
             runs = self._runs.pop(job_id)
             if self._view.job(job_id) is not None:
                 self._others.add(runs)
-        for job_id in known:
+        for job_id in job_ids:
             self._of(job_id)
 
     def _recall(self, jobs: Collection[Job]) -> bool:
-        """Learn of successes before this leadership; whether that could be done."""
+        """Load the jobs' last successes from the history, and return whether that worked."""
         try:
-            found = self._successes([job.id for job in jobs]) if jobs else {}
-        except Exception as error:  # the history is not there: everything else still is
-            log.warning("when jobs last succeeded is not known", error=str(error))
+            successes = self._successes([job.id for job in jobs]) if jobs else {}
+        except Exception as error:  # without the history, all other metrics still work
+            log.warning("last job successes not loaded", error=str(error))
             return False
         with self._lock:
-            for job_id, at in found.items():
+            for job_id, succeeded_us in successes.items():
                 runs = self._of(job_id)
-                runs.succeeded_us = max(runs.succeeded_us, at)
+                runs.succeeded_us = max(runs.succeeded_us, succeeded_us)
         return True
 
     def _totals(self) -> Iterator[Metric]:
         yield CounterMetricFamily(
-            "chronos_scheduled_runs", "Fire times that became runs.", value=self._scheduled
+            "chronos_scheduled_runs",
+            "Number of fire times that resulted in a run.",
+            value=self._scheduled,
         )
         yield CounterMetricFamily(
             "chronos_missed_runs",
-            "Fire times that nobody could decide in time and that are not made up for.",
+            "Number of fire times that were missed and will not be caught up.",
             value=self._missed,
         )
         yield HistogramMetricFamily(
             "chronos_execution_lateness_seconds",
-            "From the fire time, the start drawn in its window, or the end of jobs waited for, to "
-            "the start.",
+            "Delay until a run starts, from its fire time, its random start within the "
+            "window, or the end of its dependencies.",
             buckets=self._late.buckets(),
             sum_value=self._late.total,
         )
 
     def _present(self, jobs: Collection[Job]) -> Iterator[Metric]:
-        """What the state says of each job."""
+        """Yield each job's consecutive failures and next fire time."""
         failures = _gauge(
-            "consecutive_failures", "Runs that failed since the last success, of enabled jobs."
+            "consecutive_failures",
+            "Number of failed runs of an enabled job since its last success.",
         )
-        following = _gauge("next_run_timestamp_seconds", "The fire time that is decided next.")
+        following = _gauge("next_run_timestamp_seconds", "Unix time of the job's next fire time.")
         for job in jobs:
             last, next_us = self._view.last_run(job.id), self._view.next_us(job.id)
-            if job.enabled:  # who disables a job that fails has seen it
+            if job.enabled:  # a user who disables a failing job knows about it
                 failures.add_metric(_labels(job), last.failures if last else 0)
             if next_us is not None:
                 following.add_metric(_labels(job), next_us / _US)
@@ -266,14 +271,15 @@ class RunMetrics(Collector):
 
 
 def _latest(rows: _Rows) -> Iterator[Metric]:
-    """How each job did last."""
+    """Yield each job's last success time, last lateness and last missed time."""
     success = _gauge(
         "last_success_timestamp_seconds",
-        "When the last successful run ended; none of over a year ago.",
+        "Unix time at which the job's last successful run ended; absent if over a year ago.",
     )
-    late = _gauge("lateness_seconds", "How late the last scheduled run began.")
+    late = _gauge("lateness_seconds", "Seconds by which the job's last scheduled run started late.")
     missed = _gauge(
-        "last_missed_timestamp_seconds", "When fire times were last given up, under this leader."
+        "last_missed_timestamp_seconds",
+        "Unix time at which the job last missed a fire time, under the current leader.",
     )
     for labels, runs in rows:
         if runs.succeeded_us and labels != OTHERS:
@@ -287,14 +293,16 @@ def _latest(rows: _Rows) -> Iterator[Metric]:
 
 def _counted(rows: _Rows) -> Iterator[Metric]:
     ended = CounterMetricFamily(
-        "chronos_executions", "Executions that ended, and fire times not run.", labels=_WITH_STATUS
+        "chronos_executions", "Number of finished runs and skipped fire times.", labels=_WITH_STATUS
     )
     retries = CounterMetricFamily(
-        "chronos_execution_retries", "Attempts after the first of a run.", labels=LABELS
+        "chronos_execution_retries",
+        "Number of attempts after the first attempt of a run.",
+        labels=LABELS,
     )
     durations = HistogramMetricFamily(
         "chronos_execution_duration_seconds",
-        "From the start of an execution to its end, retries included.",
+        "Time from the start of a run to its end, including retries.",
         labels=LABELS,
     )
     for labels, runs in rows:
@@ -309,12 +317,12 @@ def _counted(rows: _Rows) -> Iterator[Metric]:
 _WITH_STATUS: Final = (*LABELS, "status")
 
 
-def _gauge(name: str, words: str) -> GaugeMetricFamily:
-    return GaugeMetricFamily(f"chronos_job_{name}", words, labels=LABELS)
+def _gauge(name: str, help_text: str) -> GaugeMetricFamily:
+    return GaugeMetricFamily(f"chronos_job_{name}", help_text, labels=LABELS)
 
 
 def _labels(job: Job) -> tuple[str, str]:
-    """The id, and the name as people call it: with its namespace unless that is the default."""
+    """Return a job's ID and display name, which omits the namespace if it is `default`."""
     name = job.name if job.namespace == "default" else f"{job.namespace}/{job.name}"
     return job.id, name
 

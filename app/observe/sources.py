@@ -1,4 +1,4 @@
-"""How the sources of triggers do: metrics and alarms, which the node that reads them has."""
+"""Metrics and alarms for the event sources of triggers, on the node that reads them."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from engine.core.clock import SECOND_US, Clock
 from engine.guard.places import EVERYWHERE, Places
 
 GRACE_US: Final = 30 * SECOND_US
-"""So long a server may be away, as when it starts anew, before somebody should look."""
+"""Time that a source may be unreachable, such as during a restart, before an alarm."""
 
 
 @dataclass
 class SourceState:
-    """One that is read. `lag` is None while nobody knows it, `failing_us` 0 while all is well."""
+    """The health of one event source. `lag` is None if unknown; `failing_us` 0 if healthy."""
 
     fault: str = ""
     failing_us: int = 0
@@ -27,41 +27,44 @@ class SourceState:
 
 @dataclass(eq=False)
 class SourceStates(Collector):
-    """By trigger, as `namespace/name`.
+    """The health of each trigger's event source, by the trigger's `namespace/name`.
 
     Attributes:
-        clock: for how long a source cannot be read.
-        silent: triggers to which nothing came for as long as `silence` says, and that.
+        clock: measures how long a source has been unreadable.
+        silent: the triggers that received no event within their `silence` period, with that period.
     """
 
     clock: Clock
     read: dict[str, SourceState] = field(default_factory=dict)
     silent: dict[str, str] = field(default_factory=dict)
 
-    def fail(self, trigger: str, fault: str) -> None:
-        """Note why a source cannot be read, or "" where it can."""
+    def fail(self, trigger: str, error: str) -> None:
+        """Record why a trigger's source cannot be read, or clear the error with ""."""
         state = self.read.setdefault(trigger, SourceState())
-        state.fault = fault
-        state.failing_us = (state.failing_us or self.clock.monotonic_us()) if fault else 0
-        state.lag = None  # nobody knows any more
+        state.fault = error
+        state.failing_us = (state.failing_us or self.clock.monotonic_us()) if error else 0
+        state.lag = None  # no longer known
 
     def note(self, trigger: str, lag: int | None) -> None:
-        """Note that a source was read, and what waits there."""
+        """Record that a trigger's source was read, and how many messages are waiting in it."""
         self.fail(trigger, "")
         self.read[trigger].lag = lag
 
     def keep(self, triggers: Collection[str]) -> None:
-        """Forget all others: they are read no more."""
+        """Drop the state of all triggers except these, as the others are no longer read."""
         for trigger in self.read.keys() - triggers:
             del self.read[trigger]
 
     def forget(self) -> None:
-        """Know nothing: another node reads them."""
+        """Drop the state of all sources, because another node now reads them."""
         self.read.clear()
         self.silent.clear()
 
     def told(self) -> list[dict[str, Any]]:
-        """What each does; `up` is None where a trigger only fell silent, and reads no server."""
+        """Return the status of each trigger's source.
+
+        `up` is None for a trigger that is only listed as silent and reads from no server.
+        """
         read, silent = self.read.copy(), self.silent.copy()
         return [
             {
@@ -75,7 +78,7 @@ class SourceStates(Collector):
         ]
 
     def alarms(self, namespaces: Places = EVERYWHERE) -> Iterator[str]:
-        """The alarms for the triggers of these namespaces that fail or receive nothing."""
+        """Yield alarms for the triggers in these namespaces that fail or receive no events."""
         now_us = self.clock.monotonic_us()
         for trigger, state in sorted(self.read.copy().items()):
             is_failing = state.fault and now_us - state.failing_us >= GRACE_US
@@ -83,16 +86,16 @@ class SourceStates(Collector):
                 yield f"the trigger {trigger} cannot read its source: {state.fault}"
         for trigger, since in sorted(self.silent.copy().items()):
             if trigger.partition("/")[0] in namespaces:
-                yield f"no event came to the trigger {trigger} for {since}"
+                yield f"the trigger {trigger} has received no event for {since}"
 
     def collect(self) -> Iterator[Metric]:
-        """A series for each."""
+        """Yield the availability and lag of each trigger's source."""
         readable = GaugeMetricFamily(
             "chronos_source_up", "1 while the source of a trigger can be read.", labels=("trigger",)
         )
         lag = GaugeMetricFamily(
             "chronos_source_lag_messages",
-            "Messages that wait in the source of a trigger.",
+            "Number of messages waiting in the source of a trigger.",
             labels=("trigger",),
         )
         for trigger, state in self.read.copy().items():
@@ -102,5 +105,5 @@ class SourceStates(Collector):
         yield from (readable, lag)
 
     def describe(self) -> Iterator[Metric]:
-        """Nothing, so that registering does not ask the node before it runs."""
+        """Describe no metrics, so that registration does not query the node before it starts."""
         return iter(())

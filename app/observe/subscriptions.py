@@ -1,4 +1,4 @@
-"""How subscriptions do: metrics, which the leader shows, and alarms, which every node has."""
+"""Event subscription monitoring: metrics on the leader, and alarms on every node."""
 
 from __future__ import annotations
 
@@ -15,33 +15,33 @@ from engine.state.subscriptions import Delivered
 from engine.state.view import View
 
 GRACE_US: Final = 300 * SECOND_US
-"""So long a program may be away, as for an upgrade, before somebody should look."""
+"""Time that a subscriber may be unreachable, such as during an upgrade, before an alarm."""
 
 
 def served(view: View) -> Iterator[tuple[str, Delivered]]:
-    """The subscriptions that are on, as `namespace/name`, and how far each is."""
-    for one in view.resources("subscription"):
-        known = view.delivered(one.key)
-        if known is not None and one.body.get("enabled", True):
-            yield f"{one.namespace}/{one.name}", known
+    """Yield the `namespace/name` and delivery progress of each enabled subscription."""
+    for subscription in view.resources("subscription"):
+        progress = view.delivered(subscription.key)
+        if progress is not None and subscription.body.get("enabled", True):
+            yield f"{subscription.namespace}/{subscription.name}", progress
 
 
 def failing(view: View, now: Instant, namespaces: Places) -> Iterator[str]:
-    """The alarms for the subscriptions of these namespaces whose events cannot be delivered."""
-    for name, known in served(view):
+    """Yield alarms for subscriptions in these namespaces whose events cannot be delivered."""
+    for name, progress in served(view):
         if name.partition("/")[0] not in namespaces:
             continue
-        if known.fault and known.waits_since_us and now - known.waits_since_us >= GRACE_US:
-            yield f"events wait for the subscription {name}: {known.fault}"
+        if progress.fault and progress.waits_since_us and now - progress.waits_since_us >= GRACE_US:
+            yield f"events wait for the subscription {name}: {progress.fault}"
 
 
 class SubscriptionMetrics(Collector):
-    """Shows what the log knows of subscriptions.
+    """Prometheus collector for the delivery status of event subscriptions.
 
     Args:
-        view: where they are known.
-        clock: the cluster's time.
-        leads: whether this node is the leader.
+        view: the cluster state.
+        clock: the cluster clock.
+        leads: returns whether this node is the leader.
     """
 
     def __init__(self, view: View, clock: Clock, leads: Callable[[], bool]):
@@ -50,24 +50,24 @@ class SubscriptionMetrics(Collector):
         self._leads = leads
 
     def collect(self) -> Iterator[Metric]:
-        """Two series for each."""
+        """Yield the availability and lag of each subscription, on the leader only."""
         reached = GaugeMetricFamily(
             "chronos_subscription_up",
-            "1 while the program of a subscription takes events.",
+            "1 while the subscriber accepts events.",
             labels=("subscription",),
         )
         lag = GaugeMetricFamily(
             "chronos_subscription_lag_seconds",
-            "How long ago the oldest event happened that waits for a subscription.",
+            "Age in seconds of the oldest event that has not been delivered to the subscription.",
             labels=("subscription",),
         )
         now = self._clock.now_us()
-        for name, known in served(self._view) if self._leads() else ():
-            reached.add_metric((name,), float(not known.fault))
-            since_us = known.waits_since_us or now
+        for name, progress in served(self._view) if self._leads() else ():
+            reached.add_metric((name,), float(not progress.fault))
+            since_us = progress.waits_since_us or now
             lag.add_metric((name,), max(0, now - since_us) / SECOND_US)
         yield from (reached, lag)
 
     def describe(self) -> Iterator[Metric]:
-        """Nothing, so that registering does not ask the node before it runs."""
+        """Describe no metrics, so that registration does not query the node before it starts."""
         return iter(())

@@ -1,4 +1,4 @@
-"""Targets that are not called as usual, as metrics: shown by the leader alone."""
+"""Circuit breaker metrics for targets, exported only by the leader."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from engine.state.view import View
 
 
 class TargetMetrics(Collector):
-    """Shows what the log knows of targets.
+    """Prometheus collector for the circuit breakers of targets.
 
     Args:
-        view: where they are known.
-        leads: whether this node is the leader.
+        view: the cluster state.
+        leads: returns whether this node is the leader.
     """
 
     def __init__(self, view: View, leads: Callable[[], bool]):
@@ -24,24 +24,26 @@ class TargetMetrics(Collector):
         self._leads = leads
 
     def collect(self) -> Iterator[Metric]:
-        """A series for each that is switched, and one for each that runs wait for."""
+        """Yield the state of each open or forced circuit, and the runs waiting for each target."""
         opened = GaugeMetricFamily(
             "chronos_target_open",
-            "1 while runs wait for a target, 0 while somebody has it called whatever comes of it.",
+            "1 while the target's circuit breaker is open, 0 while a user has forced it closed.",
             labels=("target",),
         )
         waiting = GaugeMetricFamily(
-            "chronos_target_waiting_runs", "Runs that wait for a target.", labels=("target",)
+            "chronos_target_waiting_runs",
+            "Number of runs waiting for a target.",
+            labels=("target",),
         )
         if self._leads():
             circuits = self._view.circuits()
-            for one in circuits:
-                opened.add_metric((one.target,), float(one.is_open))
+            for circuit in circuits:
+                opened.add_metric((circuit.target,), float(circuit.is_open))
             runs = Counter(run.awaits for run in self._view.open_executions() if run.awaits)
-            for target in {one.target for one in circuits} | runs.keys():
+            for target in {circuit.target for circuit in circuits} | runs.keys():
                 waiting.add_metric((target,), runs[target])
         yield from (opened, waiting)
 
     def describe(self) -> Iterator[Metric]:
-        """Nothing, so that registering does not ask the node before it runs."""
+        """Describe no metrics, so that registration does not query the node before it starts."""
         return iter(())

@@ -1,4 +1,4 @@
-"""Where traces are sent and seen: the settings, completed by what is known of each backend."""
+"""Resolves where traces are sent and viewed, from the settings and backend presets."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ LOCAL: Final = "http://localhost:4318"
 
 
 class Preset(NamedTuple):
-    """What is known of a backend.
+    """Default settings for a tracing backend.
 
     Attributes:
-        url: where it listens, if nobody says it.
-        link: where a trace is seen; `{host}` and `{origin}` are of the endpoint.
-        key: the header that carries a key, and what stands before it.
+        url: the endpoint to use if none is configured.
+        link: the URL template for viewing a trace. `{host}` and `{origin}` refer to the endpoint.
+        key: the header that carries the API key, and the prefix of its value.
     """
 
     url: str = LOCAL
@@ -48,15 +48,15 @@ PRESETS: Final = {
 
 
 class Destination(NamedTuple):
-    """Where traces go.
+    """The resolved endpoint and credentials of a tracing backend.
 
     Attributes:
-        url: with the path of traces; for gRPC the server alone.
+        url: the endpoint with the traces path; for gRPC, only the server.
         protocol: http, grpc or zipkin.
-        headers: sent with each batch.
-        link: where a trace is seen, with `{trace_id}` or `{xray_id}` in it; empty for nowhere.
-        project: of Google Cloud, which its spans name.
-        account: the key of a service account, by which tokens are made.
+        headers: the headers sent with each batch.
+        link: the URL template for viewing a trace, with `{trace_id}` or `{xray_id}`; empty if none.
+        project: the Google Cloud project that the spans name.
+        account: the key of a Google service account, used to create tokens.
     """
 
     url: str
@@ -68,7 +68,7 @@ class Destination(NamedTuple):
 
 
 def destination_of(settings: TracesSettings) -> Destination | None:
-    """Where traces go by these settings; None where nobody wants any.
+    """Resolve the tracing backend from the settings, or return None if tracing is off.
 
     >>> found = destination_of(TracesSettings(to="jaeger", endpoint="http://jaeger:4317"))
     >>> found.url, found.protocol, found.link
@@ -99,7 +99,7 @@ def _protocol(settings: TracesSettings, url: str) -> str:
 
 
 def _whole(url: str, protocol: str) -> str:
-    """The address with its path; one that ends in that of traces has it already."""
+    """Append the protocol's traces path to an endpoint, unless it already ends with it."""
     if protocol == "grpc":
         return url
     if protocol == "zipkin":
@@ -108,16 +108,16 @@ def _whole(url: str, protocol: str) -> str:
 
 
 def _filled(link: str, url: str, project: str) -> str:
-    """A preset's link, as far as it is known before there is a trace; empty where it is not."""
+    """Fill in a trace link's host, region and project, or return "" if one is unknown."""
     parts = urlsplit(url)
     region = re.search(r"\.([a-z]{2}(?:-[a-z]+)+-[0-9]+)\.", parts.netloc)
-    known = {
+    values = {
         "host": parts.hostname or "",
         "origin": f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}",
         "region": region[1] if region else "",
         "project": project,
     }
-    for name, value in known.items():
+    for name, value in values.items():
         if f"{{{name}}}" in link and not value:
             return ""
         link = link.replace(f"{{{name}}}", value)

@@ -1,8 +1,8 @@
-"""Ended attempts and runs, as the log tells them, until their spans are made.
+"""Buffers finished attempts and runs from the Raft log until their spans are built.
 
-Each entry is heard by the one node that owned scheduling when it was committed: each run is told
-once, and nothing again when a node reads its log after a start. What waits here when that node dies
-is lost. All ids of a trace follow from the id of its run, or of the outermost workflow run.
+Each log entry is handled only by the node that owned scheduling when it was committed. Each run is
+therefore exported once, and not again when a node replays its log at startup. The buffer is lost if
+that node dies. All IDs in a trace derive from the ID of its run, or of the outermost workflow run.
 """
 
 from __future__ import annotations
@@ -19,13 +19,13 @@ from engine.state.messages.executions import AttemptEnded, ExecutionEnded, Retry
 from engine.state.view import View
 
 KEPT_MAX: Final = 10_000
-"""So many wait of each kind; the latest matter most, so the oldest make room."""
+"""Capacity of each queue (failures, successes). When it is full, the oldest are dropped."""
 
 
 class Ended(NamedTuple):
-    """An attempt that is over, and its run where that is over, too.
+    """A finished attempt to trace, and its run if that has finished too.
 
-    `result` is None where a run ended that had no attempt under way.
+    `result` is None if the run ended without an attempt in progress.
     """
 
     job: Job
@@ -35,12 +35,13 @@ class Ended(NamedTuple):
 
 
 class EndedRuns:
-    """A subscriber of the log.
+    """A Raft log subscriber that queues finished attempts and runs for tracing.
 
     Args:
-        view: where the latest claim of leadership is known.
-        epoch: under which this node leads; 0 where it does not.
-        is_chosen: whether a run is kept that went well at once; None where all are.
+        view: the cluster state, which has the latest leadership epoch.
+        epoch: returns the epoch of this node's leadership, or 0 if it is not the leader.
+        is_chosen: returns whether to sample a run that succeeded on its first attempt. None keeps
+            all.
     """
 
     def __init__(
@@ -53,18 +54,21 @@ class EndedRuns:
         self._epoch = epoch
         self._is_chosen = is_chosen
         self._own_epoch = 0
-        # Apart, so that many successes never push out a failure.
+        # Separate queues, so that many successes never push out a failure.
         self._failures: deque[Ended] = deque(maxlen=KEPT_MAX)
         self._successes: deque[Ended] = deque(maxlen=KEPT_MAX)
         self._failed_steps: dict[ExecutionId, ExecutionId] = {}
         """The outermost workflow run of each step that failed recently."""
         self._parents: dict[ExecutionId, ExecutionId] = {}
-        """The same for the parents of those steps, whose spans are kept whatever the sampling."""
+        """The outermost run of each such step's parent, whose spans are kept despite sampling."""
         self.dropped = 0
-        """How many had to make room."""
+        """The number of records dropped because a queue was full."""
 
     def take(self, committed: Committed) -> None:
-        """Hear one entry; in the tick thread, so only what is needed is kept."""
+        """Queue the finished attempts of a log entry.
+
+        Runs in the tick thread, so it does little.
+        """
         if not committed.events:
             return
         self._own_epoch = self._epoch() or self._own_epoch
@@ -84,7 +88,7 @@ class EndedRuns:
     def _run_ended(self, run: ExecutionEnded, attempt: AttemptEnded | None) -> None:
         execution, result = run.execution, run.result
         if attempt is not None and attempt.execution.id == execution.id:
-            result = attempt.result  # also of one that was cancelled
+            result = attempt.result  # including a cancelled attempt
         ended = Ended(run.job, execution, result, run)
         if (
             run.status is not Status.SUCCESS
@@ -95,26 +99,26 @@ class EndedRuns:
         elif self._is_chosen is None or self._is_chosen(execution.root or execution.id):
             self._keep(self._successes, ended)
 
-    def _keep(self, where: deque[Ended], ended: Ended) -> None:
-        if len(where) == KEPT_MAX:
+    def _keep(self, queue: deque[Ended], ended: Ended) -> None:
+        if len(queue) == KEPT_MAX:
             self.dropped += 1
-        where.append(ended)
+        queue.append(ended)
         execution = ended.execution
-        if execution.root and execution.part and where is self._failures:
+        if execution.root and execution.part and queue is self._failures:
             _remember(self._failed_steps, execution.id, execution.root)
             _remember(self._parents, execution.part.run, execution.root)
 
     def root_of(self, run: ExecutionId) -> ExecutionId:
-        """The run whose trace contains a run that failed recently."""
+        """Return the root run of the trace that contains a recently failed run."""
         return self._failed_steps.get(run, run)
 
     def next(self, most: int) -> list[Ended]:
-        """The next ones, at most so many, failures first; they are forgotten here."""
-        found: list[Ended] = []
-        for where in (self._failures, self._successes):
-            while where and len(found) < most:
-                found.append(where.popleft())
-        return found
+        """Remove and return up to `most` queued records, failures first."""
+        records: list[Ended] = []
+        for queue in (self._failures, self._successes):
+            while queue and len(records) < most:
+                records.append(queue.popleft())
+        return records
 
     def __len__(self) -> int:
         return len(self._failures) + len(self._successes)

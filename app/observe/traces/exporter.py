@@ -1,8 +1,8 @@
-"""Sends the traces of runs, after the fact and beside them: no run ever waits for it.
+"""Exports the traces of finished runs in the background, so no run waits for tracing.
 
-What ended waits in memory, bounded. A thread makes spans of it while no attempt waits to be sent,
-and sends them in batches. A backend that is away gets what still waits once it is back; what had to
-make room meanwhile is counted, and an alarm tells of it.
+Finished attempts wait in a bounded buffer in memory. A thread builds their spans while the
+dispatcher is idle, and sends them in batches. After a backend outage, whatever is still buffered is
+sent. Dropped attempts are counted and raise an alarm.
 """
 
 from __future__ import annotations
@@ -29,31 +29,31 @@ log = structlog.get_logger(__name__)
 
 PACE_S: Final = 1.0
 BATCH: Final = 250
-"""So many attempts at once, which is about a thousand spans."""
+"""Number of attempts per batch, which is about a thousand spans."""
 SLICE: Final = 10
 REST_S: Final = 0.002
 RESTS_MAX: Final = 500
-"""So often the making of a batch is put off while attempts wait to be sent,"""
+"""Maximum number of times that building a batch pauses while attempts wait for dispatch."""
 BACKLOG: Final = 2_500
-"""unless so many others wait, too."""
+"""Number of buffered records above which the exporter stops pausing for the dispatcher."""
 WAIT_S_MAX: Final = 30.0
 ASKED_S_MAX: Final = 600.0
 STOP_S: Final = 3.0
 ALARM_US: Final = 60 * SECOND_US
-"""So long nothing is said of a backend that is away, as while it starts again."""
+"""Time that a tracing backend may be unreachable, as during a restart, before an alarm."""
 REMEMBERED_US: Final = 600 * SECOND_US
 
 
 class TraceExporter:
-    """See the module.
+    """Builds spans for finished attempts, and sends them to the tracing backend in a thread.
 
     Args:
-        settings: of traces.
-        destination: that they name.
-        ended: what is told.
-        node: this node's id.
-        clock: for what an alarm waits.
-        is_busy: whether attempts wait to be sent.
+        settings: the tracing settings.
+        destination: the backend that the settings resolve to.
+        ended: the buffer of attempts to export.
+        node: this node's ID.
+        clock: measures the delay before an alarm.
+        is_busy: returns whether attempts are waiting to be dispatched.
     """
 
     def __init__(
@@ -69,7 +69,7 @@ class TraceExporter:
         self._settings = settings
         self._destination = destination
         self.ended = ended
-        """What waits; it subscribes to the log."""
+        """The buffer of attempts to export, which subscribes to the Raft log."""
         self._node = node
         self._clock = clock
         self._is_busy = is_busy
@@ -83,41 +83,46 @@ class TraceExporter:
         self._lost_before = 0
         self._lost_us: int | None = None
         self.sent = 0
-        """Attempts whose spans the backend has."""
+        """The number of attempts whose spans the backend has accepted."""
 
     def start(self) -> None:
-        """Begin to send."""
+        """Start the thread that exports traces."""
         self._thread.start()
 
     def stop(self) -> None:
-        """Send what waits, once and for some seconds at most."""
+        """Stop the exporter after one last try, of a few seconds, to send the buffered traces."""
         self._stopping.set()
         if self._thread.ident is not None:
             self._thread.join(STOP_S)
 
     @property
     def url(self) -> str:
-        """Where they go, without credentials."""
+        """The URL of the tracing backend, without credentials."""
         return redacted_url(self._destination.url)
 
     @property
     def dropped(self) -> int:
-        """Attempts whose spans nobody has: they had to make room, or were refused."""
+        """The number of attempts whose spans were dropped from the buffer or rejected."""
         return self.ended.dropped + self._refused
 
     def alarms(self) -> Iterator[str]:
-        """What somebody should look at: one sentence at most."""
+        """Yield one alarm if the tracing backend is unreachable or spans were recently lost."""
         now_us, dropped = self._clock.monotonic_us(), self.dropped
         if dropped > self._lost_before:
             self._lost_before, self._lost_us = dropped, now_us
         is_away = self._failing_since_us is not None and now_us - self._failing_since_us > ALARM_US
         has_lost = self._lost_us is not None and now_us - self._lost_us < REMEMBERED_US
         if is_away or has_lost:
-            why = self._fault or "it was away, or more runs end than it takes"
-            # Its words stay the same while it lasts, or it would be an incident anew.
-            yield f"traces do not all reach {self.url}: {why}; attempts without one: {dropped}"
+            reason = self._fault or (
+                "the backend was unreachable, or runs finish faster than it accepts spans"
+            )
+            # The wording must stay the same while the alarm lasts, or it would open a new incident.
+            yield (
+                f"some traces do not reach {self.url}: {reason}; attempts without a trace: "
+                f"{dropped}"
+            )
 
-    # ---- in its thread -----------------------------------------------------------------------
+    # ---- in the exporter thread ----
 
     def _run(self) -> None:
         try:
@@ -128,12 +133,12 @@ class TraceExporter:
             missing = explain(error) if isinstance(error, ModuleNotFoundError) else None
             self._give_up(missing or str(error))
             return
-        made = Batches(resource_of(self._settings, self._destination.project, self._node))
+        builder = Batches(resource_of(self._settings, self._destination.project, self._node))
         try:
             while not self._stopping.wait(self._waits_s or (0.0 if self._has_more else PACE_S)):
-                self._turn(made, sender)
+                self._turn(builder, sender)
             while self._has_more or self._batch:
-                self._turn(made, sender)
+                self._turn(builder, sender)
                 if self._waits_s:
                     break
         finally:
@@ -144,41 +149,41 @@ class TraceExporter:
         return len(self.ended) >= BATCH or (self._stopping.is_set() and len(self.ended) > 0)
 
     def _give_up(self, reason: str) -> None:
-        log.warning("this node sends no traces", reason=reason)
+        log.warning("trace export disabled", reason=reason)
         self._fault, self._failing_since_us = reason, -ALARM_US
         while not self._stopping.wait(PACE_S):
             self._refused += len(self.ended.next(BATCH * 100))
 
-    def _turn(self, made: Any, sender: SpanSender) -> None:
-        """Send a batch, the same again if it was not taken."""
+    def _turn(self, builder: Any, sender: SpanSender) -> None:
+        """Send the next batch of spans, or retry the previous one if it was not accepted."""
         if self._batch is None:
             ended = self.ended.next(BATCH)
             if not ended:
                 return
-            self._batch = made.batch(self._gently(ended)), len(ended)
+            self._batch = builder.batch(self._gently(ended)), len(ended)
         batch, attempts = self._batch
         try:
-            fault = sender.send(batch)
+            rejection = sender.send(batch)
         except Unsent as error:
             self._failed(str(error), attempts, error)
             return
-        except Exception as error:  # a library's own fault must not end the thread
-            log.exception("traces were not sent")
+        except Exception as error:  # a bug in a library must not end the thread
+            log.exception("trace export failed")
             self._failed(type(error).__name__, attempts, Unsent("", is_final=True))
             return
         self._batch, self._waits_s, self._failing_since_us = None, 0.0, None
         self.sent += attempts
-        if fault:
+        if rejection:
             self._lost_us = self._clock.monotonic_us()
-        if fault != self._fault:
-            self._fault = fault
-            log.info("traces are taken", url=self.url, fault=fault)
+        if rejection != self._fault:
+            self._fault = rejection
+            log.info("trace backend accepted batch", url=self.url, fault=rejection)
 
     def _failed(self, reason: str, attempts: int, error: Unsent) -> None:
         if self._failing_since_us is None:
             self._failing_since_us = self._clock.monotonic_us()
             self._fault = reason
-            log.warning("traces were not taken", url=self.url, reason=reason)
+            log.warning("trace backend did not accept batch", url=self.url, reason=reason)
         own_s = min(2 * self._waits_s, WAIT_S_MAX)
         self._waits_s = max(PACE_S, own_s, min(error.wait_s, ASKED_S_MAX))
         if error.is_final:
@@ -186,15 +191,15 @@ class TraceExporter:
             self._refused += attempts
 
     def _gently(self, ended: list[Ended]) -> Iterator[Ended]:
-        """The same, with rests for the threads that send attempts."""
+        """Yield the records, pausing to leave CPU time for the dispatcher threads."""
         rests = RESTS_MAX
-        for place, one in enumerate(ended):
-            if place % SLICE == 0 and not self._stopping.is_set():
+        for index, record in enumerate(ended):
+            if index % SLICE == 0 and not self._stopping.is_set():
                 time.sleep(REST_S / 4)
                 while rests and self._is_busy() and len(self.ended) < BACKLOG:
                     time.sleep(REST_S)
                     rests -= 1
-            yield one
+            yield record
 
 
 def exporter_of(
@@ -206,9 +211,9 @@ def exporter_of(
     clock: Clock,
     is_busy: Callable[[], bool],
 ) -> TraceExporter | None:
-    """Who sends traces as the settings say; None where nobody wants any.
+    """Create the trace exporter for the settings, or return None if tracing is off.
 
-    `epoch` as in `EndedRuns`, all else as in `TraceExporter`.
+    `epoch` is passed to `EndedRuns`, and the other arguments to `TraceExporter`.
     """
     destination = destination_of(settings)
     if destination is None:

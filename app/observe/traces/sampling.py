@@ -1,4 +1,4 @@
-"""Which runs have a trace that is kept, and where it is seen."""
+"""Trace sampling, and links to traces in the tracing backend."""
 
 from __future__ import annotations
 
@@ -12,47 +12,47 @@ from engine.dispatch.headers import trace_id
 from engine.model.execution import Status
 
 _RANDOM_BYTES: Final = 7
-"""By these, the last ones, all who sample consistently agree."""
+"""Number of trailing trace ID bytes used for sampling, as in other consistent samplers."""
 _OPEN: Final = (Status.PENDING, Status.RUNNING)
 
 
 class Sampling:
-    """Keeps a share of the runs that went well at once, chosen by their trace id, and all others.
+    """Samples runs that succeed on their first attempt by trace ID, and keeps all others.
 
     Args:
-        share: from 0 to 1.
+        share: the fraction of those successful runs to keep, from 0 to 1.
     """
 
     def __init__(self, share: float):
         self._least = round((1 - share) * 256**_RANDOM_BYTES)
 
     def chosen(self, run: ExecutionId) -> bool:
-        """Whether the trace is kept however the run ends: known before its first attempt."""
+        """Return whether a run's trace is kept whatever its outcome. Known before it starts."""
         if not self._least:
             return True
         return int.from_bytes(trace_id(run)[-_RANDOM_BYTES:]) >= self._least
 
     def keeps(self, run: ExecutionId, status: str, attempts: int) -> bool:
-        """Whether the trace of a run is kept that stands, or ended, like this."""
+        """Return whether the trace is kept for a run with this status and number of attempts."""
         return attempts > 1 or status != Status.SUCCESS or self.chosen(run)
 
 
 def chosen_by(settings: TracesSettings) -> Callable[[ExecutionId], bool] | None:
-    """What says whether a run is kept that went well at once; None where all are, or none."""
+    """Return the function that samples successful runs; None if all or no traces are kept."""
     is_some = settings.is_on and settings.successes < 1
     return Sampling(settings.successes).chosen if is_some else None
 
 
 class TraceLinks:
-    """Where traces are seen."""
+    """Builds links to the traces of runs in the tracing backend's UI."""
 
     def __init__(self, settings: TracesSettings):
-        found = destination_of(settings)
-        self._link = found.link if found else ""
+        destination = destination_of(settings)
+        self._link = destination.link if destination else ""
         self._sampling = Sampling(settings.successes)
 
     def of(self, run: ExecutionId) -> str:
-        """The page of a run's trace, kept or not; empty where nobody said where traces are seen."""
+        """Return the URL of a run's trace, even if not sampled, or "" if no link is configured."""
         if not self._link:
             return ""
         digits = trace_id(run).hex()
@@ -60,9 +60,9 @@ class TraceLinks:
         return self._link.replace("{trace_id}", digits).replace("{xray_id}", xray)
 
     def shown(self, execution: dict[str, Any], root: ExecutionId = "") -> str:
-        """The same for an execution document; empty if its trace was not kept.
+        """Return the trace URL for a run's API document, or "" if its trace was not kept.
 
-        `root` is the outermost workflow run, if the execution is a step.
+        `root` is the outermost workflow run, if the run is a step.
         """
         status, attempts = execution["status"], execution["attempts"]
         is_here = status != Status.SKIPPED and not execution["node_id"].startswith("import:")

@@ -1,4 +1,4 @@
-"""How a batch of spans reaches a backend: OTLP over HTTP or gRPC, or Zipkin's own way."""
+"""Sends batches of spans to a backend, using OTLP over HTTP or gRPC, or Zipkin's API."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from engine.dispatch.headers import USER_AGENT
 
 PROTOBUF: Final = "application/x-protobuf"
 PASSING: Final = frozenset({429, 502, 503, 504})
-"""Status codes after which the same batch is sent again, by the specification of OTLP."""
+"""HTTP status codes after which the OTLP specification says to retry a batch."""
 PASSING_GRPC: Final = frozenset(
     {
         *("CANCELLED", "DEADLINE_EXCEEDED", "RESOURCE_EXHAUSTED", "ABORTED", "OUT_OF_RANGE"),
@@ -38,9 +38,9 @@ GOOGLE_SCOPE: Final = "https://www.googleapis.com/auth/trace.append"
 
 
 class Unsent(Exception):
-    """A backend has not taken a batch; `is_final` where it never will.
+    """A tracing backend did not accept a batch. `is_final` means that retrying cannot help.
 
-    `wait_s` is how long it asks to be left alone.
+    `wait_s` is the delay that the backend requested before a retry.
     """
 
     def __init__(self, reason: str, *, is_final: bool = False, wait_s: float = 0.0):
@@ -50,28 +50,28 @@ class Unsent(Exception):
 
 
 class SpanSender(Protocol):
-    """Sends batches to one backend; used in one thread."""
+    """Sends batches of spans to one tracing backend. Used from a single thread."""
 
     def send(self, batch: Any) -> str:
         """Send an `ExportTraceServiceRequest`.
 
-        Returns what the backend says is wrong with some of its spans; empty where all are well.
+        Return the backend's error message if it rejected some spans, or "" if it accepted all.
 
         Raises:
-            Unsent: it was not taken.
+            Unsent: the backend did not accept the batch.
         """
         ...
 
     def close(self) -> None:
-        """Leave the backend."""
+        """Close the connection to the tracing backend."""
         ...
 
 
 def sender_of(destination: Destination, settings: TracesSettings, clock: Clock) -> SpanSender:
-    """Whoever speaks as this destination does.
+    """Create the span sender for a destination's protocol.
 
     Raises:
-        ModuleNotFoundError: its library is not installed.
+        ModuleNotFoundError: the protocol's library is not installed.
         OSError, ValueError: a certificate cannot be read.
     """
     if destination.protocol == "grpc":
@@ -80,19 +80,19 @@ def sender_of(destination: Destination, settings: TracesSettings, clock: Clock) 
 
 
 class HttpSender:
-    """OTLP as protobuf over HTTP, and Zipkin's JSON."""
+    """Sends spans over HTTP, as OTLP protobuf or as Zipkin JSON."""
 
     def __init__(self, destination: Destination, settings: TracesSettings, clock: Clock):
         self._clock = clock
         self._destination = destination
         self._is_zipkin = destination.protocol == "zipkin"
         self._token = Token(destination.account) if destination.account else None
-        # Nearby nothing is won by it.
+        # Compression gains nothing for a nearby backend on plain HTTP.
         self._compresses = destination.url.startswith("https:")
         self._client = httpx.Client(timeout=settings.timeout_us / 1e6, verify=_context(settings))
 
     def send(self, batch: Any) -> str:
-        """As in `SpanSender`."""
+        """Post a batch of spans, and return the error message for any rejected spans."""
         headers = {"User-Agent": USER_AGENT} | dict(self._destination.headers)
         if self._is_zipkin:
             from app.observe.traces.zipkin import zipkin_spans
@@ -105,24 +105,24 @@ class HttpSender:
         if self._token is not None:
             headers["Authorization"] = f"Bearer {self._token.text(self._clock.now_us())}"
         try:
-            answer = self._client.post(self._destination.url, content=body, headers=headers)
+            response = self._client.post(self._destination.url, content=body, headers=headers)
         except (httpx.HTTPError, httpx.InvalidURL) as error:
             raise Unsent(str(error) or type(error).__name__) from None
-        if not answer.is_success:
-            raise _refusal(answer)
-        is_otlp = answer.headers.get("content-type", "").startswith(PROTOBUF)
-        return _faults(answer.content) if is_otlp and answer.content else ""
+        if not response.is_success:
+            raise _refusal(response)
+        is_otlp = response.headers.get("content-type", "").startswith(PROTOBUF)
+        return _faults(response.content) if is_otlp and response.content else ""
 
     def close(self) -> None:
-        """As in `SpanSender`."""
+        """Close the HTTP client."""
         self._client.close()
 
 
 class GrpcSender:
-    """OTLP over gRPC."""
+    """Sends spans as OTLP over gRPC."""
 
     def __init__(self, destination: Destination, settings: TracesSettings):
-        # Read when the first channel is made; what a node forks calls nobody.
+        # gRPC reads this when it creates its first channel. A node's forked children make no calls.
         os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "false")
         import grpc
 
@@ -146,9 +146,9 @@ class GrpcSender:
         self._fault = grpc.RpcError
 
     def send(self, batch: Any) -> str:
-        """As in `SpanSender`."""
+        """Export a batch of spans, and return the error message for any rejected spans."""
         try:
-            answer = self._call(
+            response = self._call(
                 batch.SerializeToString(),
                 timeout=self._timeout_s,
                 metadata=self._metadata,
@@ -157,15 +157,15 @@ class GrpcSender:
         except self._fault as error:
             code = error.code().name
             raise Unsent(f"{code}: {error.details()}", is_final=code not in PASSING_GRPC) from None
-        return _faults(answer)
+        return _faults(response)
 
     def close(self) -> None:
-        """As in `SpanSender`."""
+        """Close the gRPC channel."""
         self._channel.close()
 
 
 class Token:
-    """What a service account of Google shows: signed by itself, so that nobody has to be asked."""
+    """A self-signed JWT for a Google service account, which needs no token request."""
 
     def __init__(self, account: str):
         self._account = json.loads(account)
@@ -173,13 +173,13 @@ class Token:
         self._until_s = 0
 
     def text(self, now_us: Instant) -> str:
-        """A token that is good for some minutes at least."""
+        """Return a JWT that remains valid for at least a few minutes."""
         now_s = now_us // SECOND_US
         if now_s > self._until_s - RENEWED_S:
             import jwt
 
             account, self._until_s = self._account, now_s + TOKEN_S
-            said = {
+            claims = {
                 "iss": account["client_email"],
                 "sub": account["client_email"],
                 "scope": GOOGLE_SCOPE,
@@ -187,33 +187,33 @@ class Token:
                 "exp": self._until_s,
             }
             named = {"kid": account.get("private_key_id", "")}
-            self._text = jwt.encode(said, account["private_key"], "RS256", headers=named)
+            self._text = jwt.encode(claims, account["private_key"], "RS256", headers=named)
         return self._text
 
 
-def _refusal(answer: httpx.Response) -> Unsent:
-    text = answer.text if answer.headers.get("content-type", "").startswith("text/") else ""
-    reason = f"HTTP {answer.status_code} {' '.join(text.split())}".strip()[:SHOWN]
-    wait = answer.headers.get("retry-after", "")
+def _refusal(response: httpx.Response) -> Unsent:
+    text = response.text if response.headers.get("content-type", "").startswith("text/") else ""
+    reason = f"HTTP {response.status_code} {' '.join(text.split())}".strip()[:SHOWN]
+    wait = response.headers.get("retry-after", "")
     return Unsent(
         reason,
-        is_final=answer.status_code not in PASSING,
+        is_final=response.status_code not in PASSING,
         wait_s=float(wait) if wait.isascii() and wait.isdecimal() else 0.0,
     )
 
 
-def _faults(answer: bytes) -> str:
-    """What is wrong with spans that were not taken though others were."""
+def _faults(response: bytes) -> str:
+    """Return the error message of an OTLP response that rejects some spans, or ""."""
     from google.protobuf.message import DecodeError
     from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceResponse
 
     try:
-        partly = ExportTraceServiceResponse.FromString(answer).partial_success
+        partly = ExportTraceServiceResponse.FromString(response).partial_success
     except DecodeError:
         return ""
     if not partly.rejected_spans:
         return ""
-    return f"{partly.rejected_spans} spans were refused: {partly.error_message[:SHOWN]}"
+    return f"the backend rejected {partly.rejected_spans} spans: {partly.error_message[:SHOWN]}"
 
 
 def _trusted(settings: TracesSettings) -> str:
@@ -233,11 +233,11 @@ def _context(settings: TracesSettings) -> ssl.SSLContext:
 
 
 def resource_of(settings: TracesSettings, project: str, node: str) -> Mapping[str, str]:
-    """What all spans of a node say of it; the settings' own attributes win."""
-    found = {
+    """Return the resource attributes for a node's spans. Configured attributes take priority."""
+    attributes = {
         "service.name": "chronos",
         "service.version": VERSION,
         "service.instance.id": node,
     }
-    found |= {"gcp.project_id": project} if project else {}
-    return found | settings.attributes
+    attributes |= {"gcp.project_id": project} if project else {}
+    return attributes | settings.attributes

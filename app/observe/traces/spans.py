@@ -1,9 +1,9 @@
-"""Spans of what ended, in the messages of OTLP.
+"""Builds OTLP spans for finished runs and attempts.
 
 run       |-----------------------------|   from the fire time to the end
-claim     |--|                              until the log had decided that it runs
-dispatch     |---|                          until a place was free for the attempt
-POST             |----------------------|   the attempt; its target's own spans are below it
+claim     |--|                              until the Raft log committed the run
+dispatch     |---|                          until a slot was free for the attempt
+POST             |----------------------|   the attempt, parent of the target's own spans
 
 The runs of a workflow's steps are children of the workflow's run.
 """
@@ -32,24 +32,24 @@ from engine.model.job import Job
 log = structlog.get_logger(__name__)
 
 ERROR: Final = 2
-"""The status of a span that failed, by its number in OTLP."""
+"""OTLP's status code for a failed span."""
 RUN: Final = "run"
 LATE_US_MAX: Final = 3600 * SECOND_US
-"""A run that begins later, as of a backfill, begins its trace when it begins itself."""
+"""If a run starts later than this, as in a backfill, its trace begins at its actual start."""
 WORDS_MAX: Final = 1_000
 JOBS_KEPT: Final = 20_000
 NOTHING: Final[Mapping[str, str | float]] = {}
 NUMBERS: Final = ("http.response.status_code", "process.exit.code")
-"""What others answer is text by the conventions."""
+"""Status attributes that are integers. OpenTelemetry defines the others as strings."""
 MOMENTS: Final = {"request": "sent", "response": "answered"}
-"""Events of an attempt by the kinds of its steps."""
+"""Span event names, by the kind of step in an attempt's timeline."""
 
 
 class Batches:
-    """Makes batches of spans; in one thread.
+    """Builds OTLP batches of spans. Used from a single thread.
 
     Args:
-        attributes: of the resource, which is the cluster's scheduler at this node.
+        attributes: the OpenTelemetry resource attributes, which describe this node's scheduler.
     """
 
     def __init__(self, attributes: Mapping[str, str]):
@@ -63,14 +63,14 @@ class Batches:
         self._before: dict[JobId, tuple[bytes, bytes]] = {}
 
     def batch(self, ended: Iterable[Ended]) -> Any:
-        """An `ExportTraceServiceRequest` with all of their spans."""
+        """Return an `ExportTraceServiceRequest` with the spans of these finished attempts."""
         batch = ExportTraceServiceRequest.FromString(self._empty)
         spans = batch.resource_spans[0].scope_spans[0].spans
-        for one in ended:
+        for record in ended:
             try:
-                self._tell(spans, one)
-            except Exception:  # one that cannot be told must not silence the others
-                log.exception("a run has no trace", execution=one.execution.id)
+                self._tell(spans, record)
+            except Exception:  # one bad record must not block the others
+                log.exception("spans for run could not be built", execution=record.execution.id)
         return batch
 
     def _tell(self, spans: Any, ended: Ended) -> None:
@@ -91,7 +91,9 @@ class Batches:
         if ended.run is not None:
             self._tell_run(spans, ended, trace, root, of_run)
 
-    def _tell_run(self, spans: Any, ended: Ended, trace: bytes, root: bytes, known: bytes) -> None:
+    def _tell_run(
+        self, spans: Any, ended: Ended, trace: bytes, root: bytes, template: bytes
+    ) -> None:
         execution, run = ended.execution, ended.run
         assert run is not None
         due_us = execution.planned_us or execution.scheduled_us
@@ -102,7 +104,7 @@ class Batches:
             _add(spans, trace, claim, root, since_us, begun_us, _CLAIM)
         part = execution.part
         parent = span_id(part.run, RUN) if part and execution.root else b""
-        span = _add(spans, trace, root, parent, since_us, max(since_us, run.completed_us), known)
+        span = _add(spans, trace, root, parent, since_us, max(since_us, run.completed_us), template)
         span.MergeFromString(_ended(run.status, execution.trigger, execution.attempt))
         late_s = (begun_us - due_us) / SECOND_US
         _add_all(
@@ -110,8 +112,8 @@ class Batches:
             {"chronos.execution.id": execution.id, "chronos.execution.lateness": late_s},
         )
         if run.status not in (Status.SUCCESS, Status.CANCELLED):
-            why = run.reason or (run.result.error if run.result else "")
-            span.status.code, span.status.message = ERROR, why[:WORDS_MAX]
+            reason = run.reason or (run.result.error if run.result else "")
+            span.status.code, span.status.message = ERROR, reason[:WORDS_MAX]
         if part is not None:
             step = {"chronos.workflow.run_id": part.run, "chronos.workflow.step": part.node}
             _add_all(span.attributes, step)
@@ -129,17 +131,17 @@ class Batches:
         self._before[ended.job.id] = trace, root
 
     def _known(self, ended: Ended) -> tuple[Call, bytes, bytes]:
-        """What the spans of a job's version share, made once: parsing it is quicker."""
+        """Return the cached span templates of a job version. Parsing is faster than rebuilding."""
         job, change = ended.job, ended.execution.change
         if change is not None:
             return _shared(changed(job, change))
         key = job.id, job.version
-        known = self._jobs.get(key)
-        if known is None:
+        templates = self._jobs.get(key)
+        if templates is None:
             if len(self._jobs) >= JOBS_KEPT:
                 self._jobs.clear()
-            known = self._jobs[key] = _shared(job)
-        return known
+            templates = self._jobs[key] = _shared(job)
+        return templates
 
 
 def _shared(job: Job) -> tuple[Call, bytes, bytes]:
@@ -167,7 +169,7 @@ def _add(
     parent: bytes,
     since_us: Instant,
     until_us: Instant,
-    known: bytes,
+    template: bytes,
 ) -> Any:
     span = spans.add(
         trace_id=trace,
@@ -176,28 +178,28 @@ def _add(
         start_time_unix_nano=since_us * 1000,
         end_time_unix_nano=until_us * 1000,
     )
-    span.MergeFromString(known)
+    span.MergeFromString(template)
     return span
 
 
-def _add_all(where: Any, attributes: Mapping[str, str | float]) -> None:
+def _add_all(container: Any, attributes: Mapping[str, str | float]) -> None:
     for name, value in attributes.items():
-        said = where.add(key=name).value
+        any_value = container.add(key=name).value
         if isinstance(value, str):
-            said.string_value = value
+            any_value.string_value = value
         elif isinstance(value, int):
-            said.int_value = value
+            any_value.int_value = value
         else:
-            said.double_value = value
+            any_value.double_value = value
 
 
-def _link(span: Any, trace: bytes, target: bytes, why: str) -> None:
+def _link(span: Any, trace: bytes, target: bytes, relation: str) -> None:
     link = span.links.add(trace_id=trace, span_id=target)
-    link.attributes.add(key="chronos.link").value.string_value = why
+    link.attributes.add(key="chronos.link").value.string_value = relation
 
 
 def _describe(span: Any, call: Call, result: AttemptResult) -> None:
-    """How an attempt went: its answer, its error, and when it was sent and answered."""
+    """Add an attempt's response code, error, and request and response times to its span."""
     code = str(result.status_code) if result.status_code else ""
     for kind, offset_us, detail in _steps(result.trace):
         if kind == "response" and call.status and not code:
@@ -215,32 +217,32 @@ def _describe(span: Any, call: Call, result: AttemptResult) -> None:
 def _steps(trace: str) -> list[tuple[str, int, msgspec.Raw]]:
     try:
         return _decode(trace)
-    except msgspec.DecodeError:  # of a protocol from elsewhere
+    except msgspec.DecodeError:  # a third-party protocol's own format
         return []
 
 
 @lru_cache(maxsize=1024)
 def _ended(status: Status, trigger: Trigger, attempts: int) -> bytes:
-    """Thousands of runs end alike."""
-    said = {
+    """Return the serialized span attributes for a run's outcome, cached as many are alike."""
+    attributes = {
         "chronos.execution.status": status.value,
         "chronos.execution.trigger": trigger.value,
         "chronos.execution.attempts": attempts,
     }
-    return _template("", 0, said)
+    return _template("", 0, attributes)
 
 
 @lru_cache(maxsize=1024)
 def _answered(name: str, code: str, error: str, attempt: int) -> bytes:
-    """And so do attempts."""
-    said: dict[str, str | float] = {}
+    """Return the serialized span attributes for an attempt's outcome, cached for reuse."""
+    attributes: dict[str, str | float] = {}
     if name and code:
-        said[name] = int(code) if name in NUMBERS else code
+        attributes[name] = int(code) if name in NUMBERS else code
     if error:
-        said["error.type"] = error
+        attributes["error.type"] = error
     if attempt > 1:
-        said["chronos.attempt"] = attempt
-    return _template("", 0, said)
+        attributes["chronos.attempt"] = attempt
+    return _template("", 0, attributes)
 
 
 _decode = msgspec.json.Decoder(list[tuple[str, int, msgspec.Raw]]).decode

@@ -1,4 +1,4 @@
-"""The same spans as Zipkin reads them: its server takes no OTLP."""
+"""Converts OTLP spans to Zipkin's JSON format, because Zipkin does not accept OTLP."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ ERROR: Final = 2
 
 
 def zipkin_spans(batch: Any) -> bytes:
-    """The spans of an `ExportTraceServiceRequest` as JSON; Zipkin has no links."""
-    found = []
+    """Convert an `ExportTraceServiceRequest` to Zipkin JSON, which has no span links."""
+    spans = []
     for resource in batch.resource_spans:
-        known = _tags(resource.resource.attributes)
-        local = {"serviceName": known.get("service.name", "chronos")}
+        resource_tags = _tags(resource.resource.attributes)
+        local = {"serviceName": resource_tags.get("service.name", "chronos")}
         for scope in resource.scope_spans:
-            found += [_span(span, local) for span in scope.spans]
-    return orjson.dumps(found)
+            spans += [_span(span, local) for span in scope.spans]
+    return orjson.dumps(spans)
 
 
 def _span(span: Any, local: dict[str, str]) -> dict[str, Any]:
@@ -26,7 +26,7 @@ def _span(span: Any, local: dict[str, str]) -> dict[str, Any]:
     if span.status.code == ERROR:
         tags["error"] = span.status.message or "true"
     since_us = span.start_time_unix_nano // 1000
-    said = {
+    document = {
         "traceId": span.trace_id.hex(),
         "id": span.span_id.hex(),
         "name": span.name,
@@ -40,14 +40,18 @@ def _span(span: Any, local: dict[str, str]) -> dict[str, Any]:
         "tags": tags,
     }
     if span.parent_span_id:
-        said["parentId"] = span.parent_span_id.hex()
+        document["parentId"] = span.parent_span_id.hex()
     if span.kind in KINDS:
-        said["kind"] = KINDS[span.kind]
+        document["kind"] = KINDS[span.kind]
         if host := tags.get("server.address"):
             port = tags.get("server.port")
-            said["remoteEndpoint"] = {"serviceName": host} | ({"port": int(port)} if port else {})
-    return said
+            document["remoteEndpoint"] = {"serviceName": host} | (
+                {"port": int(port)} if port else {}
+            )
+    return document
 
 
 def _tags(attributes: Any) -> dict[str, str]:
-    return {one.key: str(getattr(one.value, one.value.WhichOneof("value"))) for one in attributes}
+    return {
+        attr.key: str(getattr(attr.value, attr.value.WhichOneof("value"))) for attr in attributes
+    }
