@@ -1,7 +1,7 @@
-"""The leader's analyst: has runs judged in a process beside the node, and proposes findings.
+"""Leader task that runs anomaly detection in a subprocess and records the anomalies.
 
-It runs while this node owns scheduling. What it finds again is known already, so that a new leader
-may begin from nothing.
+It runs while this node owns scheduling. Recording the same anomaly again is harmless, so a new
+leader can start without any state.
 """
 
 from __future__ import annotations
@@ -35,18 +35,18 @@ FINISHES: Final = frozenset({ExecutionEnded, ExecutionsImported})
 FIRST_AFTER_S: Final = 5.0
 ROUND_S_MAX: Final = 600.0
 IDLE_US: Final = 900_000_000
-"""The process is ended when no run has finished for so long: it holds some 250 MiB."""
+"""The subprocess, which uses about 250 MiB, is stopped if no run finishes for this long."""
 
 log = structlog.get_logger(__name__)
 
 
 class Analyst:
-    """See the module.
+    """Periodically runs anomaly detection, and writes new anomalies to the Raft log.
 
     Args:
-        node: this node's id, the actor of what is proposed.
-        export_dir: the history's exported segments.
-        interval_us: time between two rounds, microseconds.
+        node: this node's ID, recorded as the actor of its commands.
+        export_dir: the directory of the history's exported segments.
+        interval_us: the time between two rounds, in microseconds.
     """
 
     def __init__(
@@ -62,17 +62,17 @@ class Analyst:
         self._news_us = clock.now_us()
 
     def take(self, committed: Committed) -> None:
-        """Note that runs finished; called for each entry, in any thread."""
+        """Record whether a committed log entry finished any runs. Thread-safe."""
         if not FINISHES.isdisjoint(map(type, committed.events)):
             self._news = True
 
     async def run(self) -> None:
-        """Look for anomalies until cancelled; what fails is tried again in the next round."""
+        """Detect anomalies until cancelled, retrying after errors in the next round."""
         wait_s = min(FIRST_AFTER_S, self._interval_s)
         while True:
             await asyncio.sleep(wait_s)
             wait_s = self._interval_s
-            # Before a run has ever finished there is nothing to look at.
+            # There is nothing to analyze until the first run has finished.
             if self._is_idle() or not live_paths(self._export_dir, "executions"):
                 continue
             try:
@@ -83,7 +83,7 @@ class Analyst:
                             await self._round(worker)
                         await asyncio.sleep(self._interval_s)
             except (ChronosError, OSError, ValueError, msgspec.MsgspecError) as error:
-                log.warning("a round of the analyst failed", error=str(error))
+                log.warning("anomaly detection round failed", error=str(error))
 
     def _is_idle(self) -> bool:
         now_us = self._clock.now_us()
@@ -93,15 +93,19 @@ class Analyst:
 
     async def _round(self, worker: WorkerProcess[Finding]) -> None:
         now_us = self._clock.now_us()
-        # Not on the loop, which is the scheduler's: with many jobs their fires would be late.
-        asked = await asyncio.to_thread(_asked, self._store.view.jobs, now_us)
-        async for found in worker.ask(asked):
-            # Only what is new since it was proposed last.
-            if news := [one for one in found if self._proposed.get(one.id) != one]:
+        # In a thread: with many jobs, this would block the scheduler's loop and delay runs.
+        request = await asyncio.to_thread(_asked, self._store.view.jobs, now_us)
+        async for findings in worker.ask(request):
+            # Propose only the anomalies that are new or have changed.
+            if news := [
+                finding for finding in findings if self._proposed.get(finding.id) != finding
+            ]:
                 await self._store.propose(RecordFindings(findings=tuple(news)), actor=self._node)
-                self._proposed.update((one.id, one) for one in news)
+                self._proposed.update((finding.id, finding) for finding in news)
         before = now_us - 2 * LOOKED_BACK_US
-        self._proposed = {k: one for k, one in self._proposed.items() if one.last_us >= before}
+        self._proposed = {
+            k: finding for k, finding in self._proposed.items() if finding.last_us >= before
+        }
 
 
 def _asked(jobs_of: Callable[[], Sequence[Job]], now_us: Instant) -> Round:

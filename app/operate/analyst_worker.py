@@ -1,4 +1,4 @@
-"""Looks for anomalies, in exported segments only; see `tasks.py`, and `analyst.py` for who asks."""
+"""The subprocess that detects anomalies. It reads only exported history segments."""
 
 from __future__ import annotations
 
@@ -28,18 +28,18 @@ from engine.model.finding import Finding
 JOBS_A_READ: Final = 50
 HOUR_US: Final = 3_600_000_000
 ROUND_US: Final = 30_000_000
-"""A round looks at no further jobs after so long: thousands of busy jobs are looked at in turn."""
+"""Time after which a round takes no further jobs, so thousands of busy jobs take turns."""
 
 _LOG: Final = logging.getLogger(__name__)
 
 
-def look(export_dir: Path, asked: Round) -> Iterator[Finding]:
-    """What is found at the jobs whose turn it is."""
-    return Look(export_dir).round(asked)
+def look(export_dir: Path, request: Round) -> Iterator[Finding]:
+    """Run one round of anomaly detection on the jobs that are next in the queue."""
+    return Look(export_dir).round(request)
 
 
 def in_turn(waiting: dict[JobId, None], clock: Clock) -> Iterator[list[JobId]]:
-    """Take jobs from the front of the queue until a round is long enough; the others stay."""
+    """Yield batches of jobs from the front of the queue until the round's time is up."""
     begun_us = clock.monotonic_us()
     while waiting and clock.monotonic_us() - begun_us < ROUND_US:
         jobs = list(islice(waiting, JOBS_A_READ))
@@ -49,27 +49,27 @@ def in_turn(waiting: dict[JobId, None], clock: Clock) -> Iterator[list[JobId]]:
 
 
 def failed_together(
-    reader: SegmentReader, asked: Round
+    reader: SegmentReader, request: Round
 ) -> Iterator[tuple[Finding, frozenset[JobId]]]:
-    """What several jobs of the cluster have in common when they fail, with those jobs."""
-    rows, rates = reader.failures(asked.now_us - LOOKED_BACK_US)
-    failures = [Failure(*row, asked.hosts.get(row.job_id, "")) for row in rows]
-    return shared_failures(failures, rates, asked.names, asked.now_us)
+    """Yield anomalies for failures that several jobs share, each with the affected jobs."""
+    rows, rates = reader.failures(request.now_us - LOOKED_BACK_US)
+    failures = [Failure(*row, request.hosts.get(row.job_id, "")) for row in rows]
+    return shared_failures(failures, rates, request.names, request.now_us)
 
 
 def explained(finding: Finding, shared: Sequence[tuple[Finding, frozenset[JobId]]]) -> bool:
-    """Whether a job's failures are told already, as those of what it shares with others."""
+    """Return whether a job's failure anomaly is already covered by a shared one."""
     return finding.signal == Signal.FAILURES and any(
         finding.job_id in jobs
-        and finding.first_us <= one.last_us + BIN_US
-        and one.first_us <= finding.last_us
-        for one, jobs in shared
+        and finding.first_us <= common.last_us + BIN_US
+        and common.first_us <= finding.last_us
+        for common, jobs in shared
     )
 
 
-@cache  # one for as long as the process lives
+@cache  # one instance for the life of the process
 class Look:
-    """Looks at jobs round after round; remembers who waits, and who was looked at in this hour."""
+    """Scans jobs for anomalies in rounds, tracking the queue and each hour's scanned jobs."""
 
     def __init__(self, export_dir: Path):
         self._reader = SegmentReader(export_dir)
@@ -80,26 +80,26 @@ class Look:
         self._runs = runs_needed()
         self._hours = max(runs_of(name) for name in LASTING)
 
-    def round(self, asked: Round) -> Iterator[Finding]:
-        """What jobs share comes first, gaps last, as those of several jobs."""
+    def round(self, request: Round) -> Iterator[Finding]:
+        """Yield one round's anomalies: shared failures, then per-job ones, then shared gaps."""
         news, self._seen = self._reader.jobs_with_runs_after(self._seen)
-        self._waiting |= dict.fromkeys(news)  # who waits already keeps the place
+        self._waiting |= dict.fromkeys(news)  # a job already in the queue keeps its position
         if not self._waiting:
             return
-        shared = list(failed_together(self._reader, asked))
-        yield from (one for one, _ in shared)
-        told = self._reader.findings()
-        known: dict[JobId, list[Finding]] = defaultdict(list)
-        for one in told:
-            known[one.job_id].append(one)
+        shared = list(failed_together(self._reader, request))
+        yield from (common for common, _ in shared)
+        recorded = self._reader.findings()
+        by_job: dict[JobId, list[Finding]] = defaultdict(list)
+        for existing in recorded:
+            by_job[existing.job_id].append(existing)
         gaps = []
         for jobs in in_turn(self._waiting, SystemClock()):
-            for finding in self.at(jobs, asked.zones, asked.now_us, known):
+            for finding in self.at(jobs, request.zones, request.now_us, by_job):
                 if finding.signal == Signal.CADENCE:
                     gaps.append(finding)
                 elif not explained(finding, shared):
                     yield finding
-        yield from shared_gaps(gaps, told, asked.names)
+        yield from shared_gaps(gaps, recorded, request.names)
 
     def at(
         self,
@@ -108,7 +108,7 @@ class Look:
         now_us: Instant,
         known: Mapping[JobId, Sequence[Finding]],
     ) -> Iterator[Finding]:
-        """The findings of these jobs; one whose runs cannot be judged does not stop the others."""
+        """Yield the anomalies of these jobs. An error in one job does not stop the others."""
         if self._hour != now_us // HOUR_US:
             self._hour = now_us // HOUR_US
             self._looked.clear()
@@ -118,15 +118,15 @@ class Look:
         hours = self._reader.job_hours(hourly, self._hours) if hourly else runs.slice(0, 0)
         imported = self._reader.imported(jobs)
         for job in jobs:
-            zone, told = zones.get(job, "UTC"), known.get(job, ())
+            zone, recorded = zones.get(job, "UTC"), known.get(job, ())
             try:
                 past, by_hour = (Runs.of_table(_of(table, job), zone) for table in (runs, hours))
                 if name := imported.get(job):
-                    yield from look_back(name, past, by_hour, told)
+                    yield from look_back(name, past, by_hour, recorded)
                 else:
-                    yield from watch(job, past, now_us, by_hour, told, is_hourly=job in hourly)
+                    yield from watch(job, past, now_us, by_hour, recorded, is_hourly=job in hourly)
             except Exception:
-                _LOG.exception("the runs of %s could not be judged", job)
+                _LOG.exception("anomaly detection failed for job %s", job)
 
 
 def _of(table: pa.Table, job: JobId) -> pa.Table:

@@ -1,4 +1,4 @@
-"""A node that begins anew from its files, in the place of its process."""
+"""Restarts a node from its files by replacing its process with `exec`."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from pathlib import Path
 from typing import Final, NoReturn
 
 STANDARD: Final = 2
-"""The last of the three descriptors that it keeps."""
+"""The highest of the three standard file descriptors, which survive the restart."""
 
 
 def begin_anew() -> NoReturn:
-    """Run this very program again, as after a power cut: nothing is told to stop.
+    """Re-execute this program without a graceful shutdown, as after a power failure.
 
-    It keeps its id, so that whoever supervises it sees no end.
+    The process keeps its ID, so a supervisor does not see it exit.
     """
-    for child in [*_children()]:  # nobody would know them any more
+    for child in [*_children()]:  # the new program would not know about them
         with contextlib.suppress(ProcessLookupError, ChildProcessError):
             os.kill(child, signal.SIGKILL)
             os.waitpid(child, 0)
@@ -27,11 +27,12 @@ def begin_anew() -> NoReturn:
         with contextlib.suppress(OSError):
             if int(name) > STANDARD:
                 os.set_inheritable(int(name), False)
-    os.execv(sys.executable, [sys.executable, *sys.orig_argv[1:]])  # noqa: S606  # this very program
+    # this same program
+    os.execv(sys.executable, [sys.executable, *sys.orig_argv[1:]])  # noqa: S606
 
 
 def _children() -> Iterator[int]:
-    """The processes that this one began, where the system tells."""
+    """Yield the IDs of this process's children, if `/proc` lists them."""
     for stat in Path("/proc").glob("[0-9]*/stat"):
         with contextlib.suppress(OSError):
             if int(stat.read_text().rpartition(")")[2].split()[1]) == os.getpid():

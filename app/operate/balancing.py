@@ -1,4 +1,7 @@
-"""Moves of many jobs as new versions, and back: nothing that changed meanwhile is touched."""
+"""Applies and undoes load-balancing schedule changes as new versions of many jobs.
+
+Jobs that were edited in the meantime are left unchanged.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,7 @@ _NOTED: Final = re.compile(r"[a-z]+ ([a-z]+_[0-9a-f]{12}): ")
 
 @dataclass(slots=True)
 class Done:
-    """What came of it: names with new versions, and names with the reason they were left alone."""
+    """The result of a batch: changed jobs with their new versions, and skipped jobs with why."""
 
     batch: str
     changed: list[dict[str, object]] = field(default_factory=list)
@@ -33,7 +36,7 @@ class Done:
 
 @dataclass(slots=True)
 class Batch:
-    """Moves that were applied together; `undoable` of them are as they were left."""
+    """A set of schedule changes applied together. `undoable` counts jobs not edited since."""
 
     name: str
     at_us: Instant
@@ -43,7 +46,7 @@ class Batch:
 
 
 def batch_name(request_id: str, kind: str = "bal") -> str:
-    """The same for the same request, so that a repeat meets its own moves."""
+    """Derive a batch name from a request ID, so that a retry finds its own changes."""
     return f"{kind}_{hashlib.blake2b(request_id.encode(), digest_size=6).hexdigest()}"
 
 
@@ -56,15 +59,15 @@ async def apply_moves(
     actor: str,
     request_id: str,
 ) -> Done:
-    """Each move as a new version of its job, unless it is no longer at the version that was seen.
+    """Apply each schedule change as a new job version, skipping jobs edited since the plan.
 
-    `versions` are those that the caller saw, of the jobs that it named.
+    `versions` are the versions that the caller saw, for the jobs that it named.
     """
     done = Done(batch_name(request_id))
     for move in moves:
         job = view.job(move.job.id)
-        seen = versions.get(move.job.id, move.job.version)
-        if job is None or job.version != seen:
+        expected_version = versions.get(move.job.id, move.job.version)
+        if job is None or job.version != expected_version:
             _skip(done, move.job.id, move.job.name, "changed since the plan was made")
             continue
         document = job_document(job) | {
@@ -78,7 +81,7 @@ async def apply_moves(
                 document,
                 actor=actor,
                 request_id=part_of(request_id, job.id),
-                if_version=seen,
+                if_version=expected_version,
                 comment=note,
             )
         except (Refused, InvalidDocument) as error:
@@ -96,11 +99,11 @@ async def apply_moves(
 
 
 def told_again(batch: str, noted: Iterable[NotedVersion]) -> Done:
-    """What a batch did, for a request that is repeated after it took effect."""
+    """Rebuild a batch's result from job versions, for a request that was already applied."""
     done = Done(batch)
-    for one in noted:
-        name = f"{one.namespace}/{one.job_name}"
-        done.changed.append({"job_id": one.job_id, "job": name, "version": one.version})
+    for version in noted:
+        name = f"{version.namespace}/{version.job_name}"
+        done.changed.append({"job_id": version.job_id, "job": name, "version": version.version})
     return done
 
 
@@ -114,25 +117,26 @@ async def undo_moves(
     request_id: str,
     dry_run: bool = False,
 ) -> Done:
-    """Each job of the batch back to the version before; those edited since are left alone.
+    """Roll back each job of a batch to its previous version, skipping jobs edited since.
 
-    With `dry_run` only those are named that would be, with the versions that they would get.
+    With `dry_run`, only list the jobs that would be rolled back and the versions that they would
+    get.
     """
     done = Done(batch)
-    for one in noted:
-        name = f"{one.namespace}/{one.job_name}"
-        job, part = view.job(one.job_id), part_of(request_id, one.job_id)
-        is_as_left = job is not None and job.version == one.version
+    for version in noted:
+        name = f"{version.namespace}/{version.job_name}"
+        job, part = view.job(version.job_id), part_of(request_id, version.job_id)
+        is_as_left = job is not None and job.version == version.version
         if job is None or not (is_as_left or gate.proposer.accepted(part)):
             reason = "it was deleted" if job is None else "it was edited since"
-            _skip(done, one.job_id, name, reason)
+            _skip(done, version.job_id, name, reason)
             continue
         if dry_run:
             done.changed.append({"job_id": job.id, "job": name, "version": job.version + 1})
             continue
         try:
             changed, _ = await gate.versions.rollback(
-                job.id, one.version - 1, actor=actor, request_id=part
+                job.id, version.version - 1, actor=actor, request_id=part
             )
         except Refused as error:
             _skip(done, job.id, name, error.message)
@@ -149,17 +153,17 @@ async def undo_moves(
 
 
 def batches_of(noted: Iterable[NotedVersion], view: View) -> list[Batch]:
-    """The batches behind noted versions, the newest first, without those that are all undone."""
-    found: dict[str, Batch] = {}
-    for one in noted:
-        match = _NOTED.match(one.comment)
+    """Group job versions into batches, newest first, omitting batches with nothing to undo."""
+    batches: dict[str, Batch] = {}
+    for version in noted:
+        match = _NOTED.match(version.comment)
         if match is None:
             continue
-        batch = found.setdefault(match[1], Batch(match[1], one.at_us, one.by))
+        batch = batches.setdefault(match[1], Batch(match[1], version.at_us, version.by))
         batch.moved += 1
-        job = view.job(one.job_id)
-        batch.undoable += job is not None and job.version == one.version
-    return [batch for batch in found.values() if batch.undoable]
+        job = view.job(version.job_id)
+        batch.undoable += job is not None and job.version == version.version
+    return [batch for batch in batches.values() if batch.undoable]
 
 
 def _skip(done: Done, job_id: JobId, name: str, reason: str) -> None:

@@ -1,8 +1,8 @@
-"""The batches that rules watch: what is left of each, and what its forecast says.
+"""Finds the batches that alert rules watch, and turns their forecasts into alerts.
 
-A rule's batch of a day is what its jobs have to run between two deadlines. It is looked at from its
-first fire time until its last run has ended, also where that is after the deadline. Jobs that run
-all day long have no end, and are left out.
+A rule's daily batch consists of the runs that its jobs have between two deadlines. It is tracked
+from its first fire time until its last run has ended, even if that is after the deadline. Jobs that
+run all day have no end, and are left out.
 """
 
 from __future__ import annotations
@@ -28,23 +28,23 @@ from engine.timing.zones import find_zone
 
 JOBS_MAX: Final = 1_000
 GOOD_AGAIN: Final = 0.5
-"""What was reported is good again at half of the probability: it does not come and go."""
+"""A forecast alert resolves at this fraction of the rule's probability, to avoid flapping."""
 
 
 class Watched(NamedTuple):
-    """A batch, and the rule that watches it."""
+    """A batch of runs, and the alert rule that watches it."""
 
     rule: Rule
     batch: Batch
 
 
 def watched(view: View, rules: Sequence[Rule], now: Instant) -> tuple[list[Watched], list[Alert]]:
-    """The batches that are under way, and the rules that name too many jobs for a forecast."""
-    found, refused = [], []
+    """Return the batches in progress, and alerts for the rules that cannot be forecast."""
+    batches, refused = [], []
     opened: dict[JobId, list[Execution]] = defaultdict(list)
     rules = [rule for rule in rules if AlertKind.FORECAST in rule.spec.on]
-    for one in view.open_executions() if rules else ():
-        opened[one.job_id].append(one)
+    for execution in view.open_executions() if rules else ():
+        opened[execution.job_id].append(execution)
     for rule in rules:
         with contained("alert rule", rule.key) as outcome:
             jobs = [job for job in view.jobs() if job.enabled and rule.spec.covers(job)]
@@ -57,10 +57,10 @@ def watched(view: View, rules: Sequence[Rule], now: Instant) -> tuple[list[Watch
                 if parts := list(_parts(view, jobs, opened, since, until, now)):
                     day, _ = _shown(rule, until)
                     key = f"{AlertKind.FORECAST}:{rule.key}:{day}"
-                    found.append(Watched(rule, Batch(key, now, until, parts)))
+                    batches.append(Watched(rule, Batch(key, now, until, parts)))
         if outcome.error is not None:  # its state is unknown, so its incidents stay open
             refused += open_alerts(view, now, AlertKind.FORECAST, f":{rule.key}:")
-    return found, refused
+    return batches, refused
 
 
 def _parts(
@@ -71,7 +71,7 @@ def _parts(
     until: Instant,
     now: Instant,
 ) -> Iterator[BatchPart]:
-    """What jobs have left to do of the fire times from `since` to `until`; once one has begun."""
+    """Yield each job's remaining work between `since` and `until`, once the batch started."""
     schedules = {job.id: view.fires(job) for job in jobs}
     firsts = (fires.next_after(since - 1) for fires in schedules.values())
     if not any(first is not None and first < min(until, now) for first in firsts):
@@ -79,12 +79,12 @@ def _parts(
     for job in jobs:
         fires = some_fires(schedules[job.id], now, until - 1) if now < until else []
         fires = [fire for fire in fires if view.held_at(job, fire) is None]
-        runs = [one for one in opened[job.id] if since <= one.scheduled_us < until]
-        fires = sorted(one.scheduled_us for one in runs if one.after) + fires
+        runs = [run for run in opened[job.id] if since <= run.scheduled_us < until]
+        fires = sorted(run.scheduled_us for run in runs if run.after) + fires
         begun = [
-            one.started_us if one.status is Status.RUNNING else max(now, one.due_us)
-            for one in runs
-            if not one.after
+            run.started_us if run.status is Status.RUNNING else max(now, run.due_us)
+            for run in runs
+            if not run.after
         ]
         if fires or begun:
             forbids = job.spec.concurrency is not Concurrency.ALLOW
@@ -93,17 +93,20 @@ def _parts(
 
 
 def waits_for(view: View, job: Job) -> list[JobId]:
-    """The jobs that all must be over before a job begins."""
-    given = job.spec.dependencies
-    if given is None or given.condition in (Condition.ANY_SUCCESS, Condition.ANY_COMPLETE):
+    """Return the jobs that must all finish before a job can start."""
+    dependencies = job.spec.dependencies
+    if dependencies is None or dependencies.condition in (
+        Condition.ANY_SUCCESS,
+        Condition.ANY_COMPLETE,
+    ):
         return []
-    return [one.id for name in given.depends_on if (one := view.job(name))]
+    return [upstream.id for name in dependencies.depends_on if (upstream := view.job(name))]
 
 
-def alert_of(view: View, one: Watched, end: BatchEnd) -> Alert | None:
-    """That a batch is late, or likely enough to be; None where it is not."""
-    rule, batch = one
-    is_open = any(known.key == batch.key and known.is_open for known in view.incidents())
+def alert_of(view: View, watched_batch: Watched, end: BatchEnd) -> Alert | None:
+    """Return an alert if a batch is late or likely enough to be late, otherwise None."""
+    rule, batch = watched_batch
+    is_open = any(incident.key == batch.key and incident.is_open for incident in view.incidents())
     if 100 * end.late < rule.spec.probability * (GOOD_AGAIN if is_open else 1):
         return None
     due, _ = _shown(rule, batch.by_us)
@@ -113,25 +116,30 @@ def alert_of(view: View, one: Watched, end: BatchEnd) -> Alert | None:
         return time if day == due else f"{day} {time}"
 
     is_past = batch.now_us >= batch.by_us
-    said = "was not done" if is_past else "will probably not be done"
+    verdict = "was not done" if is_past else "will probably not be done"
     job = view.job(end.last)
-    share = "" if is_past else f"; late in {100 * end.late:.0f} of 100 such nights"
+    share = "" if is_past else f"; {100 * end.late:.0f}% chance of being late"
     last = f"; {name_of(job)} makes it late" if job else ""
     return Alert(
         kind=AlertKind.FORECAST,
         key=batch.key,
         at=batch.now_us,
         seen=batch.now_us,
-        title=f"The batch of {_name(rule)} {said} by {rule.spec.done_by}",
-        cause=f"its end is expected at {at(end.p50)}, between {at(end.p10)} and {at(end.p90)}"
-        f" ({rule.spec.timezone}){share}{last}",
+        title=f"The batch of {_name(rule)} {verdict} by {rule.spec.done_by}",
+        cause=(
+            f"it is expected to end at {at(end.p50)}, between {at(end.p10)} and {at(end.p90)} "
+            f"({rule.spec.timezone}){share}{last}"
+        ),
         job_id=end.last,
     )
 
 
 def _too_many(rule: Rule, count: int, now: Instant) -> Alert:
     title = f"There is no forecast for {_name(rule)}"
-    cause = f"it is about {count:,} jobs, and at most {JOBS_MAX:,} can be looked at: name tags"
+    cause = (
+        f"the rule covers {count:,} jobs, but at most {JOBS_MAX:,} can be forecast: narrow it "
+        "with tags"
+    )
     return Alert(AlertKind.FORECAST, f"{AlertKind.FORECAST}:{rule.key}:", now, now, title, cause)
 
 
@@ -140,6 +148,6 @@ def _name(rule: Rule) -> str:
 
 
 def _shown(rule: Rule, instant: Instant) -> tuple[str, str]:
-    """Day and time on the clocks of a rule."""
+    """Return the date and time of an instant in an alert rule's time zone."""
     text = to_datetime(wall_at(find_zone(rule.spec.timezone), instant)).isoformat()
     return text[:10], text[11:16]

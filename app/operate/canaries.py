@@ -1,4 +1,4 @@
-"""What a leader does about canaries: it raises and ends them as their rules say, and tells why."""
+"""Leader task that advances, promotes or rolls back canaries, and records the reason."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ log = structlog.get_logger(__name__)
 
 
 class CanaryKeeper:
-    """Looks while this node leads.
+    """Evaluates canaries against their rules while this node is the leader.
 
     Args:
-        node: this node's id, the actor of its proposals.
-        history: this node's, which has how the runs went.
-        clock: the cluster's time.
+        node: this node's ID, recorded as the actor of its commands.
+        history: this node's history, which has the results of runs.
+        clock: the cluster clock.
     """
 
     def __init__(self, node: str, store: Store, history: Readable, clock: Clock):
@@ -38,25 +38,25 @@ class CanaryKeeper:
         self._clock = clock
 
     async def run(self) -> None:
-        """Look again and again, until cancelled."""
+        """Evaluate all canaries periodically, until cancelled."""
         while True:
             await asyncio.sleep(LOOK_S)
             try:
                 await self.look()
             except ChronosError as error:
-                log.warning("canaries not judged, tried again", error=str(error))
+                log.warning("canary evaluation failed; retrying", error=str(error))
 
     async def look(self) -> None:
-        """Go on with what has shown enough, or back."""
+        """Advance, promote or roll back each canary that has enough results for a verdict."""
         for job_id, canary in self._store.view.canaries().items():
-            found = None
+            decision = None
             with contained("canary", job_id):
-                found = await asyncio.to_thread(self._judged, job_id, canary)
-            if found is None:
+                decision = await asyncio.to_thread(self._judged, job_id, canary)
+            if decision is None:
                 continue
-            goes_on, reason = found
+            goes_on, reason = decision
             version, step = canary.version, len(canary.begun_us)
-            # Refused where a person was quicker: this step is over.
+            # The command is refused if a user has already ended this step.
             command = (
                 RaiseCanary(job_id=job_id, version=version, step=step, reason=reason)
                 if goes_on and not canary.is_last_step
@@ -65,5 +65,5 @@ class CanaryKeeper:
             await self._store.propose(command, actor=self._node)
 
     def _judged(self, job_id: JobId, canary: Canary) -> tuple[bool, str] | None:
-        found = compare(canary, tried_runs(self._history, job_id, canary))
-        return verdict(canary, found, self._clock.now_us())
+        comparison = compare(canary, tried_runs(self._history, job_id, canary))
+        return verdict(canary, comparison, self._clock.now_us())

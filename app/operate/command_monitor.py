@@ -1,4 +1,4 @@
-"""Keeps the commands that run on this node in agreement with the log.
+"""Keeps the commands that run on this node consistent with the Raft log.
 
 A command may run while this node leads the epoch that started it. After a change of leader it
 continues as long as the node renews its lease in the log. A node that can do neither lets the lease
@@ -59,22 +59,22 @@ class CommandMonitor:
         self._outbox = outbox
         self._leading_epoch = leading_epoch
         self._leased: dict[Attempt, None] = {}
-        """Attempts that the log leaves with this node, whether or not their commands run."""
+        """The attempts that the Raft log leases to this node, whether or not their commands run."""
         self._missing: set[Attempt] = set()
 
     @property
     def running(self) -> int:
-        """How many commands are running."""
+        """The number of commands running on this node."""
         return len(self._leases.current())
 
     def take(self, committed: Committed) -> None:
-        """Note the attempts that an entry left with this node; called in the tick thread."""
+        """Record the attempts that a log entry leases to this node. Runs in the tick thread."""
         for event in committed.events:
             if type(event) is AttemptLeased and event.execution.node == self._node:
                 self._leased[event.execution.id, event.execution.attempt] = None
 
     async def run(self) -> None:
-        """Check the commands, until cancelled."""
+        """Periodically renew or revoke the leases of this node's commands, until cancelled."""
         while True:
             await asyncio.sleep(POLL_S)
             now, epoch = time.monotonic(), self._leading_epoch()
@@ -94,7 +94,7 @@ class CommandMonitor:
                 await self._renew(due[start : start + BATCH_MAX], now)
 
     async def terminate_all(self) -> None:
-        """Terminate the commands because the node stops, and wait until they have ended."""
+        """Terminate all commands because the node is stopping, and wait for them to end."""
         for lease in self._leases.current().values():
             lease.revoke(f"terminated because the node {self._node} stopped")
         for _ in range(round(TERMINATION_S / POLL_S)):
@@ -103,15 +103,15 @@ class CommandMonitor:
             await asyncio.sleep(POLL_S)
 
     def _wanted(self) -> list[tuple[CommandLease, Execution]]:
-        """The commands that the log still wants to run. The others are terminated."""
-        wanted = []
+        """Return the commands whose attempts are still running, and terminate the others."""
+        active = []
         for attempt, lease in self._leases.current().items():
             execution = self._running(attempt)
             if execution is None or execution.stop_reason:
                 lease.revoke("terminated because its attempt was stopped")
             else:
-                wanted.append((lease, execution))
-        return wanted
+                active.append((lease, execution))
+        return active
 
     def _running(self, attempt: Attempt) -> Execution | None:
         execution = self._store.view.execution(attempt[0])
@@ -131,17 +131,19 @@ class CommandMonitor:
             for _, execution in due
         )
         try:
-            answer = await self._store.propose(RecordExecutions(results=renewals), actor=self._node)
+            response = await self._store.propose(
+                RecordExecutions(results=renewals), actor=self._node
+            )
         except ChronosError as error:
             log.warning("leases of commands could not be renewed", error=str(error))
             return
-        if accepted(answer):
+        if accepted(response):
             for lease, execution in due:
                 if self._running((execution.id, execution.attempt)) is not None:
                     lease.renew(now)
 
     def _report_missing(self) -> None:
-        """Report leased attempts that have no command here, so that they end before their leases.
+        """Report leased attempts with no command here as lost, before their leases expire.
 
         An attempt must be missing twice, as it is briefly in no queue while it is passed on.
         """
@@ -163,14 +165,14 @@ class CommandMonitor:
                 self._missing.add(attempt)
 
     def _lost(self, execution: Execution) -> AttemptResult:
-        at = max(self._store.now_us(), execution.attempt_started_us)
+        finished_us = max(self._store.now_us(), execution.attempt_started_us)
         error = f"the dispatcher on {self._node} was lost"
         return AttemptResult(
             execution_id=execution.id,
             attempt=execution.attempt,
             outcome=AttemptOutcome.LOST,
             started_us=execution.attempt_started_us,
-            finished_us=at,
+            finished_us=finished_us,
             error=error,
-            trace=steps_until(execution, at, error),
+            trace=steps_until(execution, finished_us, error),
         )

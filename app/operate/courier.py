@@ -1,6 +1,6 @@
-"""Sends events to the targets of subscriptions, as jobs reach theirs.
+"""Sends events to the targets of subscriptions, using the same dispatchers as jobs.
 
-It has a dispatch thread of its own, so no subscriber takes a place of a job.
+It has its own dispatch thread, so subscribers never use the concurrency slots of jobs.
 """
 
 from __future__ import annotations
@@ -30,20 +30,20 @@ TIMEOUT_US: Final = 30 * SECOND_US
 GRACE_US: Final = 5 * SECOND_US
 
 MakeWorker = Callable[[Callable[[list[AttemptResult]], None]], Worker]
-"""Makes a worker that hands its results on, in its own thread."""
+"""Creates a dispatch worker that passes results to a callback in the worker's thread."""
 Heard = Callable[[AttemptResult], None]
 
 
 class Letters:
-    """What is sent of a subscription's events.
+    """Builds the dispatch requests that deliver events to one subscription.
 
     Args:
-        subscription: whose.
-        find: gives the connection that it names, by its key.
-        secret: signs what is posted, if there is one.
+        subscription: the subscription resource.
+        find: looks up the connection that the subscription names, by its key.
+        secret: the key that signs HTTP requests, if any.
 
     Raises:
-        ValueError: nothing can be sent there.
+        ValueError: events cannot be sent to the subscription's target.
     """
 
     def __init__(
@@ -77,9 +77,11 @@ class Letters:
             if options is None or not issubclass(options, Message):
                 raise ValueError(f"events cannot be sent to {scheme}://")
             self._message = options
-            said = {"connection": name, options.PLACE: spec.topic}
-            options.model_validate(said)
-            job = structs.replace(job, target=Target(protocol=self._protocol, options=said))
+            target_options = {"connection": name, options.PLACE: spec.topic}
+            options.model_validate(target_options)
+            job = structs.replace(
+                job, target=Target(protocol=self._protocol, options=target_options)
+            )
         self._job = Job(
             id=subscription.key,
             spec=job,
@@ -92,17 +94,17 @@ class Letters:
         )
 
     def request(self, event: Event, identity: str, key: str, attempt: int, now: int) -> Request:
-        """One attempt to deliver an event; `identity` is the same for all of them."""
+        """Build one attempt to deliver an event. `identity` is the same for all its attempts."""
         text, job = orjson.dumps(event).decode(), self._job
-        own: dict[str, Any] = {}
+        overrides: dict[str, Any] = {}
         if self._message is None:
             webhook = structs.replace(job.spec.webhook, body=text)
             job = structs.replace(job, spec=structs.replace(job.spec, webhook=webhook))
         else:
             binding = BINDINGS.get(self._protocol, KAFKA)
-            own = {"body": text, "headers": {binding.content_type: STRUCTURED}}
+            overrides = {"body": text, "headers": {binding.content_type: STRUCTURED}}
             if self._message.KEY and key:
-                own[self._message.KEY] = key
+                overrides[self._message.KEY] = key
         run = Execution(
             id=identity,
             job_id=job.id,
@@ -114,15 +116,15 @@ class Letters:
             started_us=now,
             attempt_started_us=now,
         )
-        return Request(execution=run, job=job, own=own)
+        return Request(execution=run, job=job, own=overrides)
 
 
 class Courier:
-    """See the module; for one loop.
+    """Sends event deliveries through a dedicated dispatch worker. Used from one event loop.
 
     Args:
-        make_worker: called with the first event that is sent.
-        clock: of the log.
+        make_worker: creates the worker when the first event is sent.
+        clock: the clock of the Raft log.
     """
 
     def __init__(self, make_worker: MakeWorker, clock: Clock):
@@ -132,7 +134,7 @@ class Courier:
         self._under_way: dict[ExecutionId, Heard] = {}
 
     def send(self, request: Request, heard: Heard) -> None:
-        """Send an event; `heard` is told what came of it, in this loop."""
+        """Send an event, and call `heard` with the result in this event loop."""
         if self._worker is None:
             loop = asyncio.get_running_loop()
 
@@ -144,19 +146,19 @@ class Courier:
         self._under_way[request.execution.id] = heard
         self._worker.submit([request])
 
-    def cancel(self, heard: Mapping[ExecutionId, object]) -> None:
-        """Let go of these."""
-        for identity in heard:
+    def cancel(self, in_flight: Mapping[ExecutionId, object]) -> None:
+        """Cancel the deliveries with these IDs."""
+        for identity in in_flight:
             if self._under_way.pop(identity, None) and self._worker:
                 self._worker.cancel(identity)
 
     def _hear(self, results: list[AttemptResult]) -> None:
-        for one in results:
-            if heard := self._under_way.pop(one.execution_id, None):
-                heard(one)
+        for result in results:
+            if callback := self._under_way.pop(result.execution_id, None):
+                callback(result)
 
     async def close(self) -> None:
-        """Give what is under way a moment, and end the thread."""
+        """Stop the dispatch thread after a grace period for deliveries in progress."""
         worker, self._worker = self._worker, None
         self._under_way.clear()
         if worker is not None:

@@ -1,4 +1,4 @@
-"""Delivers events to all subscriptions while this node leads; none waits for another."""
+"""Leader task that delivers events to all subscriptions, independently of each other."""
 
 from __future__ import annotations
 
@@ -27,16 +27,16 @@ from engine.state.subscriptions import Delivered
 log = structlog.get_logger(__name__)
 
 LOOK_S: Final = 1.0
-"""So often it looks whether subscriptions have changed, and has the log know how far they are."""
+"""Seconds between checks for changed subscriptions and writes of their progress to the log."""
 NOTE_ENTRIES: Final = 10_000
-"""One that is given nothing says so often how far it has looked."""
+"""Number of log entries after which a subscription without events records its position."""
 PARTS_KEPT: Final = 16
 
 Found = tuple[list[Happened], Place]
 
 
 class Key(NamedTuple):
-    """A subscription, and what of it changes how it is served."""
+    """Identifies a delivery task: a subscription, and the values whose change restarts it."""
 
     name: str
     made: tuple[int, ...]
@@ -45,14 +45,14 @@ class Key(NamedTuple):
 
 
 class Journal:
-    """What happened, read once for all subscriptions that are as far."""
+    """Reads events from the history once for all subscriptions at the same position."""
 
     def __init__(self, history: Readable):
         self._history = history
         self._parts: OrderedDict[Place, asyncio.Task[Found]] = OrderedDict()
 
     async def after(self, place: Place) -> Found:
-        """The next events behind a place, and the place up to which they are all there."""
+        """Return the next events after a position, and the position that was read up to."""
         if self._history.watermark <= place.entry:
             return [], place
         part = self._parts.get(place)
@@ -65,15 +65,15 @@ class Journal:
 
 
 class Deliveries:
-    """See the module.
+    """Runs a delivery task for each subscription, and records its progress in the Raft log.
 
     Args:
-        node: this node's id, the actor of its proposals.
-        history: this node's, which has the events.
-        keyring: opens what signs them.
-        epoch: under which this node leads.
-        clock: of the log.
-        make_worker: sends them.
+        node: this node's ID, recorded as the actor of its commands.
+        history: this node's history, which has the events.
+        keyring: decrypts the secrets that sign events.
+        epoch: returns the epoch of this node's leadership.
+        clock: the clock of the Raft log.
+        make_worker: creates the dispatch worker that sends events.
     """
 
     def __init__(
@@ -96,69 +96,85 @@ class Deliveries:
         self._journal = Journal(history)
         self._served: dict[Key, tuple[Delivery, asyncio.Task[None]]] = {}
         self._noted: dict[Key, int] = {}
-        """Of how many events that are over the log knows."""
+        """For each delivery task, the number of finished events already recorded in the log."""
         self._faults: dict[str, str] = {}
-        """Of subscriptions to which nothing can be sent."""
+        """The errors of subscriptions whose delivery cannot be started."""
 
     async def run(self) -> None:
-        """Deliver until cancelled."""
+        """Deliver events to all subscriptions, until cancelled."""
         try:
             while True:
                 try:
                     await self._follow()
                     await self.note()
                 except ChronosError as error:
-                    log.warning("deliveries not noted, tried again", error=str(error))
+                    log.warning("subscription progress not recorded; retrying", error=str(error))
                 await asyncio.sleep(LOOK_S)
         finally:
             self._end([*self._served])
             await self._courier.close()
 
     async def _follow(self) -> None:
-        """Serve what is new, and no more what was changed or is gone."""
-        wanted = {}
-        for one in self._store.view.resources("subscription"):
-            known = self._store.view.delivered(one.key)
-            if known is None or not self._store.view.is_active(one):
+        """Start delivery for new subscriptions, and stop it for changed or deleted ones."""
+        desired = {}
+        for subscription in self._store.view.resources("subscription"):
+            progress = self._store.view.delivered(subscription.key)
+            if progress is None or not self._store.view.is_active(subscription):
                 continue
-            made = (one.created_us, one.version, *self._connection(one))
-            wanted[Key(one.key, made, known.turn, False)] = one, known
-            if known.again < known.again_upto:
-                wanted[Key(one.key, made, known.turn, True)] = one, known
-        self._end(self._served.keys() - wanted.keys())
-        for key in wanted.keys() - self._served.keys():
+            revision = (
+                subscription.created_us,
+                subscription.version,
+                *self._connection(subscription),
+            )
+            desired[Key(subscription.key, revision, progress.turn, False)] = subscription, progress
+            if progress.again < progress.again_upto:
+                desired[Key(subscription.key, revision, progress.turn, True)] = (
+                    subscription,
+                    progress,
+                )
+        self._end(self._served.keys() - desired.keys())
+        for key in desired.keys() - self._served.keys():
             with contained("subscription", key.name) as outcome:
-                self._begin(key, *wanted[key])
+                self._begin(key, *desired[key])
             if outcome.error is not None:
                 self._faults[key.name] = describe_error(outcome.error)
 
     def _connection(self, subscription: Resource) -> tuple[int, ...]:
-        """Which edition of its connection there is."""
+        """Return the creation time and version of a subscription's connection, if it has one."""
         server = next((ref for ref in subscription.refs if ref.startswith(CONNECTION)), "")
-        known = self._store.view.resource(server) if server else None
-        return (known.created_us, known.version) if known else ()
+        connection = self._store.view.resource(server) if server else None
+        return (connection.created_us, connection.version) if connection else ()
 
-    def _begin(self, key: Key, one: Resource, known: Delivered) -> None:
-        sealed = one.sealed.get("secret")
-        self._faults.pop(one.key, None)
+    def _begin(self, key: Key, subscription: Resource, progress: Delivered) -> None:
+        sealed = subscription.sealed.get("secret")
+        self._faults.pop(subscription.key, None)
         try:
-            secret = self._keyring.open(sealed, f"{one.key}.secret") if sealed else ""
-            letters = Letters(one, self._store.view.resource, secret)
+            secret = self._keyring.open(sealed, f"{subscription.key}.secret") if sealed else ""
+            letters = Letters(subscription, self._store.view.resource, secret)
         except (ChronosError, ValueError) as error:
-            self._faults[one.key] = str(error)
+            self._faults[subscription.key] = str(error)
             return
-        start, turn, read = Place(known.entry, known.position), str(known.turn), self._journal.after
+        start, turn, read = (
+            Place(progress.entry, progress.position),
+            str(progress.turn),
+            self._journal.after,
+        )
         if key.is_again:
-            start, turn = Place(known.again, END), f"{turn} again"
-            read = partial(self._given_up, one, known.again_upto)
-        delivery = Delivery(one, turn, start, read, letters, self._courier, self._store.view)
-        self._served[key] = delivery, spawn("subscription-delivery", delivery.run, item=one.key)
+            start, turn = Place(progress.again, END), f"{turn} again"
+            read = partial(self._given_up, subscription, progress.again_upto)
+        delivery = Delivery(
+            subscription, turn, start, read, letters, self._courier, self._store.view
+        )
+        self._served[key] = (
+            delivery,
+            spawn("subscription-delivery", delivery.run, item=subscription.key),
+        )
 
-    async def _given_up(self, one: Resource, upto: int, after: Place) -> Found:
+    async def _given_up(self, subscription: Resource, upto: int, after: Place) -> Found:
         if after.entry >= upto and after.position == END:
             return [], after
         return await asyncio.to_thread(
-            given_up, self._history, one.namespace, one.name, after, upto
+            given_up, self._history, subscription.namespace, subscription.name, after, upto
         )
 
     def _end(self, keys: Collection[Key]) -> None:
@@ -167,56 +183,73 @@ class Deliveries:
             self._noted.pop(key, None)
             task.cancel()
 
-    # ---- what the log knows ----------------------------------------------------------------------
+    # ---- progress in the Raft log ----
 
     async def note(self) -> None:
-        """Have the log know how far the subscriptions are, and which events were given up."""
+        """Write the progress of subscriptions, and their undelivered events, to the Raft log."""
         moved: list[Moved] = []
-        told: dict[Key, tuple[int, int]] = {}
-        for one in self._store.view.resources("subscription"):
-            known = self._store.view.delivered(one.key)
-            if known is None:
+        reported: dict[Key, tuple[int, int]] = {}
+        for subscription in self._store.view.resources("subscription"):
+            progress = self._store.view.delivered(subscription.key)
+            if progress is None:
                 continue
-            now = self._now(one.key, known)
-            own = {key: served for key, (served, _) in self._served.items() if key.name == one.key}
-            is_news = any(served.over != self._noted.get(key, 0) for key, served in own.items())
-            if is_news or _matters(known, now):
+            now = self._now(subscription.key, progress)
+            deliveries = {
+                key: served
+                for key, (served, _) in self._served.items()
+                if key.name == subscription.key
+            }
+            is_news = any(
+                served.over != self._noted.get(key, 0) for key, served in deliveries.items()
+            )
+            if is_news or _matters(progress, now):
                 moved.append(now)
-                told |= {key: (served.over, len(served.lost)) for key, served in own.items()}
+                reported |= {
+                    key: (served.over, len(served.lost)) for key, served in deliveries.items()
+                }
         if not moved:
             return
-        lost = [event for key in told for event in self._served[key][0].lost]
+        lost = [event for key in reported for event in self._served[key][0].lost]
         command = MoveSubscriptions(
             epoch=self._epoch(), moved=tuple(moved), undelivered=tuple(lost)
         )
         await self._store.propose(command, actor=self._node)
-        for key, (over, count) in told.items():
+        for key, (over, count) in reported.items():
             served = self._served[key][0]
             self._noted[key] = over
             del served.lost[:count]
             served.settle()
 
-    def _now(self, name: str, known: Delivered) -> Moved:
-        """How far a subscription is."""
-        place, again, waits_since_us = Place(known.entry, known.position), known.again, 0
-        fault = self._faults.get(name, "")
+    def _now(self, name: str, progress: Delivered) -> Moved:
+        """Return a subscription's current delivery position and error."""
+        position, redelivered, waits_since_us = (
+            Place(progress.entry, progress.position),
+            progress.again,
+            0,
+        )
+        error = self._faults.get(name, "")
         for key, (delivery, _) in self._served.items():
-            if key.name != name or key.turn != known.turn:
+            if key.name != name or key.turn != progress.turn:
                 continue
-            fault = fault or delivery.loop_error or delivery.fault
+            error = error or delivery.loop_error or delivery.fault
             if key.is_again:
-                # What is left of an entry is sent again by the next leader.
-                again = delivery.done.entry - (delivery.done.position != END)
+                # The next leader resends a log entry that was only partly delivered.
+                redelivered = delivery.done.entry - (delivery.done.position != END)
             else:
-                place, waits_since_us = delivery.done, delivery.waits_since_us
-        return Moved(name, known.turn, *place, max(again, known.again), waits_since_us, fault)
+                position, waits_since_us = delivery.done, delivery.waits_since_us
+        return Moved(
+            name, progress.turn, *position, max(redelivered, progress.again), waits_since_us, error
+        )
 
 
-def _matters(known: Delivered, now: Moved) -> bool:
-    """Whether the log should know; else its entries would be news themselves, for ever."""
+def _matters(recorded: Delivered, now: Moved) -> bool:
+    """Return whether a subscription's progress has changed enough to write to the log.
+
+    Writing every change would never end, because each write is itself a new log entry.
+    """
     return (
-        now.entry - known.entry >= NOTE_ENTRIES
-        or now.again != known.again
-        or now.fault != known.fault
-        or now.waits_since_us != known.waits_since_us
+        now.entry - recorded.entry >= NOTE_ENTRIES
+        or now.again != recorded.again
+        or now.fault != recorded.fault
+        or now.waits_since_us != recorded.waits_since_us
     )

@@ -1,7 +1,7 @@
-"""Delivers events to one subscription: in order by key, again where they are refused.
+"""Delivers events to one subscription, in order for each key, and retries rejected ones.
 
-It reads ahead, and keeps its place before the first event that is not over. So a new leader goes on
-there, and delivers some events again, under the same id.
+It reads ahead, but its recorded position stays before the first unfinished event. A new leader
+continues from there, and so delivers some events again under the same IDs.
 """
 
 from __future__ import annotations
@@ -35,20 +35,20 @@ log = structlog.get_logger(__name__)
 
 LOOK_S: Final = 0.25
 AHEAD: Final = 1_000
-"""So many events are read ahead of the first that is not over."""
+"""Maximum number of events read ahead of the first unfinished one."""
 AT_ONCE: Final = 64
 WAIT_US: Final = SECOND_US
 WAIT_US_MAX: Final = 60 * SECOND_US
-"""So long, and twice as long each time, it waits after a refusal, or while nobody answers."""
+"""Upper limit of the delay, which doubles each time, after a rejection or no response."""
 LOST_BYTES: Final = 1 << 20
 
 Read = Callable[[Place], Awaitable[tuple[list[Happened], Place]]]
-"""The next events behind a place, and the place up to which they are all there."""
+"""Returns the next events after a position, and the position that was read up to."""
 
 
 @dataclass(slots=True, eq=False)
 class Parcel:
-    """An event on its way; `refusals` counts the answers that said no."""
+    """An event that is being delivered. `refusals` counts the responses that rejected it."""
 
     place: Place
     at_us: int
@@ -62,16 +62,17 @@ class Parcel:
 
 
 class Delivery:
-    """See the module.
+    """The delivery loop of one event subscription.
 
     Args:
-        subscription: whose.
-        turn: is part of the ids, so that what somebody has delivered again is no repetition.
-        start: behind which it begins.
-        read: gives the events.
-        letters: what is sent of them.
-        courier: sends it.
-        view: knows the jobs of events.
+        subscription: the subscription resource.
+        turn: part of the delivery IDs, so that a requested redelivery does not look like a
+            duplicate.
+        start: the position after which delivery starts.
+        read: returns the next events.
+        letters: builds the request for an event.
+        courier: sends the requests.
+        view: the cluster state, used to look up the jobs of events.
     """
 
     def __init__(
@@ -100,20 +101,20 @@ class Delivery:
         self._wait_us = 0
         self._waits_until_us = 0
         self.lost: list[Undelivered] = []
-        """Events that were given up, and that the log has to know."""
+        """Abandoned events that have not been recorded in the Raft log yet."""
         self.fault = ""
         self.loop_error = ""
         """The unexpected error that ended `run`, until a restart completes a round."""
         self.over = 0
-        """So many events are over."""
+        """The number of events that have been delivered or abandoned."""
 
     @property
     def waits_since_us(self) -> int:
-        """When the oldest event happened that waits; 0 where none does."""
+        """The time of the oldest event that is waiting for delivery, or 0 if there is none."""
         return self._line[0].at_us if self._line else 0
 
     async def run(self) -> None:
-        """Deliver until cancelled."""
+        """Read and deliver the subscription's events, until cancelled."""
         try:
             while True:
                 self._news.clear()
@@ -139,11 +140,11 @@ class Delivery:
             return
 
     async def _read_on(self) -> bool:
-        """Take the next events; whether there may be more."""
-        found, reached = await self._read(self._read_upto)
+        """Queue the next events from the history, and return whether there may be more."""
+        entries, reached = await self._read(self._read_upto)
         if reached == self._read_upto:
             return False
-        for parcel in await asyncio.to_thread(lambda: [*self._wanted(found)]) if found else ():
+        for parcel in await asyncio.to_thread(lambda: [*self._wanted(entries)]) if entries else ():
             self._line.append(parcel)
             queue = self._by_key.setdefault(parcel.key, deque())
             queue.append(parcel)
@@ -153,20 +154,24 @@ class Delivery:
         self.settle()
         return True
 
-    def _wanted(self, found: Sequence[Happened]) -> Iterator[Parcel]:
-        """Those of some events that the subscription is given."""
-        for entry in found:
+    def _wanted(self, entries: Sequence[Happened]) -> Iterator[Parcel]:
+        """Yield the events that the subscription selects, prepared for delivery."""
+        for entry in entries:
             try:
                 named = with_job(entry, self._view.job)
                 if named is not None and (parcel := self._parcel(named)):
                     yield parcel
             except Faulty as error:
-                log.warning("event left out", subscription=self._subscription.key, error=str(error))
+                log.warning(
+                    "event skipped because of an expression error",
+                    subscription=self._subscription.key,
+                    error=str(error),
+                )
             except Exception as error:
                 self._report(entry.event, error)
 
     def _parcel(self, entry: Happened) -> Parcel | None:
-        """The event ready for delivery, or None if the subscription does not select it."""
+        """Prepare an event for delivery, or return None if the subscription does not select it."""
         spec, subscription, event = self._spec, self._subscription, entry.event
         if not spec.hears(subscription.namespace, event["type"], entry.namespace):
             return None
@@ -184,7 +189,7 @@ class Delivery:
 
     def _send(self) -> None:
         clock = self._courier.clock
-        most = 1 if self.fault else AT_ONCE  # one finds out whether somebody answers again
+        most = 1 if self.fault else AT_ONCE  # a single probe tests whether the target has recovered
         if clock.monotonic_us() < self._waits_until_us:
             return
         now = clock.now_us()
@@ -204,7 +209,7 @@ class Delivery:
             self._courier.send(request, partial(self._heard, parcel))
 
     def _heard(self, parcel: Parcel, result: AttemptResult) -> None:
-        """Go by what came of an attempt, and send what may follow."""
+        """Handle the result of a delivery attempt, and send the events that are now ready."""
         del self._under_way[parcel.identity]
         self._go_by(parcel, result)
         self._send()
@@ -216,10 +221,11 @@ class Delivery:
             self.fault, self._wait_us = "", 0
             self._end(parcel)
         elif wait_us is not None and fault_of(result):
-            # Nobody is there: that is no fault of the event, and all others would fare alike.
+            # The target is down. The event is not at fault, and all others would fail too.
             self.fault = result.error or f"HTTP {result.status_code}"
             now = self._courier.clock.monotonic_us()
-            if now >= self._waits_until_us:  # or it left before the one that said so first
+            # otherwise it was sent before the current backoff began
+            if now >= self._waits_until_us:
                 self._wait_us = min(2 * self._wait_us or WAIT_US, WAIT_US_MAX)
                 self._waits_until_us = now + max(self._wait_us, wait_us)
             self._ready.appendleft(parcel)
@@ -249,7 +255,7 @@ class Delivery:
         self._end(parcel)
 
     def _end(self, parcel: Parcel) -> None:
-        """The event is over: the next one of its key may leave."""
+        """Mark an event as finished, so that the next event with its key can be sent."""
         parcel.is_over = True
         queue = self._by_key[parcel.key]
         queue.popleft()
@@ -260,8 +266,8 @@ class Delivery:
         self.settle()
 
     def settle(self) -> None:
-        """Move behind what is over; what was given up is told to the log in small parts."""
-        size = sum(len(one.event) for one in self.lost)
+        """Advance the position past finished events, collecting abandoned ones in small batches."""
+        size = sum(len(undelivered.event) for undelivered in self.lost)
         while self._line and self._line[0].is_over and size < LOST_BYTES:
             parcel = self._line.popleft()
             self.done = parcel.place

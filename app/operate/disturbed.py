@@ -1,4 +1,4 @@
-"""This node as experiments disturb it: it obeys its leader for some seconds at a time."""
+"""Applies the faults of chaos experiments to this node, for a few seconds per order."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ log = structlog.get_logger(__name__)
 
 
 def seams_of(raft: RaftNode, history: History, clock: WrongClock) -> Seams:
-    """Where faults take hold of the parts of a node."""
+    """Create the hooks through which faults are injected into a node's components."""
     seams = Seams(
         links=raft.links,
         silence=Lasting(),
@@ -35,11 +35,11 @@ def seams_of(raft: RaftNode, history: History, clock: WrongClock) -> Seams:
 
 
 class DisturbedNode:
-    """See the module.
+    """Applies the leader's fault injection orders to this node, and tracks their effects.
 
     Args:
-        seams: where faults take hold.
-        clock: the cluster's time, by which an order is old.
+        seams: the hooks through which faults are injected.
+        clock: the cluster clock, used to tell the age of an order.
     """
 
     def __init__(self, seams: Seams, clock: Clock):
@@ -52,42 +52,48 @@ class DisturbedNode:
         self._effective: dict[str, Instant] = {}
 
     def obey(self, order: Order) -> None:
-        """Have a fault for some seconds from when it was ordered, or none any more.
+        """Inject a fault until a few seconds after it was ordered, or end it.
 
         Raises:
-            Refused: this release does not know it.
+            Refused: this release does not support the fault.
         """
         if order.fault not in CARRIED_OUT:
-            raise Refused("CONFLICT", f"this node does not know the fault {order.fault[:40]!r}")
+            raise Refused("CONFLICT", f"this node does not support the fault {order.fault[:40]!r}")
         self._credit_hits()
         self._latest = order
-        known = self._order.value
-        if known is not None and known.fault != order.fault:
-            CARRIED_OUT[known.fault](self._seams, known, 0)
+        current = self._order.value
+        if current is not None and current.fault != order.fault:
+            CARRIED_OUT[current.fault](self._seams, current, 0)
         lasts_us = LASTS_US - max(0, self._clock.now_us() - order.given_us)
         lasts_us = 0 if order.ends else max(0, lasts_us)
-        is_new = known is None or known.experiment != order.experiment
+        is_new = current is None or current.experiment != order.experiment
         if is_new is (lasts_us > 0):
-            said = "an experiment disturbs this node" if lasts_us else "it is disturbed no more"
-            log.warning(said, experiment=order.experiment, fault=order.fault)
+            event = (
+                "an experiment injects a fault into this node"
+                if lasts_us
+                else ("fault injection ended on this node")
+            )
+            log.warning(event, experiment=order.experiment, fault=order.fault)
         CARRIED_OUT[order.fault](self._seams, order, lasts_us)
         self._order.give(order, lasts_us)
 
     def effects(self) -> Effects:
-        """What this node has observed of its faults."""
+        """Return what this node has observed of the faults injected into it."""
         self._credit_hits()
         uptime_us = self._clock.monotonic_us() - self._started_us
         return Effects(uptime_us=uptime_us, ordered_us=self._effective.copy())
 
     def _credit_hits(self) -> None:
-        """Attribute the hits since the last call to the order that was in force."""
+        """Attribute the fault's effects since the last call to the order that was in force."""
         before, self._hits = self._hits, self._seams.hits()
         if self._latest is not None and self._hits > before:
             self._effective[self._latest.experiment] = self._latest.given_us
 
     def alarms(self) -> list[str]:
-        """What others should know who wonder about this node."""
+        """Return an alarm while a chaos experiment is injecting a fault into this node."""
         order = self._order.value
         if order is None:
             return []
-        return [f"the experiment {order.experiment} disturbs this node: {order.fault}"]
+        return [
+            (f"the experiment {order.experiment} injects a fault into this node: {order.fault}")
+        ]

@@ -1,7 +1,8 @@
-"""Says what texts and questions mean, in processes beside the node: each node for itself.
+"""Computes embeddings for semantic search in subprocesses, separately on each node.
 
-One process answers questions and stays; another learns what jobs and pages say, at low priority,
-and is there only while something new waits. What was learned is kept in a file that may be deleted.
+One long-lived process embeds search queries. Another embeds the text of jobs and pages at low
+priority, and exists only while new text is waiting. The embeddings are cached in a file that may be
+deleted.
 """
 
 from __future__ import annotations
@@ -26,25 +27,25 @@ from engine.core.extras import lacks
 EMBED: Final = "app.operate.embedding_worker:embed"
 AT_ONCE: Final = 256
 PACE_S: Final = 15.0
-"""Between two looks for new texts; until then a new job is found by its words."""
+"""Seconds between checks for new text. Until then, only keyword search finds a new job."""
 RETRY_S: Final = 60.0
 PATIENCE_S: Final = 0.5
-"""Longer no question waits for its meaning."""
+"""Maximum number of seconds that a search query waits for its embedding."""
 REMEMBERED: Final = 1_000
 log = structlog.get_logger(__name__)
 
 
 class Embedder:
-    """See the module.
+    """Manages the processes that compute embeddings for semantic search.
 
     Args:
-        model: of a hub, or a folder; empty where nobody wants one.
-        folder: for what is learned, and for models of a hub.
+        model: a Hugging Face model name or a directory. Empty disables semantic search.
+        folder: the directory for cached embeddings and downloaded models.
 
     Attributes:
-        meanings: what is learned.
-        refresh: has new texts wait there.
-        ready: set once all texts of the first look are learned.
+        meanings: the index of embeddings.
+        refresh: a callback that queues new text in the index.
+        ready: set once all text from the first refresh has been embedded.
     """
 
     def __init__(self, model: str, folder: Path):
@@ -64,7 +65,7 @@ class Embedder:
         return self._folder / f"meanings-{name}.npz"
 
     async def run(self) -> None:
-        """Learn and answer until cancelled; without a model do nothing."""
+        """Embed text and serve queries until cancelled. Do nothing if no model is configured."""
         if not self._model:
             return
         self._loop = asyncio.get_running_loop()
@@ -73,26 +74,28 @@ class Embedder:
                 await self.serve()
             except (ChronosError, OSError, ValueError) as error:
                 self._reason = str(error)
-                log.warning("questions are searched for by words alone", reason=self._reason)
+                log.warning(
+                    "semantic search unavailable; searching by words alone", reason=self._reason
+                )
             await asyncio.sleep(RETRY_S)
 
     async def serve(self) -> None:
-        """Learn and answer until the model breaks.
+        """Embed new text and serve queries until the model fails.
 
         Raises:
-            InvalidDocument: there is no such model.
-            NotYet: a library is missing.
-            WorkerFailed: a process broke.
+            InvalidDocument: the model does not exist.
+            NotYet: a required library is missing.
+            WorkerFailed: a subprocess failed.
         """
-        if lacking := lacks("search"):
-            raise NotYet(lacking)
+        if missing_extra := lacks("search"):
+            raise NotYet(missing_extra)
         await asyncio.to_thread(self._folder.mkdir, parents=True, exist_ok=True)
         await asyncio.to_thread(self.meanings.read, self._file)
-        async with WorkerProcess(EMBED, Vectors, self._folder, nice=0) as asker:
-            await self._vectors(asker, [self._model])  # so it is loaded
-            self._asker = asker
+        async with WorkerProcess(EMBED, Vectors, self._folder, nice=0) as query_process:
+            await self._vectors(query_process, [self._model])  # loads the model
+            self._asker = query_process
             try:
-                while self._asker is asker:
+                while self._asker is query_process:
                     await asyncio.to_thread(self.refresh)
                     if self.meanings.waiting(1):
                         await self._learn()
@@ -109,34 +112,34 @@ class Embedder:
         await asyncio.to_thread(self.meanings.write, self._file)
 
     async def _vectors(self, process: WorkerProcess[Vectors], texts: Sequence[str]) -> Floats:
-        asked = Texts(self._model, list(texts))
-        found = [one async for several in process.ask(asked) for one in several]
+        request = Texts(self._model, list(texts))
+        chunks = [chunk async for several in process.ask(request) for chunk in several]
         return np.concatenate(
-            [np.frombuffer(one.data, "<f4").reshape(-1, one.width) for one in found]
+            [np.frombuffer(chunk.data, "<f4").reshape(-1, chunk.width) for chunk in chunks]
         )
 
     def ask(self, question: str) -> Floats:
-        """The vector of a question; from any thread but that of the node's loop.
+        """Return the embedding of a search query. Must not be called on the node's event loop.
 
         Raises:
-            NotYet: there is none now.
+            NotYet: no embedding can be computed right now.
         """
         if self._loop is None or self._asker is None:
             raise NotYet(self._reason)
-        asked = asyncio.run_coroutine_threadsafe(self._answer(self._asker, question), self._loop)
+        future = asyncio.run_coroutine_threadsafe(self._answer(self._asker, question), self._loop)
         try:
-            return asked.result(PATIENCE_S)
+            return future.result(PATIENCE_S)
         except (
             concurrent.futures.TimeoutError
-        ):  # it goes on: half an answer would be the next one's
+        ):  # not cancelled: the next query would read the rest of this response
             raise NotYet("the model is busy") from None
         except (ChronosError, ValueError) as error:
             raise NotYet(str(error)) from error
 
-    async def _answer(self, asker: WorkerProcess[Vectors], question: str) -> Floats:
+    async def _answer(self, process: WorkerProcess[Vectors], question: str) -> Floats:
         async with self._turn:
             try:
-                [vector] = await self._vectors(asker, [question])
+                [vector] = await self._vectors(process, [question])
             except WorkerFailed:
                 self._asker = None
                 raise

@@ -1,4 +1,4 @@
-"""Says what texts mean, by a small model; see `tasks.py`, and `embedder.py` for who asks."""
+"""The subprocess that computes text embeddings with a small ONNX model."""
 
 from __future__ import annotations
 
@@ -27,24 +27,24 @@ TOKENS_MAX: Final = 128
 AT_ONCE: Final = 16
 TOKENIZER: Final = "tokenizer.json"
 NETWORKS: Final = ("onnx/model_quantized.onnx", "onnx/model.onnx", "model.onnx")
-"""The files of a network, the best first."""
+"""The file names under which a model's ONNX network is looked for, in order of preference."""
 
 
-def embed(folder: Path, asked: Texts) -> Iterator[Vectors]:
-    """The meanings of some texts, each a vector of length 1.
+def embed(folder: Path, request: Texts) -> Iterator[Vectors]:
+    """Yield the embeddings of texts, as unit vectors.
 
     Args:
-        folder: where models of a hub are kept; what is not there is downloaded.
-        asked: what is wanted.
+        folder: the cache directory for Hugging Face models. A missing model is downloaded.
+        request: the model name and the texts.
     """
-    model = _model(folder, asked.model)
-    for start in range(0, len(asked.texts), AT_ONCE):
-        found = model.meanings(asked.texts[start : start + AT_ONCE])
-        yield Vectors(found.shape[1], found.astype("<f4").tobytes())
+    model = _model(folder, request.model)
+    for start in range(0, len(request.texts), AT_ONCE):
+        vectors = model.meanings(request.texts[start : start + AT_ONCE])
+        yield Vectors(vectors.shape[1], vectors.astype("<f4").tobytes())
 
 
 class Model:
-    """A text encoder: the mean of what its network says of each token."""
+    """A text encoder that averages the token embeddings of an ONNX model."""
 
     def __init__(self, tokenizer: Path, network: Path):
         self._tokenizer = Tokenizer.from_file(str(tokenizer))
@@ -55,35 +55,37 @@ class Model:
         self._session = onnxruntime.InferenceSession(
             str(network), options, providers=["CPUExecutionProvider"]
         )
-        self._inputs = {one.name for one in self._session.get_inputs()}
+        self._inputs = {model_input.name for model_input in self._session.get_inputs()}
 
     def meanings(self, texts: list[str]) -> NDArray[np.float32]:
-        """A row for each text."""
+        """Return a matrix with one normalized embedding per text."""
         read = self._tokenizer.encode_batch(texts)
-        mask = np.array([one.attention_mask for one in read], np.int64)
-        given = {
-            "input_ids": np.array([one.ids for one in read], np.int64),
+        mask = np.array([encoding.attention_mask for encoding in read], np.int64)
+        inputs = {
+            "input_ids": np.array([encoding.ids for encoding in read], np.int64),
             "attention_mask": mask,
             "token_type_ids": np.zeros_like(mask),
         }
-        said, *_ = self._session.run(
-            None, {name: value for name, value in given.items() if name in self._inputs}
+        token_vectors, *_ = self._session.run(
+            None, {name: value for name, value in inputs.items() if name in self._inputs}
         )
-        mean = (said * mask[..., None]).sum(axis=1) / mask.sum(axis=1, keepdims=True)
+        mean = (token_vectors * mask[..., None]).sum(axis=1) / mask.sum(axis=1, keepdims=True)
         return np.asarray(mean / np.linalg.norm(mean, axis=1, keepdims=True), np.float32)
 
 
 @lru_cache(maxsize=1)
 def _model(folder: Path, name: str) -> Model:
-    found = Path(name) if Path(name).is_dir() else _of_hub(folder, name)
-    networks = [found / one for one in NETWORKS if (found / one).is_file()]
-    if not networks or not (found / TOKENIZER).is_file():
-        raise _refusal(f"{name} has no {TOKENIZER} with a network in ONNX")
-    return Model(found / TOKENIZER, networks[0])
+    directory = Path(name) if Path(name).is_dir() else _of_hub(folder, name)
+    networks = [
+        directory / file_name for file_name in NETWORKS if (directory / file_name).is_file()
+    ]
+    if not networks or not (directory / TOKENIZER).is_file():
+        raise _refusal(f"{name} does not contain both {TOKENIZER} and an ONNX model")
+    return Model(directory / TOKENIZER, networks[0])
 
 
 def _of_hub(folder: Path, name: str) -> Path:
-    """The folder of a model of Hugging Face; downloaded once, and then nobody is asked."""
+    """Return the directory of a Hugging Face model, downloading it only if not cached."""
     have = partial(
         snapshot_download,
         name,
@@ -96,10 +98,10 @@ def _of_hub(folder: Path, name: str) -> Path:
             return Path(have(local_files_only=True))
         return Path(have())
     except (HfHubHTTPError, HFValidationError, LocalEntryNotFoundError, OSError) as error:
-        reason = f"{name} could not be had of Hugging Face: {str(error).splitlines()[0]}"
+        reason = f"{name} could not be downloaded from Hugging Face: {str(error).splitlines()[0]}"
         raise _refusal(reason) from error
 
 
 def _refusal(reason: str) -> InvalidDocument:
-    hint = "one such as Xenova/all-MiniLM-L6-v2, or a folder"
+    hint = "use a model such as Xenova/all-MiniLM-L6-v2, or a directory"
     return InvalidDocument([Problem("search.model", reason, hint)])

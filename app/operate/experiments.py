@@ -57,12 +57,12 @@ HISTORY_WAIT_S: Final = 0.1
 GRACE_US: Final = 10 * SECOND_US
 """How late a scheduled trial may start, and how long a node gets to report a fault's effect."""
 WAIT_US: Final = 600 * SECOND_US
-"""How long a verdict waits after the fault, unless the experiment's duration is longer."""
+"""Time after the fault to wait for a verdict, unless the experiment's duration is longer."""
 SHOWN: Final = 5
 FEW: Final = 20
 """A trial ends early only if at least this many runs were due."""
 TOOK_EFFECT: Final = "the fault took effect: "
-"""Starts the note by which later leaders know that the effect was observed."""
+"""Prefix of the note from which later leaders know that the fault's effect was observed."""
 WAITING: Final = "the fault has ended; waiting for "
 
 
@@ -84,7 +84,10 @@ class _Progress:
 
 
 class _Observation(NamedTuple):
-    """What a fault did, or why no effect is known. `is_silent`: its node did not respond."""
+    """The observed effect of a fault, or why none is known.
+
+    `is_silent` means that the node did not respond.
+    """
 
     has_effect: bool
     text: str
@@ -92,15 +95,16 @@ class _Observation(NamedTuple):
 
 
 class Experiments:
-    """Advances all chaos experiments once a second while this node leads.
+    """Advances all chaos experiments once a second while this node is the leader.
 
     Args:
-        node: this node's id, the actor of its notes.
+        node: this node's ID, recorded as the actor of its commands.
         history: this node's history.
-        epoch: the epoch of this node's leadership.
-        clock: the cluster's time.
-        disturb: applies faults to this node's attempts for some seconds.
-        has_affected: whether the trial with this name and start has affected an attempt here.
+        epoch: returns the epoch of this node's leadership.
+        clock: the cluster clock.
+        disturb: applies faults to this node's attempts for a few seconds.
+        has_affected: returns whether the trial with this name and start has affected an attempt
+            here.
         orders: injects faults into nodes.
     """
 
@@ -129,7 +133,7 @@ class Experiments:
         self._progress: dict[str, _Progress] = {}
 
     async def run(self) -> None:
-        """Call `look` until cancelled."""
+        """Advance all chaos experiments once a second, until cancelled."""
         while True:
             try:
                 await self.look()
@@ -139,82 +143,94 @@ class Experiments:
 
     async def look(self) -> None:
         """Start the trials that are due, advance the running ones, and renew their faults."""
-        experiments = {_name(one): one for one in self._store.view.resources(EXPERIMENT)}
-        self._progress = {key: kept for key, kept in self._progress.items() if key in experiments}
-        for name, one in experiments.items():
-            trial = known = self._store.view.trial(name)
+        experiments = {
+            _name(experiment): experiment for experiment in self._store.view.resources(EXPERIMENT)
+        }
+        self._progress = {
+            key: progress for key, progress in self._progress.items() if key in experiments
+        }
+        for name, experiment in experiments.items():
+            trial = recorded = self._store.view.trial(name)
             with contained("experiment", name):
-                trial = await (self._advance if known.verdict == RUNS else self._start)(one, known)
-            is_saved = trial != known and await self._save(one, trial)
-            has_started = is_saved and trial.verdict == RUNS != known.verdict
-            if has_started and FAULTS[spec_of(one).fault].once:
-                await self._inject(one, trial)
+                trial = await (self._advance if recorded.verdict == RUNS else self._start)(
+                    experiment, recorded
+                )
+            is_saved = trial != recorded and await self._save(experiment, trial)
+            has_started = is_saved and trial.verdict == RUNS != recorded.verdict
+            if has_started and FAULTS[spec_of(experiment).fault].once:
+                await self._inject(experiment, trial)
             # Measuring many experiments must neither delay a fault nor let one expire.
             elif has_started or self._clock.monotonic_us() - self._renewed_us > RENEW_US:
                 await self._renew_faults()
         await self._renew_faults()
 
     async def _renew_faults(self) -> None:
-        faults = [*self._faults()]
-        if faults or self._disturbs:
-            self._disturb(faults)
-        self._disturbs = bool(faults)
+        active_faults = [*self._faults()]
+        if active_faults or self._disturbs:
+            self._disturb(active_faults)
+        self._disturbs = bool(active_faults)
         await self._disturb_nodes()
         self._renewed_us = self._clock.monotonic_us()
 
-    async def _save(self, one: Resource, trial: Trial) -> bool:
+    async def _save(self, experiment: Resource, trial: Trial) -> bool:
         if self._store.view.level() < UNKNOWN_LEVEL:
             trial = for_older_nodes(trial)
-        command = NoteTrial(epoch=self._epoch(), experiment=_name(one), trial=trial)
+        command = NoteTrial(epoch=self._epoch(), experiment=_name(experiment), trial=trial)
         return bool(accepted(await self._store.propose(command, actor=self._node)))
 
-    async def _inject(self, one: Resource, trial: Trial) -> None:
+    async def _inject(self, experiment: Resource, trial: Trial) -> None:
         """Inject or renew the fault of a node, and end the trial if that fails."""
         ended = None
-        with contained("experiment", _name(one)):
-            if failure := await self._orders.give(_name(one), node_of(trial), spec_of(one)):
+        with contained("experiment", _name(experiment)):
+            if failure := await self._orders.give(
+                _name(experiment), node_of(trial), spec_of(experiment)
+            ):
                 reason = f"the fault could not be injected: {failure}"
-                ended = self._ended(trial, await self._count_so_far(one, trial), UNKNOWN, reason)
+                ended = self._ended(
+                    trial, await self._count_so_far(experiment, trial), UNKNOWN, reason
+                )
         if ended is not None:
-            await self._save(one, ended)
+            await self._save(experiment, ended)
 
     async def _disturb_nodes(self) -> None:
-        """Renew the node fault that is on, and end all others."""
+        """Renew the active node fault, and end all other node faults."""
         node = ""
-        for one, trial in [*self._disturbing()]:
-            if FAULTS[spec_of(one).fault].on_node:
+        for experiment, trial in [*self._disturbing()]:
+            if FAULTS[spec_of(experiment).fault].on_node:
                 node = node_of(trial)
-                await self._inject(one, trial)
+                await self._inject(experiment, trial)
         await self._orders.take_back(keep=node)
 
     def _disturbing(self) -> Iterator[tuple[Resource, Trial]]:
-        """The experiments whose faults act now."""
+        """Yield the experiments whose faults are active now, with their trials."""
         now = self._clock.now_us()
-        for one in self._store.view.resources(EXPERIMENT):
-            trial = self._store.view.trial(_name(one))
+        for experiment in self._store.view.resources(EXPERIMENT):
+            trial = self._store.view.trial(_name(experiment))
             is_halted = trial.halted_us > trial.begun_us  # its verdict may take longer
             is_on = trial.verdict == RUNS and now < trial.until_us and not is_halted
-            with contained("experiment", _name(one)):
-                if is_on and not FAULTS[spec_of(one).fault].once:
-                    yield one, trial
+            with contained("experiment", _name(experiment)):
+                if is_on and not FAULTS[spec_of(experiment).fault].once:
+                    yield experiment, trial
 
     def _faults(self) -> Iterator[Fault]:
-        """What befalls attempts."""
-        for one, trial in self._disturbing():
-            spec = spec_of(one)
+        """Yield the active faults that apply to attempts rather than to nodes."""
+        for experiment, trial in self._disturbing():
+            spec = spec_of(experiment)
             if not FAULTS[spec.fault].on_node:
                 delay_us = parse_duration(spec.delay or "0s")
-                about = (one.namespace, spec.jobs, spec.percent, spec.status, delay_us)
-                yield Fault(_name(one), spec.fault, *about, range(trial.begun_us, trial.until_us))
+                about = (experiment.namespace, spec.jobs, spec.percent, spec.status, delay_us)
+                yield Fault(
+                    _name(experiment), spec.fault, *about, range(trial.begun_us, trial.until_us)
+                )
 
-    async def _start(self, one: Resource, last: Trial) -> Trial:
-        """Start a new trial if one is due, after measuring an equally long period before it."""
-        view, spec, now = self._store.view, spec_of(one), self._clock.now_us()
-        if not is_due(spec, last, now) or view.suspension(one.key):
+    async def _start(self, experiment: Resource, last: Trial) -> Trial:
+        """Start a new trial if one is due, after measuring an equally long baseline period."""
+        view, spec, now = self._store.view, spec_of(experiment), self._clock.now_us()
+        if not is_due(spec, last, now) or view.suspension(experiment.key):
             return last
         length_us = parse_duration(spec.duration)
-        before = await self._count(one, now - length_us, now)
-        jobs = watched_jobs(view, one.namespace, spec.jobs)
+        before = await self._count(experiment, now - length_us, now)
+        jobs = watched_jobs(view, experiment.namespace, spec.jobs)
         trial = Trial(begun_us=now, verdict=RUNS, before=before)
         node = self._orders.chosen(spec) if FAULTS[spec.fault].on_node else ""
         if reason := _breach(spec, before):
@@ -225,56 +241,64 @@ class Experiments:
             reason = self._refusal(spec, node)
         if reason:
             return self._ended(trial, Measured(), STOPPED, f"not begun: {reason}")
-        self._progress[_name(one)] = _Progress(self._epoch(), one.version)
+        self._progress[_name(experiment)] = _Progress(self._epoch(), experiment.version)
         peers = ", ".join(peer.node for peer in self._orders.peers_of(node, spec))
-        words = FAULTS[spec.fault].words
-        what = words.format(jobs=", ".join(spec.jobs[:SHOWN]), node=node, peers=peers)
-        text = f"{what}, for {format_duration(length_us)}; watched jobs: {len(jobs)}"
+        template = FAULTS[spec.fault].words
+        description = template.format(jobs=", ".join(spec.jobs[:SHOWN]), node=node, peers=peers)
+        text = f"{description}, for {format_duration(length_us)}; watched jobs: {len(jobs)}"
         return structs.replace(trial, until_us=now + length_us, notes=(Note(now, text),))
 
     def _refusal(self, spec: ExperimentSpec, node: str) -> str:
-        """Why a fault may not be injected into a node now; empty if it may."""
+        """Return why a fault may not be injected into a node now, or "" if it may."""
         if not node:
             return "there is no such node"
         if FAULTS[spec.fault].costs_node and not self._orders.spares(node):
             return f"without {node} too few nodes would be left"
-        others = (_name(one) for one, _ in self._disturbing() if FAULTS[spec_of(one).fault].on_node)
-        other = next(others, "")
-        return f"{other} disturbs a node already" if other else ""
+        active = (
+            _name(running)
+            for running, _ in self._disturbing()
+            if FAULTS[spec_of(running).fault].on_node
+        )
+        blocker = next(active, "")
+        return f"{blocker} is already injecting a fault into a node" if blocker else ""
 
-    async def _advance(self, one: Resource, trial: Trial) -> Trial:
-        """The next state of a running trial."""
-        spec, progress = spec_of(one), self._progress.get(_name(one))
+    async def _advance(self, experiment: Resource, trial: Trial) -> Trial:
+        """Return the next state of a running chaos experiment trial."""
+        spec, progress = spec_of(experiment), self._progress.get(_name(experiment))
         if progress is None or progress.epoch != self._epoch():
-            progress = self._progress[_name(one)] = _Progress(self._epoch(), one.version)
+            progress = self._progress[_name(experiment)] = _Progress(
+                self._epoch(), experiment.version
+            )
             if len(trial.notes) < NOTES_MAX - 3:  # leaves room for the notes that matter more
                 trial = self._noted(trial, f"{self._node} continues it as the new leader")
         if trial.halted_us > trial.begun_us:
-            during = await self._count_so_far(one, trial)
-            return self._ended(trial, during, STOPPED, "somebody ended it")
-        if one.version != progress.version:
-            during = await self._count_so_far(one, trial)
+            during = await self._count_so_far(experiment, trial)
+            return self._ended(trial, during, STOPPED, "a user stopped it")
+        if experiment.version != progress.version:
+            during = await self._count_so_far(experiment, trial)
             return self._ended(trial, during, UNKNOWN, "the experiment was edited while it ran")
-        seen = _Observation(True, "")
+        observation = _Observation(True, "")
         if not _has_note(trial, TOOK_EFFECT):
-            seen = await self._observe(one, trial)
-            if seen.has_effect:
-                trial = self._noted(trial, TOOK_EFFECT + seen.text)
+            observation = await self._observe(experiment, trial)
+            if observation.has_effect:
+                trial = self._noted(trial, TOOK_EFFECT + observation.text)
         if self._clock.now_us() >= trial.until_us:
-            return await self._conclude(one, trial, progress, seen)
-        during = await self._count_so_far(one, trial)
+            return await self._conclude(experiment, trial, progress, observation)
+        during = await self._count_so_far(experiment, trial)
         if during.due >= FEW and (breach := _breach(spec, during)):
-            verdict, reason = (BROKEN, breach) if seen.has_effect else _no_effect(seen, breach)
+            verdict, reason = (
+                (BROKEN, breach) if observation.has_effect else _no_effect(observation, breach)
+            )
             return self._ended(trial, during, verdict, f"ended early: {reason}")
         if FAULTS[spec.fault].costs_node and not self._orders.spares(node_of(trial)):
             return self._ended(trial, during, STOPPED, "ended early: another node is missing")
         return trial
 
-    async def _observe(self, one: Resource, trial: Trial) -> _Observation:
-        """Look for the effect of a trial's fault."""
-        fault, node, now = spec_of(one).fault, node_of(trial), self._clock.now_us()
+    async def _observe(self, experiment: Resource, trial: Trial) -> _Observation:
+        """Check whether a trial's fault has had an effect."""
+        fault, node, now = spec_of(experiment).fault, node_of(trial), self._clock.now_us()
         if not FAULTS[fault].on_node:
-            if self._has_affected(_name(one), trial.begun_us):
+            if self._has_affected(_name(experiment), trial.begun_us):
                 return _Observation(True, "it affected an attempt")
             return _Observation(False, "no attempt was affected")
         if fault == LEADER:
@@ -291,18 +315,18 @@ class Experiments:
             if now - effects.uptime_us > trial.begun_us:
                 return _Observation(True, f"{node} restarted")
             return _Observation(False, f"{node} did not restart")
-        if effects.ordered_us.get(_name(one), 0) >= trial.begun_us:
+        if effects.ordered_us.get(_name(experiment), 0) >= trial.begun_us:
             return _Observation(True, f"{node} reports that it was affected")
         return _Observation(False, f"{node} reports that it was not affected")
 
     async def _conclude(
-        self, one: Resource, trial: Trial, progress: _Progress, seen: _Observation
+        self, experiment: Resource, trial: Trial, progress: _Progress, observation: _Observation
     ) -> Trial:
-        """After the fault, wait for open runs, the history and the node; then give the result."""
-        spec, now = spec_of(one), self._clock.now_us()
+        """After a fault, wait for open runs, the history and the node, then decide the result."""
+        spec, now = spec_of(experiment), self._clock.now_us()
         deadline = trial.until_us + max(WAIT_US, trial.until_us - trial.begun_us)
-        # Made anew for each use, because the history names the jobs that are gone.
-        runs = partial(self._due_runs, one, trial.begun_us, trial.until_us)
+        # Created again for each use, because the history names the jobs that were deleted.
+        runs = partial(self._due_runs, experiment, trial.begun_us, trial.until_us)
         if progress.cutoff is None:
             open_runs = await asyncio.to_thread(lambda: runs().open())
             if open_runs and now < deadline:
@@ -310,7 +334,7 @@ class Experiments:
             # The cutoff gives a slow history a fixed index to reach. The next call uses it, after
             # it has looked once more for the effect on the runs that have just ended.
             progress.cutoff = _Cutoff(now, self._store.view.applied_index, open_runs)
-            if not seen.has_effect:
+            if not observation.has_effect:
                 return trial
         cutoff = progress.cutoff
         is_in_time = now < max(deadline, cutoff.at_us + GRACE_US)
@@ -319,7 +343,7 @@ class Experiments:
         if is_in_time and not is_complete:
             return trial
         may_restart = spec.fault == RESTART and now < trial.until_us + GRACE_US
-        if is_in_time and not seen.has_effect and (seen.is_silent or may_restart):
+        if is_in_time and not observation.has_effect and (observation.is_silent or may_restart):
             return self._waiting(trial, node_of(trial))
         during = await asyncio.to_thread(
             lambda: runs().count(cutoff.open_runs, is_complete=is_complete)
@@ -327,27 +351,29 @@ class Experiments:
         if not is_complete:
             reason = f"the history of {self._node} has not caught up, so runs may be missing"
             return self._ended(trial, during, UNKNOWN, reason)
-        return self._ended(trial, during, *_result(spec, during, cutoff.open_runs, seen))
+        return self._ended(trial, during, *_result(spec, during, cutoff.open_runs, observation))
 
-    def _due_runs(self, one: Resource, since: Instant, until: Instant) -> DueRuns:
-        jobs = spec_of(one).jobs
-        return DueRuns(self._store.view, self._history, one.namespace, jobs, since, until)
+    def _due_runs(self, experiment: Resource, since: Instant, until: Instant) -> DueRuns:
+        jobs = spec_of(experiment).jobs
+        return DueRuns(self._store.view, self._history, experiment.namespace, jobs, since, until)
 
-    async def _count(self, one: Resource, since: Instant, until: Instant) -> Measured:
+    async def _count(self, experiment: Resource, since: Instant, until: Instant) -> Measured:
         def count() -> Measured:
-            runs = self._due_runs(one, since, until)
+            runs = self._due_runs(experiment, since, until)
             return runs.count(runs.open())
 
         return await asyncio.to_thread(count)
 
-    async def _count_so_far(self, one: Resource, trial: Trial) -> Measured:
-        return await self._count(one, trial.begun_us, min(self._clock.now_us(), trial.until_us))
+    async def _count_so_far(self, experiment: Resource, trial: Trial) -> Measured:
+        return await self._count(
+            experiment, trial.begun_us, min(self._clock.now_us(), trial.until_us)
+        )
 
     def _noted(self, trial: Trial, text: str) -> Trial:
         return structs.replace(trial, notes=(*trial.notes, Note(self._clock.now_us(), text)))
 
-    def _waiting(self, trial: Trial, what: str) -> Trial:
-        return trial if _has_note(trial, WAITING) else self._noted(trial, WAITING + what)
+    def _waiting(self, trial: Trial, subject: str) -> Trial:
+        return trial if _has_note(trial, WAITING) else self._noted(trial, WAITING + subject)
 
     def _ended(self, trial: Trial, during: Measured, verdict: str, reason: str) -> Trial:
         now = self._clock.now_us()
@@ -360,22 +386,22 @@ class Experiments:
         )
 
 
-def _name(one: Resource) -> str:
-    return one.key.partition("/")[2]
+def _name(experiment: Resource) -> str:
+    return experiment.key.partition("/")[2]
 
 
 def spec_of(one: Resource) -> ExperimentSpec:
-    """What an experiment says, which was checked when it was written."""
+    """Return an experiment's spec without validating it, which happened when it was saved."""
     return ExperimentSpec.model_construct(None, **one.body)
 
 
 def is_asked(trial: Trial) -> bool:
-    """Whether somebody wants it to begin, and did not think better of it."""
+    """Return whether a user has requested a trial and has not stopped it since."""
     return trial.asked_us > max(trial.begun_us, trial.halted_us)
 
 
 def is_due(spec: ExperimentSpec, trial: Trial, now: Instant) -> bool:
-    """Whether somebody asked, or it comes again."""
+    """Return whether a chaos experiment should start now, on request or automatically."""
     if is_asked(trial):
         return True
     is_endless = spec.mode == "continuous"
@@ -388,35 +414,35 @@ def is_due(spec: ExperimentSpec, trial: Trial, now: Instant) -> bool:
     if not spec.schedule:
         return True
     last_us = parse_schedule(spec.schedule, spec.timezone).last_before(now + 1)
-    # One that was due while nobody led is left out: its hour is over.
+    # A trial that was due while there was no leader is skipped: its time has passed.
     return last_us is not None and last_us > trial.begun_us and now - last_us < GRACE_US
 
 
 def experiment_alarms(view: View, namespaces: Places) -> Iterator[str]:
-    """The alarms for experiments that start by themselves and whose latest trial did not hold.
+    """Yield alarms for automatic chaos experiments whose latest trial did not hold.
 
-    An alarm lasts until the next trial starts, or until somebody stops or disables the experiment.
+    An alarm lasts until the next trial starts, or until a user stops or disables the experiment.
     """
-    for one in view.resources(EXPERIMENT):
-        trial = view.trial(_name(one))
+    for experiment in view.resources(EXPERIMENT):
+        trial = view.trial(_name(experiment))
         if trial.verdict in ("", RUNS, HELD) or trial.halted_us > trial.begun_us:
             continue
-        spec = spec_of(one)
+        spec = spec_of(experiment)
         is_automatic = spec.mode == "continuous" or (spec.mode == "scheduled" and spec.schedule)
-        if spec.enabled and is_automatic and one.namespace in namespaces:
+        if spec.enabled and is_automatic and experiment.namespace in namespaces:
             result = "is broken" if trial.verdict == BROKEN else "has no verdict"
-            yield f"the experiment {_name(one)} {result}: {trial.notes[-1].text}"
+            yield f"the experiment {_name(experiment)} {result}: {trial.notes[-1].text}"
 
 
 def _result(
-    spec: ExperimentSpec, during: Measured, open_runs: Sequence[OpenRun], seen: _Observation
+    spec: ExperimentSpec, during: Measured, open_runs: Sequence[OpenRun], observation: _Observation
 ) -> tuple[str, str]:
-    """The result of a trial whose history is complete, and the reason."""
+    """Return the result of a trial whose history is complete, and the reason for it."""
     breach = _breach(spec, during)
     if not during.due:
         return UNKNOWN, "no run was due during the fault"
-    if not seen.has_effect:
-        return _no_effect(seen, breach)
+    if not observation.has_effect:
+        return _no_effect(observation, breach)
     if breach:
         return BROKEN, breach
     if open_runs:
@@ -424,25 +450,25 @@ def _result(
     return HELD, f"{during.runs - during.failed} of {during.due} runs succeeded, within the limits"
 
 
-def _no_effect(seen: _Observation, breach: str) -> tuple[str, str]:
-    reason = f"the fault was not observed to take effect: {seen.text}"
+def _no_effect(observation: _Observation, breach: str) -> tuple[str, str]:
+    reason = f"the fault was not observed to take effect: {observation.text}"
     return UNKNOWN, f"{reason}; however, {breach}" if breach else reason
 
 
-def _breach(spec: ExperimentSpec, found: Measured) -> str:
-    """The limit that is exceeded even if all open runs succeed; empty if there is none."""
-    if found.missed:
-        return f"{found.missed} fire times were missed"
-    if found.unrecorded:
-        return f"{found.unrecorded} scheduled times have no record"
-    if (found.failed + found.skipped) * 100 > spec.failed * found.due:
-        if not found.skipped:
-            return f"{found.failed} of {found.due} runs failed"
-        skipped = f"{found.skipped} of {found.due} runs were skipped or cancelled"
-        return f"{skipped}, and {found.failed} failed"
+def _breach(spec: ExperimentSpec, measured: Measured) -> str:
+    """Describe the limit that is exceeded even if all open runs succeed, or return ""."""
+    if measured.missed:
+        return f"{measured.missed} fire times were missed"
+    if measured.unrecorded:
+        return f"{measured.unrecorded} scheduled times have no record"
+    if (measured.failed + measured.skipped) * 100 > spec.failed * measured.due:
+        if not measured.skipped:
+            return f"{measured.failed} of {measured.due} runs failed"
+        skipped = f"{measured.skipped} of {measured.due} runs were skipped or cancelled"
+        return f"{skipped}, and {measured.failed} failed"
     late_us = parse_duration(spec.lateness or "0s")
-    if late_us and found.late_us > late_us:
-        return f"one run in a hundred began {format_duration(found.late_us)} late"
+    if late_us and measured.late_us > late_us:
+        return f"the slowest 1% of runs started at least {format_duration(measured.late_us)} late"
     return ""
 
 

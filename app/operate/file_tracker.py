@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 REMOVED_MAX: Final = 10_000
-"""This many reported files are remembered after their removal, to recognize a redelivery."""
+"""Number of reported files remembered after their removal, to recognize a redelivery."""
 _AT_FDCWD: Final = -100
 _STATX_BTIME: Final = 0x800
 _STATX: Final = struct.Struct("=I76xqI164x")
@@ -33,7 +33,10 @@ class File(NamedTuple):
 
     @property
     def version(self) -> tuple[str, int, int]:
-        """What identifies the file's content. `cp -p` preserves all of it."""
+        """The path, size and modification time that identify the content.
+
+        `cp -p` preserves them.
+        """
         return self.path, self.size, self.modified_ns
 
 
@@ -45,7 +48,7 @@ class _Status(Enum):
 
 @dataclass(slots=True)
 class TrackedFile:
-    """A file that is present.
+    """A file that is currently present in a trigger's watched directory.
 
     Attributes:
         seen_s: the monotonic time of the first scan that saw this version.
@@ -68,7 +71,7 @@ class _Checkpoint(msgspec.Struct):
 
 
 class FileTracker:
-    """The files of one trigger. Those last changed before `since_ns` are not new.
+    """Tracks the files of one file trigger. Files last changed before `since_ns` are not new.
 
     Attributes:
         is_saved: whether the checkpoint on disk is up to date.
@@ -81,12 +84,12 @@ class FileTracker:
         self.is_saved = True
 
     def load(self, path: Path) -> None:
-        """Continue from a checkpoint, unless it is of an earlier trigger with the same name."""
+        """Load a checkpoint, unless it belongs to an earlier trigger with the same name."""
         saved = msgspec.msgpack.decode(path.read_bytes(), type=_Checkpoint)
         if saved.since_ns != self.since_ns:
             return
-        known = {_Status.PREEXISTING: saved.preexisting, _Status.REPORTED: saved.reported}
-        for status, files in known.items():
+        files_by_status = {_Status.PREEXISTING: saved.preexisting, _Status.REPORTED: saved.reported}
+        for status, files in files_by_status.items():
             self.present |= {file.path: TrackedFile(file, status, 0) for file in _decoded(files)}
         self._removed = {file.version: file for file in _decoded(saved.removed)}
 
@@ -154,7 +157,7 @@ def _decoded(files: Iterable[_SavedFile]) -> list[File]:
 
 
 def _is_same(before: File, after: File) -> bool:
-    """Whether at most the file's permissions, owner or other metadata changed between two scans."""
+    """Return whether a file is unchanged between two scans, apart from its metadata."""
     if before.changed_ns == after.changed_ns or before.version != after.version:
         return before.version == after.version
     # A file that is removed and written again often gets the same inode number.
@@ -162,7 +165,7 @@ def _is_same(before: File, after: File) -> bool:
 
 
 def _birth_ns(path: str) -> int:
-    """When a file was created, or 0 if the system does not record that."""
+    """Return a file's creation time in nanoseconds, or 0 if the system does not record it."""
     statx = getattr(ctypes.CDLL(None), "statx", None)
     result = ctypes.create_string_buffer(_STATX.size)
     if statx is None or statx(_AT_FDCWD, os.fsencode(path), 0, _STATX_BTIME, result) != 0:

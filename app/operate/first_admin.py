@@ -1,4 +1,4 @@
-"""The first administrator: a cluster that asks for logins, and where nobody could, makes one."""
+"""Creates the first administrator if a cluster requires login and no user can log in."""
 
 from __future__ import annotations
 
@@ -27,15 +27,15 @@ BYTES: Final = 18
 
 
 class FirstAdministrator:
-    """See the module.
+    """Creates the `admin` user, and writes its generated password to a file.
 
     Args:
-        accounts: seals passwords.
-        resources: keeps people.
-        view: knows them.
-        leads: whether this node leads, and so knows all that was agreed on.
-        file: where the password is written; a start that broke off finds it there.
-        url: where this node answers.
+        accounts: encrypts and verifies passwords.
+        resources: saves the user.
+        view: the cluster state, with the existing users.
+        leads: returns whether this node is the leader, and so has all committed state.
+        file: where the password is written. After an interrupted start, it is read from there.
+        url: the URL of this node's API.
     """
 
     def __init__(
@@ -54,13 +54,13 @@ class FirstAdministrator:
         self._leads = leads
         self._file = file
         self._url = url
-        self._in_doubt = False  # whether the password was written, and its account maybe not made
+        self._in_doubt = False  # the password was written, but the account may not exist
 
     async def run(self) -> None:
-        """Return once somebody can log in."""
+        """Wait until a user with a password exists, creating one if this node is the leader."""
         while True:
             try:
-                if any(one.own.get(PASSWORD) for one in self._view.resources("user")):
+                if any(user.own.get(PASSWORD) for user in self._view.resources("user")):
                     if self._in_doubt:
                         await self._check()
                     if self._leads():
@@ -68,17 +68,17 @@ class FirstAdministrator:
                 elif self._leads():
                     await self._make()
             except (ChronosError, OSError) as error:
-                log.info("no administrator yet", reason=str(error))
+                log.info("first administrator not created yet", reason=str(error))
             await asyncio.sleep(LOOK_S)
 
     async def _check(self) -> None:
-        """Another node led meanwhile, and made the account: its file counts, not this one's."""
+        """Delete the password file if another leader created the account with its own password."""
         if not await self._accounts.is_right(NAME, self._written(), self._url):
             self._file.unlink()
         self._in_doubt = False
 
     async def _make(self) -> None:
-        """Write the password first: one that stood nowhere would lock everybody out."""
+        """Create the account, writing its password first so that it cannot be lost."""
         password, self._in_doubt = self._written(), True
         kind = KINDS["user"]
         stored = self._view.resource(kind.key(NAME))
@@ -91,17 +91,19 @@ class FirstAdministrator:
             own=await self._accounts.kept(NAME, password),
         )
         self._in_doubt = False
-        how = f"chronosctl login {self._url} --user {NAME}"
-        log.warning("an administrator was made", password_in=str(self._file), log_in_by=how)
+        login_command = f"chronosctl login {self._url} --user {NAME}"
+        log.warning(
+            "first administrator created", password_in=str(self._file), log_in_by=login_command
+        )
 
     def _written(self) -> str:
-        """The password of the file, which is made if it is not there."""
+        """Return the password in the password file, generating the file if it is missing."""
         try:
-            known = self._file.read_text(encoding="utf-8").strip()
+            existing = self._file.read_text(encoding="utf-8").strip()
         except FileNotFoundError:
-            known = ""
-        if known:
-            return known
+            existing = ""
+        if existing:
+            return existing
         password = secrets.token_urlsafe(BYTES)
         descriptor = os.open(self._file, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
         with os.fdopen(descriptor, "w", encoding="utf-8") as file:

@@ -1,4 +1,4 @@
-"""Forecasts when batches end, from exported segments only; see `tasks.py`."""
+"""The subprocess that forecasts when batches end. It reads only exported history segments."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ RUNS_DRAWN_FROM: Final = 500
 
 
 def foresee(export_dir: Path, batch: Batch) -> Iterator[BatchEnd]:
-    """The end of a batch; nothing where none of its jobs has run ten times."""
-    table = SegmentReader(export_dir).runs([one.job_id for one in batch.parts], RUNS_DRAWN_FROM)
+    """Yield the forecast end of a batch, or nothing if none of its jobs has run ten times."""
+    table = SegmentReader(export_dir).runs([part.job_id for part in batch.parts], RUNS_DRAWN_FROM)
     runs = _by_job(table)
     drawn = [
         BatchJob(
@@ -35,19 +35,19 @@ def foresee(export_dir: Path, batch: Batch) -> Iterator[BatchEnd]:
         for part in batch.parts
         if part.job_id in runs
     ]
-    # The same draws at each look: what changes is what has happened.
+    # A fixed seed, so that a forecast changes only when the data does.
     seed = crc32(batch.key.encode())
-    found = batch_finish(drawn, seed=seed, by_us=batch.by_us, now_us=batch.now_us)
-    if found is not None:
-        late = 1 - (found.by_share or 0.0)
-        last = found.deciders[0].job_id
-        yield BatchEnd(batch.key, late, found.p10, found.p50, found.p90, last)
+    finish = batch_finish(drawn, seed=seed, by_us=batch.by_us, now_us=batch.now_us)
+    if finish is not None:
+        late = 1 - (finish.by_share or 0.0)
+        last = finish.deciders[0].job_id
+        yield BatchEnd(batch.key, late, finish.p10, finish.p50, finish.p90, last)
 
 
 def _by_job(table: pa.Table) -> dict[JobId, pa.Table]:
-    """The runs of each job, which stand together."""
-    found, first = {}, 0
-    for one in table.column("job_id").value_counts().to_pylist():
-        found[one["values"]] = table.slice(first, one["counts"])
-        first += one["counts"]
-    return found
+    """Split a table of runs by job. Each job's rows must be contiguous."""
+    tables, first = {}, 0
+    for group in table.column("job_id").value_counts().to_pylist():
+        tables[group["values"]] = table.slice(first, group["counts"])
+        first += group["counts"]
+    return tables

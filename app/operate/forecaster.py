@@ -1,6 +1,6 @@
-"""The leader's forecaster: looks now and then whether the batches that rules watch will be late.
+"""Leader task that periodically forecasts whether watched batches will miss their deadline.
 
-The process that draws their ends is only there while a batch is under way that a rule asks for.
+The subprocess that simulates them exists only while an alert rule watches a batch in progress.
 """
 
 from __future__ import annotations
@@ -32,15 +32,16 @@ log = structlog.get_logger(__name__)
 
 
 class Forecaster:
-    """See the module.
+    """Keeps the current alerts for batches that are forecast to be late.
 
     Args:
-        store: where rules, jobs and their open runs are known.
-        clock: the cluster's time.
-        export_dir: the history's exported segments.
+        store: the cluster state, with alert rules, jobs and open runs.
+        clock: the cluster clock.
+        export_dir: the directory of the history's exported segments.
 
     Attributes:
-        foreseen: the batches that are late or probably will be; None before the first look.
+        foreseen: alerts for batches that are late or probably will be; None before the first
+            forecast.
     """
 
     def __init__(self, store: Store, clock: Clock, *, export_dir: Path):
@@ -50,7 +51,7 @@ class Forecaster:
         self.foreseen: Sequence[Alert] | None = None
 
     async def run(self) -> None:
-        """Look until cancelled; where that fails, what was foreseen before stands."""
+        """Update the forecasts until cancelled, keeping the previous ones after an error."""
         self.foreseen = None
         await asyncio.sleep(FIRST_AFTER_S)
         while True:
@@ -58,21 +59,23 @@ class Forecaster:
                 async with asyncio.timeout(ANSWER_S_MAX):
                     self.foreseen = await self.look()
             except (ChronosError, OSError, ValueError, msgspec.MsgspecError) as error:
-                log.warning("no batch was foreseen", error=str(error) or type(error).__name__)
+                log.warning("batch forecast failed", error=str(error) or type(error).__name__)
             await asyncio.sleep(LOOK_S)
 
     async def look(self) -> list[Alert]:
-        """What the forecasts say now."""
+        """Forecast all watched batches, and return the alerts for the late ones."""
         view, now = self._store.view, self._clock.now_us()
-        batches, found = await asyncio.to_thread(lambda: watched(view, rules_of(view), now))
+        batches, alerts = await asyncio.to_thread(lambda: watched(view, rules_of(view), now))
         while batches:  # an error may end the process, so the remaining batches get a new one
             async with WorkerProcess(FORESEE, BatchEnd, self._export_dir) as worker:
                 while batches:
                     item = batches.pop(0)
                     with contained("forecast", item.batch.key) as outcome:
                         async for ends in worker.ask(item.batch):
-                            found += [alert for end in ends if (alert := alert_of(view, item, end))]
+                            alerts += [
+                                alert for end in ends if (alert := alert_of(view, item, end))
+                            ]
                     if outcome.error is not None:
-                        found += open_alerts(view, now, AlertKind.FORECAST, item.batch.key)
+                        alerts += open_alerts(view, now, AlertKind.FORECAST, item.batch.key)
                         break
-        return found
+        return alerts

@@ -1,4 +1,4 @@
-"""Leadership handed on: when people ask for it, and before a leader stops."""
+"""Transfers leadership to another node, on request or before the leader stops."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ from engine.state.view import View
 
 HAND_OVER_S = 3.0
 IDLE_S = 0.5
-"""So long a leader that stops waits for what is at targets: it need not be sent a second time."""
+"""Seconds that a stopping leader waits for attempts in flight, to avoid sending them twice."""
 LOOK_S = 0.02
 
 
 class HandOver:
-    """Of this node's leadership, or of the leader that it knows.
+    """Transfers the leadership of this node, or asks the current leader to transfer it.
 
     Args:
-        raft: this node's.
-        view: where the other nodes are known.
-        leader: is asked where this node does not lead.
+        raft: this node's Raft instance.
+        view: the cluster state, with the other nodes.
+        leader: forwards the request if this node is not the leader.
     """
 
     def __init__(self, raft: RaftNode, view: View, leader: LeaderCalls):
@@ -32,9 +32,9 @@ class HandOver:
         self._leader = leader
 
     async def transfer(self, to: str | None, *, forward: bool = True) -> None:
-        """Hand leadership on; `to` is a node id or a Raft address.
+        """Transfer leadership to `to`, which is a node ID or a Raft address.
 
-        Raft hears it from its leader only, so that another node passes it on. See `NodeControl`.
+        Only the leader can start a transfer, so other nodes forward the request. See `NodeControl`.
         """
         if forward and not self._leader.is_here:
             await self._leader.ask("POST", "/internal/transfer", {"to": to})
@@ -47,11 +47,11 @@ class HandOver:
             offset_us = peer.clock_offset_us
             if peer.address == address and offset_us is not None and not agree(offset_us):
                 message = f"the clock of {to} is {offset_us / 1e6:+.1f} s off the cluster's time"
-                raise Refused("CONFLICT", f"{message}: it may not lead")
+                raise Refused("CONFLICT", f"{message}: it cannot become leader")
         await asyncio.to_thread(self._raft.transfer, address)
 
     async def before_stop(self, is_idle: Callable[[], bool]) -> None:
-        """Let another node lead before this one goes; what ends soon at targets is waited for."""
+        """Transfer leadership before this node stops, briefly waiting for attempts in flight."""
         if not self._leads():
             return
         await _until(is_idle, IDLE_S)
@@ -59,14 +59,14 @@ class HandOver:
         await _until(lambda: not self._leads(), HAND_OVER_S)
 
     def _leads(self) -> bool:
-        """Whether Raft's leader is this node, and somebody is there to follow it."""
+        """Return whether this node is a healthy Raft leader with a connected peer."""
         status = self._raft.status()
         followed = any(peer.connected for peer in status.peers)
         return status.role == "leader" and followed and not self._raft.fault
 
 
 async def _until(true: Callable[[], bool], seconds: float) -> None:
-    """Wait for it, so long at most."""
+    """Wait until a condition is true, for at most `seconds`."""
     for _ in range(int(seconds / LOOK_S)):
         if true():
             return

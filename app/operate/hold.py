@@ -1,4 +1,4 @@
-"""A node that is held answers, and runs no job: a restored backup can be looked at in peace."""
+"""Standby mode: a node serves requests but runs no jobs, so a restore can be inspected."""
 
 from __future__ import annotations
 
@@ -11,17 +11,17 @@ Work = Callable[[int], Awaitable[None]]
 
 
 class Hold:
-    """Stands before the work of a leader until somebody releases it, in any thread."""
+    """Blocks a leader's work until the node is released from standby, from any thread."""
 
     def __init__(self, is_held: bool):
         self.is_held = is_held
 
     def release(self) -> None:
-        """Let the work begin; for as long as this process lives."""
+        """Take the node out of standby for the rest of this process's life."""
         self.is_held = False
 
     def before(self, work: Work) -> Work:
-        """The work of a leader, begun once it may."""
+        """Wrap a leader's work so that it starts only once the node is out of standby."""
 
         async def released(epoch: int) -> None:
             while self.is_held:  # noqa: ASYNC110  # it is released in another thread

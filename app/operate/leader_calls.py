@@ -1,4 +1,4 @@
-"""What this node asks the leader for, which alone knows it or can do it."""
+"""Internal requests to the leader, for what only the leader knows or can do."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ ANSWER_S = 5.0
 
 
 class LeaderCalls:
-    """See the module.
+    """Sends internal API requests to the current leader.
 
     Args:
-        raft: this node's, which knows who leads.
+        raft: this node's Raft instance, which knows the leader.
         address: this node's Raft address.
-        tokens: what nodes of this cluster show each other, one of them.
-        peers: know where the leader's REST API is.
+        tokens: the tokens to try when authenticating to a peer.
+        peers: provides the URL of the leader's REST API.
     """
 
     def __init__(self, raft: RaftNode, *, address: str, tokens: Sequence[str], peers: Peers):
@@ -33,15 +33,15 @@ class LeaderCalls:
 
     @property
     def is_here(self) -> bool:
-        """Whether this node leads, and need not ask."""
+        """Whether this node is the leader, so that no request is needed."""
         return self._raft.status().leader == self._address
 
     async def ask(self, method: str, path: str, document: Any = None) -> Any:
-        """The `data` of the leader's answer.
+        """Send a request to the leader, and return the `data` of its response.
 
         Raises:
-            Refused: it said no.
-            NotReady: there is no leader to ask, or it did not answer.
+            Refused: the leader refused the request.
+            NotReady: there is no leader, or it did not respond.
         """
         leader = self._raft.status().leader
         urls = [url for node, url in self._peers.members() if node.raft_address == leader]
@@ -50,7 +50,9 @@ class LeaderCalls:
         try:
             return await ask_node(urls[0], self._tokens, method, path, document)
         except httpx.HTTPError as error:
-            raise NotReady(f"the leader did not take it: {error}; retry after a moment") from None
+            raise NotReady(
+                f"the request to the leader failed: {error}; retry after a moment"
+            ) from None
 
 
 async def ask_node(
@@ -62,18 +64,18 @@ async def ask_node(
     *,
     within_s: float = ANSWER_S,
 ) -> Any:
-    """The `data` of the answer of another node of this cluster.
+    """Send a request to another node of the cluster, and return the `data` of its response.
 
     Raises:
-        Refused: it said no.
-        httpx.HTTPError: it did not answer, or not as it should.
+        Refused: the node refused the request.
+        httpx.HTTPError: the node did not respond, or returned another error.
     """
     async with httpx.AsyncClient(timeout=within_s, **asking(url)) as client:
         for token in tokens:
             headers = {"X-Chronos-Peer": token}
-            answer = await client.request(method, f"{url}{path}", json=document, headers=headers)
-            if answer.status_code != httpx.codes.FORBIDDEN:
+            response = await client.request(method, f"{url}{path}", json=document, headers=headers)
+            if response.status_code != httpx.codes.FORBIDDEN:
                 break
-    if answer.status_code == httpx.codes.CONFLICT:
-        raise Refused("CONFLICT", answer.json()["error"]["message"])
-    return answer.raise_for_status().json()["data"]
+    if response.status_code == httpx.codes.CONFLICT:
+        raise Refused("CONFLICT", response.json()["error"]["message"])
+    return response.raise_for_status().json()["data"]

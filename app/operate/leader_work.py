@@ -1,4 +1,4 @@
-"""What a leader does: it plans, looks after its attempts, and has the processes beside it work."""
+"""Runs a leader's tasks: the scheduler, the attempt watchdog and background tasks."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from engine.scheduler.time_keeper import TimeKeeper
 
 
 class LeaderWork:
-    """The work of `Leadership`.
+    """The tasks that `Leadership` runs while this node is the leader.
 
     Args:
-        scheduler: plans; the work ends when it returns, which it does once the epoch is over.
-        watchdog: looks after the attempts.
-        keeper: looks after the log's time.
-        worker: sends them.
-        beside: what else runs while this node leads, by name.
+        scheduler: plans runs. It returns when the epoch is over, which ends all other tasks.
+        watchdog: monitors the attempts in progress.
+        keeper: maintains the time of the Raft log.
+        worker: dispatches the attempts.
+        beside: further tasks that run while this node is the leader, by name.
     """
 
     def __init__(
@@ -39,7 +39,7 @@ class LeaderWork:
         self._beside = beside
 
     async def run(self, epoch: int) -> None:
-        """Work until cancelled; what waits to be sent then is the next leader's to send."""
+        """Run the leader's tasks until cancelled, leaving unsent attempts to the next leader."""
         tasks = [spawn(name, work) for name, work in self._beside.items()]
         tasks.append(spawn("watchdog", partial(self._watchdog.run, epoch)))
         tasks.append(spawn("time-keeper", partial(self._keeper.run, epoch)))

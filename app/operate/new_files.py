@@ -1,7 +1,7 @@
-"""Files that appear in folders of this machine, as events for the triggers that watch them.
+"""Turns new files in this machine's watched directories into events for file triggers.
 
-Every node looks at its own disk. A file on one that they share is the same event for all of them,
-and so starts a thing once; so does one that is there when a node starts.
+Every node scans its own disk. A file on a shared disk produces the same event on all nodes, so it
+starts a job only once. The same holds for a file that is already there when a node starts.
 """
 
 from __future__ import annotations
@@ -43,15 +43,15 @@ TYPE: Final = f"{OWN}file.appeared"
 
 
 class NewFiles:
-    """Looks at the folders while the node runs.
+    """Scans the directories of file triggers while the node runs.
 
     Args:
-        node: this node's id.
-        folders: where files may be watched, and nowhere else.
-        view: has the triggers.
-        events: give them to triggers.
+        node: this node's ID.
+        folders: the only directories in which files may be watched.
+        view: the cluster state, with the triggers.
+        events: passes events to triggers.
         now: returns monotonic seconds.
-        checkpoints: the folder in which the known files are saved across restarts.
+        checkpoints: the directory in which the known files are saved across restarts.
     """
 
     def __init__(
@@ -71,12 +71,12 @@ class NewFiles:
         self._now = now
         self._checkpoints = checkpoints
         self._trackers: dict[str, FileTracker] = {}
-        """By the key of the trigger."""
+        """File trackers by trigger key."""
         self._rejected: set[str] = set()
         """The paths that raised an alarm, which resolves once they are gone."""
 
     async def run(self) -> None:
-        """Look again and again, until cancelled."""
+        """Scan for new files periodically, until cancelled."""
         took_s = 0.0
         while self._folders:
             # Scans of large folders take at most a fifth of the time.
@@ -86,8 +86,10 @@ class NewFiles:
             took_s = self._now() - began
 
     async def look(self) -> None:
-        """Report the files that are new, and have stopped changing."""
-        triggers = [one for one in self._view.resources("trigger") if one.body.get("files")]
+        """Report each file trigger's new files once they have stopped changing."""
+        triggers = [
+            resource for resource in self._view.resources("trigger") if resource.body.get("files")
+        ]
         for key in self._trackers.keys() - {trigger.key for trigger in triggers}:
             del self._trackers[key]
             try:
@@ -114,15 +116,15 @@ class NewFiles:
             tracker = self._trackers[trigger.key] = FileTracker(since_ns)
             await asyncio.to_thread(self._load, tracker, trigger.key)
         settle_s = parse_duration(trigger.body.get("settle") or "0s") / SECOND_US
-        found = await asyncio.to_thread(self._find, trigger)
-        ready = await asyncio.to_thread(tracker.update, found, self._now(), settle_s)
+        scanned = await asyncio.to_thread(self._find, trigger)
+        ready = await asyncio.to_thread(tracker.update, scanned, self._now(), settle_s)
         for start in range(0, len(ready), AT_ONCE):
             files = ready[start : start + AT_ONCE]
             await self._report(trigger, files)
             tracker.mark_reported(files)
         if not tracker.is_saved:
             await asyncio.to_thread(tracker.save, self._checkpoint(trigger.key))
-        if len(found) > FILES_MAX:
+        if len(scanned) > FILES_MAX:
             raise OverflowError(
                 f"{trigger.body['files']} matches more than {FILES_MAX:,} files, so new files can "
                 "be missed; move processed files away or narrow the pattern"
@@ -157,11 +159,11 @@ class NewFiles:
         await self._events.leave(trigger, [event], f"the file was skipped: {error}")
 
     def _find(self, trigger: Resource) -> list[File]:
-        """The files that a trigger watches; at most one more than `FILES_MAX`."""
+        """Return the files that a trigger watches, at most one more than `FILES_MAX`."""
         return list(islice(self._matching(trigger.namespace, trigger.body["files"]), FILES_MAX + 1))
 
     def _matching(self, namespace: str, pattern: str) -> Iterator[File]:
-        """The regular files that match a pattern and lie in a folder of the namespace."""
+        """Yield the regular files that match a pattern in the namespace's watched directories."""
         allows = partial(self._folders.allows, namespace)
         is_watched_folder = cache(allows)
         for path in iglob(str(Path(pattern))):

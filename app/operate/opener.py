@@ -1,4 +1,4 @@
-"""What jobs name, opened on the node that sends: secrets, whoever keeps them, and connections."""
+"""Resolves the secrets and connections that jobs refer to, on the node that sends them."""
 
 from __future__ import annotations
 
@@ -20,15 +20,15 @@ from engine.state.view import View
 
 
 class Opener:
-    """See the module.
+    """Resolves secrets from the cluster, a vault or the local machine, and connections.
 
     Args:
-        view: where secrets, connections and vaults are.
-        keyring: opens what is sealed.
-        clock: of this node.
-        allowed: which secrets of this machine jobs may have.
+        view: the cluster state, with secrets, connections and vaults.
+        keyring: decrypts stored values.
+        clock: this node's clock.
+        allowed: the local secrets that jobs may read.
         http: the node's proxies and certificate authorities.
-        on_local: told each time that one of this machine is used.
+        on_local: called each time that a local secret is used.
 
     Attributes:
         egress: opens connections for everything but jobs.
@@ -51,7 +51,7 @@ class Opener:
         self.egress = Egress(http, view.reach, self.connection)
 
     def secret(self, name: str) -> Secret:
-        """A secret, as `OpenSecret` says it."""
+        """Return the named secret. Implements `OpenSecret`."""
         if is_local(name):
             return Secret(self._of_this_machine(name))
         if in_vault(name):
@@ -59,7 +59,7 @@ class Opener:
         return open_secret(self._view, self._keyring, name)
 
     def connection(self, name: str) -> Connection:
-        """A connection, as `OpenConnection` says it."""
+        """Return the named connection with its credentials. Implements `OpenConnection`."""
         return from_vaults(open_connection(self._view, self._keyring, name), name, self.secret)
 
     def _of_this_machine(self, name: str) -> str:

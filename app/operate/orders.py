@@ -1,4 +1,4 @@
-"""Gives nodes their faults while this node leads, and knows which nodes the cluster can spare."""
+"""Sends the leader's fault orders to nodes, and checks which nodes the cluster can spare."""
 
 from __future__ import annotations
 
@@ -28,16 +28,16 @@ ANSWER_S: Final = 1.0
 
 
 class Orders:
-    """See the module.
+    """Injects the node faults of chaos experiments across the cluster.
 
     Args:
-        node: this node's id.
-        disturbed: this node, which needs no call.
-        raft: this node's, which knows who is there.
-        view: where the nodes are known.
-        tokens: what nodes of this cluster show each other, one of them.
-        peers: know where the REST APIs of the others are.
-        clock: the cluster's time.
+        node: this node's ID.
+        disturbed: this node's own fault injector, which is called directly.
+        raft: this node's Raft instance, which knows the connected peers.
+        view: the cluster state, with the registered nodes.
+        tokens: the tokens to try when authenticating to a peer.
+        peers: provides the URLs of the other nodes' REST APIs.
+        clock: the cluster clock.
     """
 
     def __init__(
@@ -59,41 +59,44 @@ class Orders:
         self._peers = peers
         self._clock = clock
         self._given: dict[str, Order] = {}
-        """By node: what has to be taken back."""
+        """The active fault order of each node, which has to be ended later."""
 
     def chosen(self, spec: ExperimentSpec) -> str:
-        """The node that an experiment is for, another each time where any will do; "" for none."""
+        """Return the node that an experiment targets, or "" if there is no such node.
+
+        If any follower will do, the choice varies from one trial to the next.
+        """
         if LEADER in (spec.node, spec.fault):
             return self._node
-        names = [one.node for one in self._members()]
+        names = [member.node for member in self._members()]
         if spec.node != FOLLOWER:
             return spec.node if spec.node in names else ""
-        others = sorted({*names} - {self._node})
-        return others[self._clock.now_us() // SECOND_US % len(others)] if others else ""
+        followers = sorted({*names} - {self._node})
+        return followers[self._clock.now_us() // SECOND_US % len(followers)] if followers else ""
 
     def spares(self, node: str) -> bool:
-        """Whether a majority is there without a node."""
+        """Return whether a majority of the nodes stays connected without the given node."""
         peers = self._raft.status().peers
-        there = {peer.address for peer in peers if peer.connected}
-        without = {one.raft_address for one in self._members() if one.node == node}
-        left = len(there - without) + (node != self._node)
-        return left > (len(peers) + 1) // 2
+        connected = {peer.address for peer in peers if peer.connected}
+        without = {member.raft_address for member in self._members() if member.node == node}
+        remaining = len(connected - without) + (node != self._node)
+        return remaining > (len(peers) + 1) // 2
 
     def peers_of(self, node: str, spec: ExperimentSpec) -> list[NodeRegistered]:
-        """The nodes on whose links to that one a fault acts."""
+        """Return the nodes whose connections to `node` an experiment's fault affects."""
         return [
-            one
-            for one in self._members()
-            if one.node != node and (not spec.peers or one.node in spec.peers)
+            member
+            for member in self._members()
+            if member.node != node and (not spec.peers or member.node in spec.peers)
         ]
 
     async def give(self, experiment: str, node: str, spec: ExperimentSpec) -> str:
-        """Inject a fault into a node for some more seconds. Return the reason if that failed."""
+        """Inject a fault into a node for a few more seconds. Return the error, or ""."""
         order = Order(
             experiment=experiment,
             fault=spec.fault,
             given_us=self._clock.now_us(),
-            peers=tuple(one.raft_address for one in self.peers_of(node, spec)),
+            peers=tuple(peer.raft_address for peer in self.peers_of(node, spec)),
             percent=spec.percent,
             delay_us=parse_duration(spec.delay or "0s"),
         )
@@ -102,16 +105,16 @@ class Orders:
         return await self._send(node, order)
 
     async def take_back(self, keep: str = "") -> None:
-        """End at once what was given to nodes, but for the one to `keep`."""
+        """End the injected faults on all nodes immediately, except on the node `keep`."""
         for node in [*self._given.keys() - {keep}]:
             order = self._given.pop(node)
             await self._send(node, structs.replace(order, ends=True))
 
     async def effects(self, node: str) -> Effects | None:
-        """What a node has observed of its faults; None if it does not respond.
+        """Return what a node has observed of its faults, or None if it does not respond.
 
         Raises:
-            Refused: its release does not report that.
+            Refused: the node's release does not report the effects of faults.
         """
         if node == self._node:
             return self._disturbed.effects()
@@ -126,7 +129,7 @@ class Orders:
         return None
 
     async def _send(self, node: str, order: Order) -> str:
-        """Send an order. Return the reason if it certainly was not carried out."""
+        """Send a fault order to a node. Return the reason if it certainly was not applied."""
         try:
             if node == self._node:
                 self._disturbed.obey(order)
@@ -137,20 +140,20 @@ class Orders:
         except httpx.HTTPStatusError as error:
             return f"{node} responded with HTTP {error.response.status_code}"
         except httpx.HTTPError as error:  # it may have arrived, which its effects will show
-            log.warning("a node did not confirm its fault", node=node, error=repr(error))
+            log.warning("fault order not confirmed", node=node, error=repr(error))
         except (Refused, OSError) as error:
             return f"{node}: {error}"
         return ""
 
     async def _ask(self, node: str, method: str, document: Any = None) -> Any:
-        urls = [self._peers.url(one) for one in self._members() if one.node == node]
+        urls = [self._peers.url(member) for member in self._members() if member.node == node]
         if not urls:
             raise Refused("CONFLICT", "it is not a member of the cluster")
         path = "/internal/faults"
         return await ask_node(urls[0], self._tokens, method, path, document, within_s=ANSWER_S)
 
     def _members(self) -> list[NodeRegistered]:
-        """The nodes of this cluster, as they are reached; not those that are gone."""
+        """Return the registered nodes that are still members of the Raft cluster."""
         status = self._raft.status()
-        here = {peer.address for peer in status.peers} | {self._raft.config.address}
-        return [one for one in self._view.nodes() if one.raft_address in here]
+        addresses = {peer.address for peer in status.peers} | {self._raft.config.address}
+        return [node for node in self._view.nodes() if node.raft_address in addresses]

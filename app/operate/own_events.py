@@ -1,7 +1,7 @@
-"""What the cluster does as events, for triggers that name them: `chronos.job.succeeded` and others.
+"""Passes the cluster's own events, such as `chronos.job.succeeded`, to triggers.
 
-They are read from the history, behind the entry up to which an earlier leader read: so a change of
-leadership loses none, and what is read again starts nothing twice.
+Events are read from the history, starting after the entry that an earlier leader reached. A change
+of leader therefore loses none, and events that are read again start nothing twice.
 """
 
 from __future__ import annotations
@@ -28,20 +28,20 @@ log = structlog.get_logger(__name__)
 
 LOOK_S: Final = 0.25
 NOTE_ENTRIES: Final = 10_000
-"""So often the log remembers how far they were read."""
+"""Number of log entries after which the read position is recorded in the Raft log."""
 EDIT_US: Final = 5 * SECOND_US
-"""An edited trigger hears of what happened so long before it: that may not have been read yet."""
+"""An edited trigger also gets events from this long before the edit, as they may be unread."""
 CHAIN_MAX: Final = 100
-"""So many runs may start each other by their ends; it is a circle, then."""
+"""Maximum length of a chain of runs that trigger each other. A longer one is taken for a loop."""
 
 
 class OwnEvents:
-    """Reads them while this node leads.
+    """Reads the cluster's own events for triggers while this node is the leader.
 
     Args:
-        node: this node's id, the actor of its proposals.
-        history: this node's.
-        events: give them to triggers.
+        node: this node's ID, recorded as the actor of its commands.
+        history: this node's history.
+        events: passes events to triggers.
     """
 
     def __init__(self, node: str, store: Store, history: Readable, events: Events):
@@ -53,7 +53,7 @@ class OwnEvents:
         self._since_us: Instant | None = None
 
     async def run(self) -> None:
-        """Read again and again, until cancelled."""
+        """Pass new internal events to triggers, until cancelled."""
         self._after = Place(self._store.view.heard_jobs, END)
         while True:
             await asyncio.sleep(LOOK_S)
@@ -61,24 +61,24 @@ class OwnEvents:
                 while await self.look():
                     pass
             except ChronosError as error:
-                log.warning("own events not answered, read again", error=str(error))
+                log.warning("internal events not processed; retrying", error=str(error))
 
     async def look(self) -> bool:
-        """Give triggers the next events; whether there may be more."""
+        """Pass the next internal events to triggers, and return whether there may be more."""
         since_us = self._listened_since()
         if since_us is None:
             return False
-        if since_us != self._since_us:  # nobody looks through years for the first trigger
+        if since_us != self._since_us:  # do not scan years of history for the first trigger
             start = await asyncio.to_thread(entry_before, self._history, since_us)
             self._after = max(self._after, Place(start, END))
             self._since_us = since_us
-        found, reached = await asyncio.to_thread(happened, self._history, self._after)
+        entries, reached = await asyncio.to_thread(happened, self._history, self._after)
         if reached == self._after:
             return False
-        known = [*self._named(one for one in found if one.at_us >= since_us)]
-        # A trigger hears of its own namespace: of the others its author may know nothing.
-        for namespace in dict.fromkeys(one.namespace for one in known):
-            events = [*_own(one.event for one in known if one.namespace == namespace)]
+        named_entries = [*self._named(entry for entry in entries if entry.at_us >= since_us)]
+        # A trigger only gets events of its own namespace: its author may have no access to others.
+        for namespace in dict.fromkeys(entry.namespace for entry in named_entries):
+            events = [*_own(entry.event for entry in named_entries if entry.namespace == namespace)]
             await self._events.take(events, actor="", namespace=namespace, on_unfit=_report)
         view = self._store.view
         if reached.entry - view.heard_jobs >= NOTE_ENTRIES:
@@ -86,8 +86,8 @@ class OwnEvents:
         self._after = reached
         return True
 
-    def _named(self, found: Iterable[Happened]) -> Iterator[Happened]:
-        for entry in found:
+    def _named(self, entries: Iterable[Happened]) -> Iterator[Happened]:
+        for entry in entries:
             try:
                 if named := with_job(entry, self._store.view.job):
                     yield named
@@ -95,40 +95,44 @@ class OwnEvents:
                 _report(entry.event, error)
 
     def _listened_since(self) -> Instant | None:
-        """Since when triggers listen to own events; None where none does."""
+        """Return since when triggers have listened to internal events, or None if none does."""
         since = (
-            one.updated_us
-            for one in self._store.view.resources("trigger")
-            if any(text.startswith(OWN) for text in one.body.get("event_types", ()))
+            trigger.updated_us
+            for trigger in self._store.view.resources("trigger")
+            if any(text.startswith(OWN) for text in trigger.body.get("event_types", ()))
         )
         first = min(since, default=None)
         return None if first is None else first - EDIT_US
 
 
-def with_job(one: Happened, find_job: Callable[[str], Job | None]) -> Happened | None:
-    """The same with the name and the namespace of its job; None where that is gone."""
-    if not one.job_id:
-        return one
-    job = find_job(one.job_id)
+def with_job(entry: Happened, find_job: Callable[[str], Job | None]) -> Happened | None:
+    """Add a job's name and namespace to its event, or return None if the job was deleted."""
+    if not entry.job_id:
+        return entry
+    job = find_job(entry.job_id)
     if job is None:
         return None
     about = {"job": job.name, "namespace": job.namespace}
     source = f"/jobs/{job.namespace}/{job.name}"
-    event = one.event | {"source": source, "subject": job.name, "data": one.event["data"] | about}
-    return one._replace(namespace=job.namespace, event=event)
+    event = entry.event | {
+        "source": source,
+        "subject": job.name,
+        "data": entry.event["data"] | about,
+    }
+    return entry._replace(namespace=job.namespace, event=event)
 
 
 def _own(events: Iterable[Event]) -> Iterator[Event]:
-    for one in events:
-        if not one["type"].startswith(OWN):
+    for event in events:
+        if not event["type"].startswith(OWN):
             continue
         try:
-            if one["data"].get("chain", 0) > CHAIN_MAX:
-                log.error("runs start each other in a circle; it ends here", job=one["subject"])
+            if event["data"].get("chain", 0) > CHAIN_MAX:
+                log.error("trigger loop detected; chain stopped", job=event["subject"])
             else:
-                yield one
+                yield event
         except Exception as error:
-            _report(one, error)
+            _report(event, error)
 
 
 def _report(event: Event, error: Exception) -> None:

@@ -30,9 +30,9 @@ class OwnerMonitor:
     """Reviews all owners after each change to a job, user, team, role, key or other resource.
 
     Args:
-        node: this node's id, the actor of its proposals.
-        owners: returns the lookup of permissions.
-        epoch: returns the leadership of this node.
+        node: this node's ID, recorded as the actor of its commands.
+        owners: returns the object that looks up owners' permissions.
+        epoch: returns the epoch of this node's leadership.
     """
 
     def __init__(
@@ -51,7 +51,7 @@ class OwnerMonitor:
         self._epoch = epoch
 
     async def run(self) -> None:
-        """Review until cancelled."""
+        """Review the permissions of owners after changes and periodically, until cancelled."""
         reviewed, due_us = None, 0
         while True:
             await asyncio.sleep(POLL_S)
@@ -69,7 +69,10 @@ class OwnerMonitor:
             await asyncio.sleep((self._clock.monotonic_us() - began_us) / SECOND_US)
 
     async def review(self, *, adopts: bool = True) -> None:
-        """Record what has changed. With `adopts`, first look for what has no owner on record."""
+        """Check the permissions of all owners, and record any suspensions and resumptions.
+
+        With `adopts`, first find the jobs and resources that have no recorded owner.
+        """
         owners = self._owners()
         if adopts and owners.is_enforced:
             await self._propose(self._unrecorded())
@@ -77,14 +80,14 @@ class OwnerMonitor:
             await self._propose(self._changes(owners))
 
     async def _propose(self, reviews: Iterator[Review]) -> None:
-        found: list[Review] = await asyncio.to_thread(list, reviews)
-        for start in range(0, len(found), BATCH_MAX):
-            batch = tuple(found[start : start + BATCH_MAX])
+        pending: list[Review] = await asyncio.to_thread(list, reviews)
+        for start in range(0, len(pending), BATCH_MAX):
+            batch = tuple(pending[start : start + BATCH_MAX])
             command = ReviewOwners(epoch=self._epoch(), reviews=batch)
             await self._store.propose(command, actor=self._node)
 
     def _unrecorded(self) -> Iterator[Review]:
-        """The jobs and resources that earlier releases stored without the owner that they need."""
+        """Yield the jobs and resources that earlier releases stored without a required owner."""
         recorded = self._view.ownerships()
         for job in self._view.jobs():
             if job.id not in recorded:
@@ -101,22 +104,22 @@ class OwnerMonitor:
         return Review(key, None, Ownership(owner="", by=behind(self._view, editor)))
 
     def _changes(self, owners: Owners) -> Iterator[Review]:
-        for key, known in self._view.ownerships().items():
+        for key, recorded in self._view.ownerships().items():
             with contained("owner", key):
-                current = self._reviewed(owners, key, known)
-                if current != known:
+                current = self._reviewed(owners, key, recorded)
+                if current != recorded:
                     log.info(
                         "ownership changed",
                         resource=key,
                         owner=current.owner,
                         missing=current.missing,
                     )
-                    yield Review(key, known, current)
+                    yield Review(key, recorded, current)
 
-    def _reviewed(self, owners: Owners, key: str, known: Ownership) -> Ownership:
-        if known.owner:
-            return Ownership(owner=known.owner, missing=owners.missing(known.owner, key))
+    def _reviewed(self, owners: Owners, key: str, recorded: Ownership) -> Ownership:
+        if recorded.owner:
+            return Ownership(owner=recorded.owner, missing=owners.missing(recorded.owner, key))
         # An upgrade must not stop anything, so an editor who lacks a permission is not the owner.
-        if known.by and self._view.delegations(key) and not owners.missing(known.by, key):
-            return Ownership(owner=known.by)
-        return known
+        if recorded.by and self._view.delegations(key) and not owners.missing(recorded.by, key):
+            return Ownership(owner=recorded.by)
+        return recorded

@@ -1,4 +1,4 @@
-"""A node reports its addresses, its log level and its start to the cluster."""
+"""Registers a node's addresses, log format level and start with the cluster."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ LOOK_S = 2.0
 async def keep_registered(
     store: Store, node: Callable[[], RegisterNode], on_registered: Callable[[], None] = lambda: None
 ) -> None:
-    """Have the cluster hear it at the start, and whenever it has changed; until cancelled.
+    """Register this node at startup and whenever its details change, until cancelled.
 
     Args:
-        store: of the log.
-        node: looks, in a thread, how this node is reached now.
+        store: the replicated store.
+        node: returns this node's current registration; called in a thread.
         on_registered: called after each registration, when this node's state is up to date.
     """
-    heard: RegisterNode | None = None
+    registered: RegisterNode | None = None
     while True:
         now = await asyncio.to_thread(node)
-        if now == heard:
+        if now == registered:
             await asyncio.sleep(LOOK_S)
             continue
         try:
@@ -40,7 +40,7 @@ async def keep_registered(
             log.info("not registered yet", reason=str(error))
             await asyncio.sleep(RETRY_S)
         else:
-            heard = now
+            registered = now
             on_registered()
 
 

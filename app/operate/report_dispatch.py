@@ -1,8 +1,8 @@
-"""Jobs whose fires write a report: a protocol of the dispatch, beside HTTP.
+"""Dispatcher for the `report` protocol: jobs that generate a report.
 
-What is kept of a fire is which report it was: its parameters and the newest entry that is in it,
-with its summary, as the execution's response. From these every node can write the same report
-again, in any form, for as long as the history keeps the runs: nothing is stored or copied.
+A run stores only what identifies its report, as its response: the parameters, the newest log entry
+included, and a summary. From these, any node can generate the same report again in any format, for
+as long as the history retains the runs. The report itself is never stored.
 """
 
 from __future__ import annotations
@@ -29,13 +29,13 @@ from engine.model.steps import steps_of
 from engine.model.target_document import report_document
 
 THREADS_MAX: Final = 16
-"""So many attempts wait for the reporter, which writes few at once, each within its time-out."""
+"""Number of attempts that can wait for the reporter, each within its own timeout."""
 SUMMARY_MAX: Final = 500
-"""With what an order may hold, a record stays below the response that the history keeps."""
+"""Maximum summary length, which keeps a record within the response size that is stored."""
 
 
 class ReportRecord(msgspec.Struct, frozen=True, kw_only=True):
-    """The response of an execution that wrote a report."""
+    """The stored response of a run that generated a report."""
 
     kind: str
     asked: Asked
@@ -44,7 +44,7 @@ class ReportRecord(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def record_of(response: str) -> ReportRecord | None:
-    """The record that an execution left; None where its response is none."""
+    """Parse a run's response as a report record, or return None if it is not one."""
     try:
         return msgspec.json.decode(response, type=ReportRecord)
     except (msgspec.DecodeError, UnicodeError):
@@ -52,15 +52,15 @@ def record_of(response: str) -> ReportRecord | None:
 
 
 def wanted_of(job: Job, scheduled_us: Instant) -> Wanted:
-    """What a job writes for a fire time.
+    """Return the report request that a job makes for a fire time.
 
     Raises:
-        WorkerFailed: the job orders no report.
+        WorkerFailed: the job does not define a report.
     """
     order = job.spec.report
     if order is None:
-        raise WorkerFailed("the job orders no report")
-    asked = Asked(
+        raise WorkerFailed("the job does not define a report")
+    parameters = Asked(
         since_us=scheduled_us - order.span_us,
         until_us=scheduled_us,
         zone=job.spec.timezone,
@@ -69,11 +69,11 @@ def wanted_of(job: Job, scheduled_us: Instant) -> Wanted:
         tags=tuple((key, value or None) for key, value in order.tags.items()),
         slo=order.slo,
     )
-    return Wanted(kind=order.kind, asked=asked, form="json")
+    return Wanted(kind=order.kind, asked=parameters, form="json")
 
 
 class ReportDispatcher:
-    """A `Dispatcher`; each attempt waits in a thread for the process that writes its report."""
+    """A `Dispatcher` whose attempts each wait in a thread for a report to be generated."""
 
     def __init__(self, reporter: Reporter, reactor: Reactor, clock: Clock):
         self._reporter = reporter
@@ -84,33 +84,33 @@ class ReportDispatcher:
         self._ended: deque[AttemptResult] = deque()
 
     def target(self, request: Request) -> str:
-        """The name of the protocol: all reports share one bound."""
+        """Return the protocol's name, so that all reports share one concurrency limit."""
         return request.job.spec.protocol
 
     def expect(self, job: Job) -> None:
-        """Nothing can be made ready: a report is about the runs until its fire time."""
+        """Do nothing. A report covers runs up to its fire time, so it cannot be prepared."""
 
     def begin(self, request: Request) -> None:
-        """Have a thread wait for the report."""
+        """Start generating the attempt's report in a thread."""
         self._begun.add(_key(request))
         self._pool.submit(self._carry, request, self._clock.now_us())
 
     def collect(self) -> list[AttemptResult]:
-        """What has ended since the last call and was not aborted."""
+        """Return the results of attempts that ended since the last call and were not aborted."""
         results = []
         while self._ended:
-            one = self._ended.popleft()
-            if (one.execution_id, one.attempt) in self._begun:
-                self._begun.discard((one.execution_id, one.attempt))
-                results.append(one)
+            result = self._ended.popleft()
+            if (result.execution_id, result.attempt) in self._begun:
+                self._begun.discard((result.execution_id, result.attempt))
+                results.append(result)
         return results
 
     def abort(self, request: Request) -> None:
-        """Forget the attempt; its process ends by itself within the job's time-out."""
+        """Discard an attempt. Its process exits by itself within the job's timeout."""
         self._begun.discard(_key(request))
 
     def close(self) -> None:
-        """Give back the threads; the reporter ends their processes."""
+        """Shut down the thread pool. The reporter ends the report processes."""
         self._begun.clear()
         self._pool.shutdown(wait=False, cancel_futures=True)
 
@@ -122,24 +122,24 @@ class ReportDispatcher:
             late = self._clock.now_us() - started_us >= request.job.spec.timeout_us
             outcome = AttemptOutcome.TIMEOUT if late else AttemptOutcome.FAILED
             error = str(problem)
-        except Exception as fault:  # whatever it is, the attempt ends and the others go on
-            outcome, error = AttemptOutcome.FAILED, str(fault)
+        except Exception as failure:  # any error fails only this attempt
+            outcome, error = AttemptOutcome.FAILED, str(failure)
         ended_us = self._clock.now_us()
         self._ended.append(_result(request, outcome, started_us, ended_us, error, response))
         self._reactor.wake()
 
     def _write(self, request: Request, started_us: Instant) -> str:
-        wanted = wanted_of(request.job, request.execution.scheduled_us)
+        report_request = wanted_of(request.job, request.execution.scheduled_us)
         end_us = started_us + request.job.spec.timeout_us
         written = self._reporter.write(
-            # What ended before the attempt began is in it: the segments are a little behind.
-            msgspec.structs.replace(wanted, shows_us=started_us),
+            # Include runs that ended before the attempt began: the segments lag slightly.
+            msgspec.structs.replace(report_request, shows_us=started_us),
             max(0.0, (end_us - self._clock.now_us()) / 1e6),
         )
         report = msgspec.json.decode(written.data, type=Report)
         record = ReportRecord(
-            kind=wanted.kind,
-            asked=msgspec.structs.replace(wanted.asked, upto=report.upto),
+            kind=report_request.kind,
+            asked=msgspec.structs.replace(report_request.asked, upto=report.upto),
             title=report.title,
             summary=report.summary[:SUMMARY_MAX],
         )
@@ -147,7 +147,7 @@ class ReportDispatcher:
 
 
 def report_protocol(reporter: Reporter) -> MakeDispatcher:
-    """What makes the dispatcher of a node's reports."""
+    """Return the factory for a node's report dispatcher."""
 
     def make(
         reactor: Reactor, _limits: WorkerLimits, clock: Clock, _may_send: MaySend
@@ -169,10 +169,10 @@ def _result(
     error: str,
     response: str,
 ) -> AttemptResult:
-    """The attempt as the log takes it, with its recorded steps."""
+    """Build the result of a report attempt for the Raft log, with its timeline."""
     execution, spec = request.execution, request.job.spec
     body = msgspec.json.encode(report_document(spec.report)).decode() if spec.report else ""
-    asked = {"url": spec.url, "method": spec.method, "headers": {}, "body": body}
+    request_details = {"url": spec.url, "method": spec.method, "headers": {}, "body": body}
     return AttemptResult(
         execution_id=execution.id,
         attempt=execution.attempt,
@@ -181,6 +181,8 @@ def _result(
         finished_us=finished_us,
         error=error,
         response=response,
-        trace=steps_of(execution, [("request", 0, asked)], finished_us - started_us, error),
-        reached=False,  # nothing leaves the node: a report that failed can be written again
+        trace=steps_of(
+            execution, [("request", 0, request_details)], finished_us - started_us, error
+        ),
+        reached=False,  # nothing leaves the node, so a failed report is safe to retry
     )

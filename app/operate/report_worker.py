@@ -1,4 +1,4 @@
-"""Writes one report, from exported segments only: it never delays a fire. See `tasks.py`."""
+"""The subprocess that generates reports from exported segments, without delaying runs."""
 
 from __future__ import annotations
 
@@ -18,29 +18,31 @@ from engine.core.extras import explain
 from engine.history.reader import SegmentReader
 
 BEHIND_S_MAX: Final = 30.0
-"""The segments are a few seconds behind the node, and a follower is behind its leader."""
+"""Seconds to wait for the segments, which lag the node, as a follower lags its leader."""
 LOOK_S: Final = 0.2
 
 
 def write(export_dir: Path, wanted: Wanted) -> Iterator[Written]:
-    """The report in its form, of the segments as they are once they hold what is wanted.
+    """Generate and render a report, once the segments contain the requested data.
 
     Raises:
-        InvalidDocument: there is no such zone or table, the segments stay behind, or a library of
-            the form is not installed.
+        InvalidDocument: the time zone or table does not exist, the segments do not catch up, or a
+            library for the format is not installed.
     """
-    reader, asked = SegmentReader(export_dir, wanted.rows), wanted.asked
-    asked = msgspec.structs.replace(asked, upto=caught_up(reader, asked, wanted.shows_us))
+    reader, parameters = SegmentReader(export_dir, wanted.rows), wanted.asked
+    parameters = msgspec.structs.replace(
+        parameters, upto=caught_up(reader, parameters, wanted.shows_us)
+    )
     yield from _rendered(
-        lambda: render(report(reader, wanted.kind, asked), wanted.form, wanted.table)
+        lambda: render(report(reader, wanted.kind, parameters), wanted.form, wanted.table)
     )
 
 
 def draw(_: Path, wanted: Drawing) -> Iterator[Written]:
-    """A report that was made elsewhere, in its form.
+    """Render an existing report in the requested format.
 
     Raises:
-        InvalidDocument: a library of the form is not installed.
+        InvalidDocument: a library for the format is not installed.
     """
     only = "controls" if wanted.form == "csv" else None
     yield from _rendered(lambda: render(wanted.report, wanted.form, only))
@@ -50,24 +52,24 @@ def _rendered(make: Callable[[], Rendered]) -> Iterator[Written]:
     try:
         yield Written(*make())
     except ModuleNotFoundError as error:
-        if (lacking := explain(error)) is None:
+        if (missing_extra := explain(error)) is None:
             raise
-        problem = Problem("format", lacking, "html needs nothing more")
+        problem = Problem("format", missing_extra, "the html format needs no extra packages")
         raise InvalidDocument([problem]) from None
 
 
-def caught_up(reader: SegmentReader, asked: Asked, shows_us: int) -> int:
-    """The newest entry of the report, once the segments hold it and show the moment.
+def caught_up(reader: SegmentReader, parameters: Asked, shows_us: int) -> int:
+    """Wait until the segments cover a report's entry and time, and return its last entry.
 
     Raises:
-        InvalidDocument: they did not within `BEHIND_S_MAX`.
+        InvalidDocument: they did not catch up within `BEHIND_S_MAX`.
     """
     end = time.monotonic() + BEHIND_S_MAX
     while True:
         index, as_of_us = reader.reached()
-        if index >= (asked.upto or 0) and as_of_us >= shows_us:
-            return asked.upto or index
+        if index >= (parameters.upto or 0) and as_of_us >= shows_us:
+            return parameters.upto or index
         if time.monotonic() > end:
-            reason = f"the history of this node has reached entry {index} only"
-            raise InvalidDocument([Problem("upto", reason, "ask again later, or another node")])
+            reason = f"the history of this node has only reached entry {index}"
+            raise InvalidDocument([Problem("upto", reason, "try again later, or use another node")])
         time.sleep(LOOK_S)

@@ -1,4 +1,4 @@
-"""Has reports written in processes beside the node: few at once, in bounded time."""
+"""Generates reports in subprocesses, with limited concurrency and a timeout."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ WRITE: Final = "app.operate.report_worker:write"
 DRAW: Final = "app.operate.report_worker:draw"
 AT_ONCE_MAX: Final = 2
 SECONDS_MAX: Final = 60.0
-ASK_LESS: Final = "a shorter span, a namespace or a job"
+ASK_LESS: Final = "choose a shorter period, or limit the report to a namespace or a job"
 
 
 class Reporter:
-    """See the module; may be called from any thread that has no event loop.
+    """Runs report subprocesses. Can be called from any thread that has no event loop.
 
     Args:
-        export_dir: the history's exported segments, all that is read.
+        export_dir: the directory of the history's exported segments, the only data that is read.
     """
 
     def __init__(self, export_dir: Path):
@@ -34,43 +34,43 @@ class Reporter:
         self._closed = False
 
     def write(self, wanted: Wanted, seconds_max: float = SECONDS_MAX) -> Written:
-        """One report in one form, within so many seconds, waiting for a place included.
+        """Generate a report within `seconds_max`, which includes waiting for a free slot.
 
         Raises:
-            InvalidDocument: a parameter is at fault, or it took too long.
-            WorkerFailed: the process broke.
+            InvalidDocument: a parameter is invalid, or the report timed out.
+            WorkerFailed: the subprocess failed.
         """
         return self._done(WRITE, wanted, seconds_max)
 
     def draw(self, report: Report, form: str) -> Written:
-        """A report that was made elsewhere, in one form; raises as `write`."""
+        """Render an existing report in a format. Raises the same errors as `write`."""
         return self._done(DRAW, Drawing(report, form), SECONDS_MAX)
 
-    def _done(self, task: str, wanted: Wanted | Drawing, seconds_max: float) -> Written:
+    def _done(self, task: str, request: Wanted | Drawing, seconds_max: float) -> Written:
         end = time.monotonic() + seconds_max
         if not self._places.acquire(timeout=seconds_max):
             raise _late(seconds_max)
         try:
-            return asyncio.run(self._ask(task, wanted, end - time.monotonic()))
+            return asyncio.run(self._ask(task, request, end - time.monotonic()))
         except TimeoutError:
             raise _late(seconds_max) from None
         finally:
             self._places.release()
 
     def close(self) -> None:
-        """End what is being written."""
+        """Kill all running report processes, and refuse new ones."""
         self._closed = True
         for worker in tuple(self._running):
             worker.kill()
 
-    async def _ask(self, task: str, wanted: Wanted | Drawing, seconds: float) -> Written:
+    async def _ask(self, task: str, request: Wanted | Drawing, seconds: float) -> Written:
         process = WorkerProcess(task, Written, self._export_dir, nice=10)
         async with asyncio.timeout(seconds), process as worker:
             self._running.add(worker)
             try:
                 if self._closed:
                     raise WorkerFailed("the node is shutting down")
-                [[written]] = [answers async for answers in worker.ask(wanted)]
+                [[written]] = [results async for results in worker.ask(request)]
                 return written
             finally:
                 self._running.discard(worker)

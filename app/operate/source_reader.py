@@ -1,7 +1,7 @@
-"""Reads one source, and gives what comes to its trigger.
+"""Reads messages from one event source, and passes them to its trigger.
 
-A message is acknowledged once the log has its event. So the next leader goes on behind what the
-server knows as read, and what comes twice starts nothing twice.
+A message is acknowledged only after its event is in the Raft log. The next leader therefore
+continues after the last acknowledged message, and a duplicate starts nothing twice.
 """
 
 from __future__ import annotations
@@ -37,11 +37,11 @@ log = structlog.get_logger(__name__)
 
 RETRY_S: Final = 5.0
 ANSWER_S: Final = 120.0
-"""So long a server may take; a large bucket is a long list."""
+"""Seconds that a source's server may take to respond. Listing a large bucket is slow."""
 CLOSE_S: Final = 5.0
 LONG: Final = f"left out: it has more than {EVENT_BYTES_MAX:,} bytes"
 NAMES: Final = ("specversion", "id", "source", "type", "time")
-"""What is kept of an event that is left out."""
+"""The CloudEvents attributes that are kept for an event that is too large."""
 
 
 class EventStorageError(Exception):
@@ -50,15 +50,15 @@ class EventStorageError(Exception):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Reading:
-    """What all sources are read with.
+    """The dependencies shared by all source readers.
 
     Attributes:
-        view: has the triggers.
-        events: give them to triggers.
-        clock: the cluster's time.
+        view: the cluster state, with the triggers.
+        events: passes events to triggers.
+        clock: the cluster clock.
         egress: opens the connections that triggers name.
-        limits: how long connecting may take, and whom to trust.
-        states: told how each source does.
+        limits: the connection timeout and the trusted certificates.
+        states: records the health of each source.
     """
 
     view: View
@@ -70,7 +70,7 @@ class Reading:
 
 
 class SourceReader:
-    """See the module."""
+    """Consumes one trigger's source, such as a queue, topic or bucket."""
 
     def __init__(self, trigger: Resource, reading: Reading):
         self._trigger = trigger
@@ -81,16 +81,16 @@ class SourceReader:
         self._protocol = ""
 
     async def run(self) -> None:
-        """Read until cancelled, and connect again where that ends."""
+        """Read the source until cancelled, reconnecting after errors."""
         while True:
             try:
                 await self._read()
             except EventStorageError:  # for the supervisor, which logs it and raises an alarm
                 raise
             except TimeoutError:
-                self._fail(ConnectionError("its server does not answer"))
-            except Exception as fault:  # whatever a library raises, the source is at fault
-                self._fail(fault)
+                self._fail(ConnectionError("its server does not respond"))
+            except Exception as error:  # any library error counts as a failure of the source
+                self._fail(error)
             await asyncio.sleep(RETRY_S)
 
     async def _read(self) -> None:
@@ -104,18 +104,18 @@ class SourceReader:
                 # The rules or the server's addresses may have changed.
                 await reading.egress.route(namespace, name).check_server(server)
                 async with asyncio.timeout(ANSWER_S):
-                    came = await source.read()
-                if came:
+                    messages = await source.read()
+                if messages:
                     try:
-                        await self._take(came)
+                        await self._take(messages)
                     except Exception as error:
                         raise EventStorageError from error
                 async with asyncio.timeout(ANSWER_S):
-                    if came:
+                    if messages:
                         await source.settle()
                     states.note(self._name, await source.lag())
         finally:
-            with contextlib.suppress(Exception):  # it may be gone
+            with contextlib.suppress(Exception):  # the connection may already be closed
                 async with asyncio.timeout(CLOSE_S):
                     await source.close()
 
@@ -123,45 +123,45 @@ class SourceReader:
         reading = self._reading
         self._protocol = "s3" if server.scheme in WEB else protocol_of(server.scheme)
         since_us = max(self._trigger.updated_us, reading.clock.now_us() - BACK_US)
-        wanted = Wanted(
+        subscription = Wanted(
             server, self._spec.topic, self._reader, since_us, reading.limits, reading.clock
         )
-        # Its library is imported the first time.
+        # In a thread, because the first call imports the protocol's library.
         connect = await asyncio.to_thread(sources.get, self._protocol or server.scheme)
         async with asyncio.timeout(2 * reading.limits.connect_us_max / 1e6):
-            return await connect(wanted)
+            return await connect(subscription)
 
     @property
     def _reader(self) -> str:
-        """As whom it reads: another one once the trigger is made anew, or reads something else."""
-        of = f"{self._trigger.created_us} {self._spec.connection} {self._spec.topic}"
-        mark = sha256(of.encode()).hexdigest()[:8]
-        # Names of NATS have neither.
+        """The consumer name, which changes if the trigger is recreated or its source changes."""
+        identity = f"{self._trigger.created_us} {self._spec.connection} {self._spec.topic}"
+        mark = sha256(identity.encode()).hexdigest()[:8]
+        # NATS does not allow slashes or dots in names.
         return f"chronos-{self._name}-{mark}".replace("/", "-").replace(".", "-")
 
-    async def _take(self, came: Sequence[Came]) -> None:
-        """Have the log take the events, however long it lets them wait."""
-        events, skipped = await asyncio.to_thread(self._events_of, came)
+    async def _take(self, messages: Sequence[Came]) -> None:
+        """Write the messages' events to the Raft log, retrying for as long as it takes."""
+        events, skipped = await asyncio.to_thread(self._events_of, messages)
         while True:
             try:
                 await self._reading.events.take(events, actor="", only=self._trigger.key)
                 for event, reason in skipped:
                     await self._reading.events.leave(self._trigger, [event], reason)
-            except ChronosError as fault:  # no leader, or too many events wait
-                self._fail(fault)
+            except ChronosError as error:  # no leader, or too many events wait
+                self._fail(error)
                 await asyncio.sleep(RETRY_S)
             else:
                 return
 
-    def _events_of(self, came: Sequence[Came]) -> tuple[list[Event], list[tuple[Event, str]]]:
-        """The events of the messages, and a placeholder and a reason for each one that is skipped.
+    def _events_of(self, messages: Sequence[Came]) -> tuple[list[Event], list[tuple[Event, str]]]:
+        """Convert messages to events, with a placeholder and a reason for each skipped one.
 
         A message that the log cannot store is skipped, or it would block all later messages.
         """
         now = str(rfc3339(self._reading.clock.now_us()))
         events: list[Event] = []
         skipped: list[tuple[Event, str]] = []
-        for message in came:
+        for message in messages:
             try:
                 event = event_in(message, self._protocol, self._spec.topic, now)
             except Exception as error:
@@ -173,10 +173,10 @@ class SourceReader:
                 events.append(event)
             else:
                 skipped.append(({name: event[name] for name in NAMES}, LONG))
-                log.error("message left out: too long", trigger=self._name, id=event["id"])
+                log.error("message skipped: too large", trigger=self._name, id=event["id"])
         return events, skipped
 
-    def _fail(self, fault: Exception) -> None:
-        text = redact(reason_of(fault), self._secrets)
-        log.warning("source not read, tried again", trigger=self._name, error=text)
+    def _fail(self, error: Exception) -> None:
+        text = redact(reason_of(error), self._secrets)
+        log.warning("source read failed; retrying", trigger=self._name, error=text)
         self._reading.states.fail(self._name, text)

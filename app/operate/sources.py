@@ -1,4 +1,4 @@
-"""The sources of all triggers: which are read while this node leads, and which fell silent."""
+"""Leader task that reads the sources of all triggers, and detects silent triggers."""
 
 from __future__ import annotations
 
@@ -22,28 +22,28 @@ from engine.model.resource import Resource
 log = structlog.get_logger(__name__)
 
 LOOK_S: Final = 1.0
-"""So often it looks whether triggers or connections have changed."""
+"""Seconds between checks for changed triggers or connections."""
 LISTEN_S: Final = 10.0
-"""So often it looks whether one has fallen silent."""
+"""Seconds between checks for triggers that have stopped receiving events."""
 
 
 class Sources:
-    """See the module.
+    """Runs a reader for each trigger's source, and detects triggers without events.
 
     Args:
-        reading: what they are read with.
-        history: knows when the last event came.
+        reading: the dependencies of the source readers.
+        history: provides the time of each trigger's last event.
     """
 
     def __init__(self, reading: Reading, history: Readable):
         self._reading = reading
         self._history = history
         self._readers = Tended(
-            "source-reader", reading.view, lambda one: SourceReader(one, reading).run()
+            "source-reader", reading.view, lambda trigger: SourceReader(trigger, reading).run()
         )
 
     async def run(self) -> None:
-        """Read until cancelled."""
+        """Read the sources of all triggers, until cancelled."""
         listening = spawn("silent-sources", self._listen)
         try:
             while True:
@@ -55,42 +55,45 @@ class Sources:
             self._reading.states.forget()
 
     async def _follow(self) -> None:
-        """Begin to read what is new, and end what was changed or is gone."""
-        wanted = [
-            (one, TriggerSpec.model_construct(None, **one.body).connection_in(one.namespace))
-            for one in self._triggers()
-            if one.body.get("connection")
+        """Start readers for new triggers, and stop those of changed or deleted triggers."""
+        desired = [
+            (
+                trigger,
+                TriggerSpec.model_construct(None, **trigger.body).connection_in(trigger.namespace),
+            )
+            for trigger in self._triggers()
+            if trigger.body.get("connection")
         ]
-        if await self._readers.follow(wanted):
-            self._reading.states.keep({_name(one) for one, _ in wanted})
+        if await self._readers.follow(desired):
+            self._reading.states.keep({_name(trigger) for trigger, _ in desired})
 
     def _triggers(self) -> Iterator[Resource]:
-        """Those that are on."""
-        for one in self._reading.view.resources("trigger"):
-            if self._reading.view.is_active(one):
-                yield one
+        """Yield the triggers that are enabled and not suspended."""
+        for trigger in self._reading.view.resources("trigger"):
+            if self._reading.view.is_active(trigger):
+                yield trigger
 
     async def _listen(self) -> None:
         while True:
             try:
                 await self.listen()
             except ChronosError as error:
-                log.warning("silent sources not looked for", error=str(error))
+                log.warning("silent trigger check failed", error=str(error))
             await asyncio.sleep(LISTEN_S)
 
     async def listen(self) -> None:
-        """Note the triggers to which nothing came for as long as they say."""
-        found = {}
-        for one in self._triggers():
-            if silence := one.body.get("silence"):
-                with contained("trigger", _name(one)):
-                    heard = await asyncio.to_thread(
-                        latest_events, self._history, one.namespace, one.name, 1
+        """Record the triggers that have received no event within their `silence` period."""
+        silent = {}
+        for trigger in self._triggers():
+            if silence := trigger.body.get("silence"):
+                with contained("trigger", _name(trigger)):
+                    latest = await asyncio.to_thread(
+                        latest_events, self._history, trigger.namespace, trigger.name, 1
                     )
-                    last_us = max([one.updated_us, *(event.at_us for event in heard)])
+                    last_us = max([trigger.updated_us, *(event.at_us for event in latest)])
                     if self._reading.clock.now_us() - last_us > parse_duration(silence):
-                        found[_name(one)] = silence
-        self._reading.states.silent = found
+                        silent[_name(trigger)] = silence
+        self._reading.states.silent = silent
 
 
 def _name(trigger: Resource) -> str:

@@ -1,4 +1,4 @@
-"""The leader's look at budgets: now and then it says which are nearly spent, or will be."""
+"""Leader task that raises alerts for cost budgets that are, or will be, nearly spent."""
 
 from __future__ import annotations
 
@@ -24,20 +24,20 @@ from engine.state.view import View
 FIRST_AFTER_S: Final = 10.0
 LOOK_S: Final = 300.0
 REST: Final = 50
-"""It rests so many times as long as a look took."""
+"""The monitor sleeps at least this many times as long as an evaluation took."""
 log = structlog.get_logger(__name__)
 
 
 class Spending:
-    """See the module.
+    """Periodically evaluates the cost budgets, and keeps their current alerts.
 
     Args:
-        view: where rules, rates and budgets are known.
-        history: of this node.
-        clock: the cluster's time.
+        view: the cluster state, with alert rules, prices and budgets.
+        history: this node's history.
+        clock: the cluster clock.
 
     Attributes:
-        alerts: the budgets that somebody should look at; None before the first look.
+        alerts: the alerts for budgets that need attention; None before the first evaluation.
     """
 
     def __init__(self, view: View, history: Readable, clock: Clock):
@@ -47,7 +47,7 @@ class Spending:
         self.alerts: Sequence[Alert] | None = None
 
     async def run(self) -> None:
-        """Look until cancelled; where that fails, what was said before stands."""
+        """Evaluate the budgets until cancelled, keeping the previous alerts after an error."""
         self.alerts = None
         await asyncio.sleep(FIRST_AFTER_S)
         while True:
@@ -55,12 +55,12 @@ class Spending:
             try:
                 self.alerts = await asyncio.to_thread(self.look)
             except (ChronosError, duckdb.Error) as error:
-                log.warning("nobody looked at the budgets", error=str(error))
+                log.warning("budget evaluation failed", error=str(error))
             took_s = (self._clock.monotonic_us() - begun) / SECOND_US
             await asyncio.sleep(max(LOOK_S, REST * took_s))
 
     def look(self) -> list[Alert]:
-        """What is to be said of the budgets now."""
+        """Return the current alerts for all cost budgets."""
         return [*self._alerts(self._clock.now_us())]
 
     def _alerts(self, now: Instant) -> Iterator[Alert]:
@@ -69,11 +69,11 @@ class Spending:
             for rule in rules_of(self._view)
             if AlertKind.BUDGET in rule.spec.on and not (rule.spec.jobs or rule.spec.tags)
         ]
-        seen = seen_by_node(self._view, self._history)
+        cost_data = seen_by_node(self._view, self._history)
         budgets = self._view.resources("budget")
-        if not (rules and budgets and seen.rates):
+        if not (rules and budgets and cost_data.rates):
             return
-        evaluator = BudgetEvaluator(seen, now)
+        evaluator = BudgetEvaluator(cost_data, now)
         for budget in budgets:
             keys = [f"budget:{rule.key}:{OF_COSTS}{budget.name}" for rule in rules]
             with contained("budget", budget.name) as outcome:
@@ -84,7 +84,7 @@ class Spending:
 
 
 def _budget_alerts(standing: Standing, keys: Sequence[str], now: Instant) -> list[Alert]:
-    """One alert per key, unless the budget is within its limit."""
+    """Return one alert per key for a cost budget, unless it is within its limit."""
     if standing.state == "kept":
         return []
     verb = "" if standing.state.startswith("will") else "is "

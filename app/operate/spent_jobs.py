@@ -1,4 +1,4 @@
-"""What a leader does about jobs that are to be deleted after their last run."""
+"""Leader task that deletes jobs that are configured to be deleted after their last run."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ log = structlog.get_logger(__name__)
 
 
 class SpentJobs:
-    """Looks while this node leads.
+    """Deletes finished one-off jobs while this node is the leader.
 
     Args:
-        node: this node's id, the actor of its proposals.
+        node: this node's ID, recorded as the actor of its commands.
     """
 
     def __init__(self, node: str, store: Store):
@@ -28,13 +28,13 @@ class SpentJobs:
         self._store = store
 
     async def run(self) -> None:
-        """Look again and again, until cancelled."""
+        """Delete finished jobs periodically, until cancelled."""
         while True:
             await asyncio.sleep(LOOK_S)
             try:
                 await self.look()
             except ChronosError as error:
-                log.warning("jobs after their last run not deleted, tried again", error=str(error))
+                log.warning("finished jobs not deleted; retrying", error=str(error))
 
     async def look(self) -> None:
         """Delete the jobs whose last run is over, unless something still refers to them."""
@@ -42,9 +42,9 @@ class SpentJobs:
         for job in await asyncio.to_thread(view.spent_jobs):
             is_deletable = False
             with contained("job", job.id):
-                # Where another region runs it, its last run may not be over there.
+                # If another region runs the job, its last run may still be in progress there.
                 is_deletable = not view.is_referenced(job) and not view.run_elsewhere(job)
             if is_deletable:
-                # Refused where somebody was quicker, and has it run again.
+                # The command is refused if a user has meanwhile made the job run again.
                 command = DeleteJob(id=job.id, is_exact=True, if_spent=True)
                 await self._store.propose(command, actor=self._node)

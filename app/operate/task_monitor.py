@@ -1,4 +1,4 @@
-"""The background tasks of all nodes, as alarms, status fields and metrics."""
+"""Reports the background tasks of all nodes as alarms, status fields and metrics."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ from engine.state.messages.cluster import NodeRegistered
 
 PATH: Final = "/internal/tasks"
 VERSION_WITHOUT_REPORTS: Final = "0.1.0"
-"""Such nodes are not polled: they lack `PATH`, and would audit each poll as a failed login."""
+"""Nodes of this version are not polled: they would audit each poll as a failed login.
+
+They do not serve `PATH`.
+"""
 POLL_S: Final = 5.0
 TIMEOUT_S: Final = 3.0
 MISSES_MAX: Final = 3
@@ -26,15 +29,15 @@ MISSES_MAX: Final = 3
 
 
 class TaskMonitor(Collector):
-    """Reports the failing tasks of this node and of its peers.
+    """Reports the failing background tasks of this node and of its peers.
 
     Every node polls its peers, so any node can show the whole cluster, and a new leader continues
     the incidents of the old one.
 
     Args:
-        node: this node's id.
-        supervisor: this node's.
-        peers: the other members, each with the URL of its API.
+        node: this node's ID.
+        supervisor: this node's task supervisor.
+        peers: returns the other members, each with the URL of its API.
         tokens: authenticate this node to its peers.
     """
 
@@ -53,19 +56,19 @@ class TaskMonitor(Collector):
         self._misses: dict[str, int] = {}
 
     def failing(self) -> list[TaskStatus]:
-        """The failing tasks of this node."""
+        """Return the failing background tasks of this node."""
         return [task for task in self._supervisor.statuses() if task.is_failing]
 
     def failing_by_node(self) -> dict[str, list[TaskStatus]]:
-        """The failing tasks of every node, except peers that are down or run an older release."""
+        """Return the failing tasks by node, except for peers that are down or too old to report."""
         return {self._node: self.failing(), **self._reports}
 
     def alarms(self) -> list[str]:
-        """The alarms for the failing tasks of this node."""
+        """Return the alarms for the failing background tasks of this node."""
         return list(task_alarms({self._node: self.failing()}))
 
     async def run(self) -> None:
-        """Poll the peers until cancelled."""
+        """Poll the peers for their failing tasks, until cancelled."""
         while True:
             await asyncio.sleep(POLL_S)
             peers = {
@@ -91,7 +94,7 @@ class TaskMonitor(Collector):
         return tasks
 
     def collect(self) -> Iterator[Metric]:
-        """The metrics of this node's tasks."""
+        """Yield the restart and failure metrics of this node's background tasks."""
         restarts = CounterMetricFamily(
             "chronos_service_restarts",
             "Restarts of a background task after it failed.",
@@ -111,12 +114,12 @@ class TaskMonitor(Collector):
 
 
 def task_documents(tasks: Iterable[TaskStatus]) -> list[dict[str, Any]]:
-    """Tasks as the API returns them."""
+    """Convert background task statuses to the form that the API returns."""
     return [msgspec.to_builtins(task) for task in tasks]
 
 
 def task_alarms(failing: Mapping[str, Iterable[TaskStatus]]) -> Iterator[str]:
-    """The alarms for failing tasks, which are given by node id.
+    """Yield the alarms for failing background tasks, which are given by node ID.
 
     Every user can read alarms, so they contain neither error messages nor the names of items. The
     text identifies the incident, so only its numbers may change while an alarm lasts.

@@ -1,6 +1,7 @@
-"""What a node asks of the processes beside it; apart from them, so that a node need not load them.
+"""The requests and responses that a node exchanges with its subprocesses.
 
-Statistics and models take seconds and some hundred MiB to import: only the processes pay for it.
+They are defined apart from the subprocesses' code, because the statistics and model libraries take
+seconds and several hundred MiB to import. Only the subprocesses pay that cost.
 """
 
 from __future__ import annotations
@@ -14,11 +15,15 @@ from analytics.reports.document import Report
 from engine.core.ids import Instant, JobId
 
 KNOWN_FOR_US: Final = 14 * 86_400_000_000
-"""The cluster's load is that of jobs that have run for two weeks; younger ones have no habits."""
+"""Age (two weeks) from which a job counts towards the cluster's load. Newer ones lack a pattern."""
 
 
 class Round(msgspec.Struct):
-    """Look for anomalies: the time, the zones of jobs not in UTC, the names and targets of all."""
+    """A request for one round of anomaly detection.
+
+    It has the current time, the time zones of jobs not in UTC, and the names and targets of all
+    jobs.
+    """
 
     now_us: Instant
     zones: dict[JobId, str]
@@ -27,9 +32,9 @@ class Round(msgspec.Struct):
 
 
 class Training(msgspec.Struct):
-    """Train models: the time, the jobs that exist with the zones of those not in UTC.
+    """A request to train models, with the time, the existing jobs and their non-UTC zones.
 
-    `only` names the jobs that are wanted; where it is empty, the cluster and all jobs are.
+    `only` names the jobs to train. If it is empty, the cluster's models and all jobs' are trained.
     """
 
     now_us: Instant
@@ -39,10 +44,10 @@ class Training(msgspec.Struct):
 
 
 class Wanted(msgspec.Struct, frozen=True, kw_only=True):
-    """Write a report: its kind, parameters and form, and for CSV and Parquet perhaps one table.
+    """A request to generate a report: its kind, parameters and format.
 
-    `shows_us`: the segments must show at least this moment, microseconds UTC. `rows`: as in
-    `SegmentReader`.
+    For CSV and Parquet, `table` may select one table. The segments must cover at least `shows_us`
+    (microseconds UTC). `rows` is as in `SegmentReader`.
     """
 
     kind: str
@@ -54,14 +59,14 @@ class Wanted(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Drawing(msgspec.Struct, frozen=True):
-    """Bring a report that was made elsewhere into a form."""
+    """A request to render an existing report in a format."""
 
     report: Report
     form: str
 
 
 class Written(msgspec.Struct, frozen=True):
-    """A report as bytes, with its media type and the ending of its name."""
+    """A rendered report as bytes, with its media type and file name suffix."""
 
     data: bytes
     media: str
@@ -69,10 +74,10 @@ class Written(msgspec.Struct, frozen=True):
 
 
 class BatchPart(msgspec.Struct, frozen=True):
-    """What is left of a job in a batch: its fire times to come, and its open run.
+    """A job's remaining work in a batch: its upcoming fire times and its open run.
 
-    `open_us` is since when that runs, or when it is tried again. `after` are the jobs that its runs
-    wait for; fire times whose runs do that now are among those to come.
+    `open_us` is when the open run started, or when it will be retried. `after` lists the jobs that
+    its runs wait for. The fire times of runs that are waiting for those count as upcoming.
     """
 
     job_id: JobId
@@ -83,7 +88,7 @@ class BatchPart(msgspec.Struct, frozen=True):
 
 
 class Batch(msgspec.Struct, frozen=True):
-    """Forecast when a batch ends that must be done by a moment."""
+    """A request to forecast when a batch of runs with a deadline will end."""
 
     key: str
     now_us: Instant
@@ -92,10 +97,9 @@ class Batch(msgspec.Struct, frozen=True):
 
 
 class BatchEnd(msgspec.Struct, frozen=True):
-    """When a batch ends: by then in one, in five, in nine of ten such nights.
+    """The forecast end of a batch, as its 10th, 50th and 90th percentiles.
 
-    `late` is the share of nights in which it is not done in time, and `last` the job that usually
-    ends last.
+    `late` is the probability of missing the deadline, and `last` is the job that usually ends last.
     """
 
     key: str
@@ -107,19 +111,19 @@ class BatchEnd(msgspec.Struct, frozen=True):
 
 
 def since_known_us(now_us: Instant) -> Instant:
-    """Jobs that ran by then are in the cluster's load."""
+    """Return the time by which a job must have run to count towards the cluster's load."""
     return now_us - KNOWN_FOR_US
 
 
 class Texts(msgspec.Struct, frozen=True):
-    """Texts whose meanings are wanted, by a model of a hub or in a folder."""
+    """A request to embed texts with a model, given as a Hugging Face name or a directory."""
 
     model: str
     texts: list[str]
 
 
 class Vectors(msgspec.Struct, frozen=True):
-    """The meanings of some texts, in their order: rows of `width` floats, little-endian."""
+    """The embeddings of some texts, in order, as rows of `width` little-endian floats."""
 
     width: int
     data: bytes

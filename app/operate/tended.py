@@ -1,4 +1,4 @@
-"""Tasks that each look after one resource, and begin anew when somebody edits it."""
+"""Runs one background task per resource, and restarts it when the resource is edited."""
 
 from __future__ import annotations
 
@@ -14,16 +14,16 @@ from engine.state.view import View
 END_S: Final = 10.0
 
 Key = tuple[str | int, ...]
-"""A resource and its connection, each with what changes when somebody edits it."""
+"""Identifies a task: a resource's key and version, and the version of its connection."""
 
 
 class Tended:
-    """See the module.
+    """A set of supervised tasks, one for each resource.
 
     Args:
-        name: of the tasks, for the supervisor.
-        view: where connections are known.
-        tend: looks after one until it is cancelled.
+        name: the name of the tasks, for the supervisor.
+        view: the cluster state, with the connections.
+        tend: the task for one resource, which runs until it is cancelled.
     """
 
     def __init__(
@@ -34,24 +34,27 @@ class Tended:
         self._tend = tend
         self._tasks: dict[Key, asyncio.Task[None]] = {}
 
-    async def follow(self, wanted: Iterable[tuple[Resource, str]]) -> bool:
-        """Look after these, each with the name of its connection; whether some ended."""
-        by_key = {self._key(one, name): one for one, name in wanted}
-        gone = self._tasks.keys() - by_key.keys()
-        await self._end(gone)
+    async def follow(self, desired: Iterable[tuple[Resource, str]]) -> bool:
+        """Run a task for exactly these resources, and return whether any task was stopped.
+
+        Each resource is paired with the name of its connection.
+        """
+        by_key = {self._key(resource, name): resource for resource, name in desired}
+        stale = self._tasks.keys() - by_key.keys()
+        await self._end(stale)
         for key in by_key.keys() - self._tasks.keys():
             resource = by_key[key]
             self._tasks[key] = spawn(self._name, partial(self._tend, resource), item=resource.key)
-        return bool(gone)
+        return bool(stale)
 
     async def end(self) -> None:
-        """Look after none."""
+        """Stop the tasks of all resources."""
         await self._end(self._tasks.keys())
 
-    def _key(self, one: Resource, connection: str) -> Key:
+    def _key(self, resource: Resource, connection: str) -> Key:
         server = self._view.resource(f"{CONNECTION}/{connection}")
-        known = (server.created_us, server.version) if server else ()
-        return (one.key, one.created_us, one.version, *known)
+        server_version = (server.created_us, server.version) if server else ()
+        return (resource.key, resource.created_us, resource.version, *server_version)
 
     async def _end(self, keys: Collection[Key]) -> None:
         tasks = [self._tasks.pop(key) for key in [*keys]]

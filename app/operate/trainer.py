@@ -1,7 +1,7 @@
-"""The leader's trainer: has models trained in a process beside the node, and proposes their cards.
+"""Leader task that trains models in a subprocess, and records their model cards.
 
-It runs while this node owns scheduling. When models were trained last, and what people asked for,
-stands in the replicated state, so that a new leader goes on where the last one was.
+It runs while this node owns scheduling. The time of the last training and any training requests are
+in the replicated state, so a new leader continues where the previous one stopped.
 """
 
 from __future__ import annotations
@@ -29,22 +29,22 @@ TRAIN: Final = "app.operate.trainer_worker:train"
 LOOK_S: Final = 2.0
 FIRST_AFTER_S: Final = 60.0
 IMPORT_RESTS_S: Final = 30.0
-"""An import comes in parts: it is over when no part came for so long."""
+"""A history import arrives in parts, and counts as complete after this many idle seconds."""
 TRAINING_S_MAX: Final = 3_600.0
 RETRY_S: Final = 60.0
 RETRY_S_MAX: Final = 3600.0
 CLUSTER: Final = ""
-"""The training of everything."""
+"""The training request that stands for all models rather than one job's."""
 log = structlog.get_logger(__name__)
 
 
 class Trainer:
-    """See the module.
+    """Trains forecasting models on request and periodically.
 
     Args:
-        node: this node's id, the actor of what is proposed.
-        export_dir: the history's exported segments.
-        interval_us: time between two trainings of everything, microseconds.
+        node: this node's ID, recorded as the actor of its commands.
+        export_dir: the directory of the history's exported segments.
+        interval_us: the time between two trainings of all models, in microseconds.
     """
 
     def __init__(
@@ -58,26 +58,26 @@ class Trainer:
         self._imported_us: int | None = None
 
     def take(self, committed: Committed) -> None:
-        """Note that a history was imported; called for each entry, in any thread."""
+        """Record the time if a committed log entry imported run history. Thread-safe."""
         if any(isinstance(event, ExecutionsImported) for event in committed.events):
             self._imported_us = self._clock.monotonic_us()
 
     async def run(self) -> None:
-        """Train what is asked for, and everything now and then, until cancelled."""
+        """Train the requested models, and all models periodically, until cancelled."""
         failures = 0
         rest_us = self._clock.monotonic_us() + int(FIRST_AFTER_S * 1e6)
         while True:
             await asyncio.sleep(LOOK_S)
-            asked = sorted(self._store.view.trainings())
+            requested = sorted(self._store.view.trainings())
             is_rested = self._clock.monotonic_us() >= rest_us
-            if not asked and not (is_rested and self.is_due()):
+            if not requested and not (is_rested and self.is_due()):
                 continue
-            only = [] if CLUSTER in asked else asked
+            only = [] if CLUSTER in requested else requested
             if not only:
                 self._imported_us = None
             try:
                 async with asyncio.timeout(TRAINING_S_MAX):
-                    await self._train(only, asked)
+                    await self._train(only, requested)
             except (ChronosError, OSError, ValueError, msgspec.MsgspecError) as error:
                 log.warning("a training failed", error=str(error))
                 await asyncio.sleep(min(RETRY_S * 2 ** min(failures, 6), RETRY_S_MAX))
@@ -86,15 +86,15 @@ class Trainer:
                 failures = 0
 
     def is_due(self) -> bool:
-        """Whether everything was trained too long ago, never, or before a history came."""
+        """Return whether the models are missing, outdated, or older than a history import."""
         if self._imported_us is not None:
             return self._clock.monotonic_us() >= self._imported_us + IMPORT_RESTS_S * 1e6
         card = self._store.view.model(ModelKind.LOAD_RUNS.value)
         return card is None or card.trained_at <= self._clock.now_us() - self._interval_us
 
-    async def _train(self, only: Sequence[JobId], answers: Sequence[JobId]) -> None:
+    async def _train(self, only: Sequence[JobId], requested: Sequence[JobId]) -> None:
         jobs = self._store.view.jobs()
-        asked = Training(
+        request = Training(
             now_us=self._clock.now_us(),
             jobs=[job.id for job in jobs],
             zones={job.id: job.spec.timezone for job in jobs if job.spec.timezone != "UTC"},
@@ -102,12 +102,12 @@ class Trainer:
         )
         cards: Sequence[ModelCard] = ()
         async with WorkerProcess(TRAIN, ModelCard, self._export_dir) as worker:
-            async for more in worker.ask(asked):
+            async for next_cards in worker.ask(request):
                 if cards:
                     await self._propose(cards)
-                cards = more
-        await self._propose(cards, answers)
+                cards = next_cards
+        await self._propose(cards, requested)
 
-    async def _propose(self, cards: Sequence[ModelCard], answers: Sequence[JobId] = ()) -> None:
-        command = RecordModels(models=tuple(cards), answers=tuple(answers))
+    async def _propose(self, cards: Sequence[ModelCard], requested: Sequence[JobId] = ()) -> None:
+        command = RecordModels(models=tuple(cards), answers=tuple(requested))
         await self._store.propose(command, actor=self._node)

@@ -1,4 +1,4 @@
-"""Trains models, from exported segments only; see `tasks.py`, and `trainer.py` for who asks."""
+"""The subprocess that trains models. It reads only exported history segments."""
 
 from __future__ import annotations
 
@@ -22,36 +22,36 @@ from engine.model.model_card import ModelCard
 
 JOBS_A_READ: Final = 5
 JOBS_MAX: Final = 200
-"""Of all jobs, those that run most are trained."""
+"""Maximum number of jobs in a full training. The jobs that run most are chosen."""
 HOUR_US: Final = 3_600_000_000
 _LOG: Final = logging.getLogger(__name__)
 
 
-def train(export_dir: Path, asked: Training) -> Iterator[ModelCard]:
-    """The cards of what was asked for; a job that cannot be trained does not stop the others."""
+def train(export_dir: Path, request: Training) -> Iterator[ModelCard]:
+    """Train the requested models and yield their cards, skipping jobs that fail to train."""
     reader = SegmentReader(export_dir)
-    since_us = asked.now_us - HOURS_MAX * HOUR_US
-    if not asked.only:
-        table = reader.load_hours(None, since_us, asked.now_us, since_known_us(asked.now_us))
-        runs, busy = (_hours(table, column, asked.now_us) for column in ("runs", "busy_s"))
-        yield from cluster_cards(runs, busy, asked.now_us)
-    wanted = asked.only or _busiest(reader, asked, since_us)
-    for start in range(0, len(wanted), JOBS_A_READ):
-        some = wanted[start : start + JOBS_A_READ]
-        hours = reader.load_hours(some, since_us, asked.now_us, asked.now_us)
-        runs_of = reader.runs(some, RUNS_MAX)
-        for job in some:
-            busy = _hours(_of(hours, job), "busy_s", asked.now_us)
-            runs_of_job = Runs.of_table(_of(runs_of, job), asked.zones.get(job, "UTC"))
+    since_us = request.now_us - HOURS_MAX * HOUR_US
+    if not request.only:
+        table = reader.load_hours(None, since_us, request.now_us, since_known_us(request.now_us))
+        runs, busy = (_hours(table, column, request.now_us) for column in ("runs", "busy_s"))
+        yield from cluster_cards(runs, busy, request.now_us)
+    job_ids = request.only or _busiest(reader, request, since_us)
+    for start in range(0, len(job_ids), JOBS_A_READ):
+        chunk = job_ids[start : start + JOBS_A_READ]
+        hours = reader.load_hours(chunk, since_us, request.now_us, request.now_us)
+        runs_of = reader.runs(chunk, RUNS_MAX)
+        for job in chunk:
+            busy = _hours(_of(hours, job), "busy_s", request.now_us)
+            runs_of_job = Runs.of_table(_of(runs_of, job), request.zones.get(job, "UTC"))
             try:
-                yield from job_cards(job, busy, runs_of_job, asked.now_us)
+                yield from job_cards(job, busy, runs_of_job, request.now_us)
             except Exception:
-                _LOG.exception("the models of %s could not be trained", job)
+                _LOG.exception("model training failed for job %s", job)
 
 
-def _busiest(reader: SegmentReader, asked: Training, since_us: Instant) -> Sequence[JobId]:
-    alive = frozenset(asked.jobs)
-    return [job for job in reader.busiest(since_us, asked.now_us) if job in alive][:JOBS_MAX]
+def _busiest(reader: SegmentReader, request: Training, since_us: Instant) -> Sequence[JobId]:
+    alive = frozenset(request.jobs)
+    return [job for job in reader.busiest(since_us, request.now_us) if job in alive][:JOBS_MAX]
 
 
 def _of(table: pa.Table, job: JobId) -> pa.Table:

@@ -1,4 +1,4 @@
-"""The folders in which the file triggers of each namespace may look for files."""
+"""The directories in which the file triggers of each namespace may watch for files."""
 
 from __future__ import annotations
 
@@ -12,14 +12,15 @@ from types import MappingProxyType
 
 
 class WatchedFolders:
-    """Shared folders, and folders that are assigned to namespaces.
+    """The watched directories: shared ones, and those assigned to namespaces.
 
-    The innermost listed folder that contains a file decides who may see it. So a folder that is
-    assigned to one namespace is hidden from the others even if it lies in a shared folder.
+    The innermost listed directory that contains a file decides who may see it. A directory that is
+    assigned to one namespace is therefore hidden from the others, even if it is inside a shared
+    one.
 
     Args:
-        shared: the folders that every namespace may watch.
-        assigned: the folders that only a given namespace may watch.
+        shared: the directories that every namespace may watch.
+        assigned: the directories that only a given namespace may watch.
     """
 
     def __init__(
@@ -28,7 +29,7 @@ class WatchedFolders:
         assigned: Mapping[str, Iterable[Path]] = MappingProxyType({}),
     ):
         self._owners: dict[Path, set[str]] = {_real_path(folder): set() for folder in shared}
-        """The namespaces of each folder; none if it is shared."""
+        """The namespaces that each directory is assigned to; empty if it is shared."""
         for namespace, folders in assigned.items():
             for folder in folders:
                 self._owners.setdefault(_real_path(folder), set()).add(namespace)
@@ -37,7 +38,7 @@ class WatchedFolders:
         return bool(self._owners)
 
     def allows(self, namespace: str, path: str | Path) -> bool:
-        """Whether a namespace may see a file, or the files directly in a folder."""
+        """Return whether a namespace may see a file, or the files directly in a directory."""
         target = _real_path(path)
         for folder in (target, *target.parents):
             if (owners := self._owners.get(folder)) is not None:
@@ -45,7 +46,7 @@ class WatchedFolders:
         return False
 
     def may_match(self, namespace: str, pattern: str) -> bool:
-        """Whether a glob pattern can match a file that a namespace may see."""
+        """Return whether a glob pattern can match a file that a namespace may see."""
         prefix = Path(*takewhile(lambda part: not has_magic(part), Path(pattern).parts))
         if "\0" in pattern or _has_symlink_loop(prefix):
             return False
@@ -63,5 +64,5 @@ def _has_symlink_loop(path: Path) -> bool:
 
 
 def _real_path(path: str | Path) -> Path:
-    """Like `Path.resolve`, but without an error for a symlink loop."""
+    """Resolve a path like `Path.resolve`, but without an error for a symlink loop."""
     return Path(os.path.realpath(path))

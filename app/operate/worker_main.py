@@ -1,8 +1,8 @@
-"""The program of every process beside the node: `... worker_main MODULE:FUNCTION FOLDER NICE`.
+"""Entry point of a node's task subprocesses: `... worker_main MODULE:FUNCTION FOLDER NICE`.
 
-A line of JSON asks, and is read as what the function takes. Each answer is a line with an object. A
-list ends them, of the problems if what is asked is refused; or a text, the last words of a process
-that broke. `worker_process.py` is the other end.
+Each request is a line of JSON, decoded as the function's argument type. Each result is a line with
+a JSON object. The results end with a list, which has the problems if the request was rejected, or
+with a string, which is the error of a process that failed. `WorkerProcess` is the other end.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from engine.core.errors import InvalidDocument, Problem
 
 
 def main() -> None:
-    """Answer until standard input ends."""
+    """Serve task requests until standard input closes."""
     Thread(target=end_with_the_node, daemon=True).start()
     name, folder, nice = sys.argv[1:]
     try:
@@ -30,13 +30,14 @@ def main() -> None:
         function = resolve_name(name)
         gc.freeze()
         gc.enable()
-        os.nice(int(nice))  # not before: someone waits, and loading takes most of a short task
-        _, wanted, _ = get_type_hints(function).values()  # folder, what is asked, answers
+        # only after the imports: a caller is waiting, and they dominate a short task
+        os.nice(int(nice))
+        _, request_type, _ = get_type_hints(function).values()  # folder, request, results
         for line in sys.stdin.buffer:
             problems: tuple[Problem, ...] = ()
             try:
-                for answer in function(Path(folder), msgspec.json.decode(line, type=wanted)):
-                    say(answer)
+                for result in function(Path(folder), msgspec.json.decode(line, type=request_type)):
+                    say(result)
             except InvalidDocument as error:
                 problems = error.problems
             say(problems)
@@ -45,16 +46,16 @@ def main() -> None:
         raise
 
 
-def say(what: object) -> None:
-    """Write one line."""
-    sys.stdout.buffer.write(msgspec.json.encode(what) + b"\n")
+def say(message: object) -> None:
+    """Write one message to standard output as a line of JSON."""
+    sys.stdout.buffer.write(msgspec.json.encode(message) + b"\n")
     sys.stdout.buffer.flush()
 
 
 def end_with_the_node() -> None:
-    """End at once, whatever is being done, when nobody is left who could ask or read."""
+    """Exit this subprocess immediately, even mid-task, when the node closes its pipe."""
     pipe = select.poll()
-    pipe.register(sys.stdin.fileno(), 0)  # no event but that the other end is closed
+    pipe.register(sys.stdin.fileno(), 0)  # only wake up when the other end is closed
     pipe.poll()
     os._exit(0)
 

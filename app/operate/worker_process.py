@@ -1,8 +1,8 @@
-"""Processes beside the node, at low priority: what takes long there never delays a fire.
+"""Runs slow tasks in low-priority subprocesses, so that they never delay a run.
 
-A task is a function `(folder, asked)` that yields answers; its signature says what is asked and
-answered. Its module is loaded by `worker_main.py` in the process alone: statistics and models take
-seconds and some hundred MiB.
+A task is a function `(folder, request)` that yields results, and its signature gives the request
+and result types. Only the subprocess imports the task's module, because the statistics and model
+libraries take seconds and several hundred MiB.
 """
 
 from __future__ import annotations
@@ -27,17 +27,17 @@ Answer = TypeVar("Answer")
 
 
 class WorkerFailed(ChronosError):
-    """A process ended before its answer did; its last words are in the message."""
+    """A subprocess exited before it finished responding. The message includes its error."""
 
 
 class WorkerProcess(Generic[Answer]):
-    """Does one task, asked again and again; lives as long as its `async with`.
+    """A subprocess that serves requests for one task, for the duration of an `async with`.
 
     Args:
-        task: `module:function`.
-        answer: the class of its answers, which has fields.
-        folder: what the function reads.
-        nice: how far it stands back behind the node.
+        task: the task, as `module:function`.
+        answer: the struct class of its results.
+        folder: the directory that the function reads.
+        nice: the increment of the process's niceness, relative to the node.
     """
 
     _process: subprocess.Popen[bytes]
@@ -90,27 +90,27 @@ class WorkerProcess(Generic[Answer]):
         self._process.kill()
 
     async def ask(self, asked: object) -> AsyncIterator[list[Answer]]:
-        """Send a request, and yield the answers in batches that each fit into one log entry.
+        """Send a request, and yield its results in batches that each fit into one log entry.
 
         Raises:
             InvalidDocument: the task rejected the request.
-            WorkerFailed: the process exited before it had answered.
+            WorkerFailed: the process exited before it finished responding.
         """
         # Encoding many jobs on the event loop, which may be the scheduler's, would delay fires.
         request = await asyncio.to_thread(msgspec.json.encode, asked)
         self._stdin.write(request + b"\n")  # if the process has exited, its output says why
-        answers: list[Answer] = []
+        results: list[Answer] = []
         size = 0
         while (line := await self._stdout.readline()).startswith(b"{"):
-            if answers and size + len(line) > BATCH_BYTES_MAX:
-                yield answers
-                answers, size = [], 0
-            answers.append(msgspec.json.decode(line, type=self._answer))
+            if results and size + len(line) > BATCH_BYTES_MAX:
+                yield results
+                results, size = [], 0
+            results.append(msgspec.json.decode(line, type=self._answer))
             size += len(line)
         end = msgspec.json.decode(line or b'"without a word"', type=str | list[Problem])
         if isinstance(end, str):
             raise WorkerFailed(f"the process ended: {end}")
         if end:
             raise InvalidDocument(end)
-        if answers:
-            yield answers
+        if results:
+            yield results

@@ -1,6 +1,6 @@
-"""Faults of nodes on purpose: each is a module that says what an order does to the node it is for.
+"""Node faults for chaos experiments, with one module for each kind of fault.
 
-What a fault takes hold of, it takes for so long only: see `Lasting`.
+Every injected fault expires unless it is renewed; see `Lasting`.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ from engine.raft.pysync.links import Links
 
 
 class Order(Record, frozen=True, kw_only=True):
-    """What befalls a node, by word of its leader at `given_us`.
+    """The leader's instruction, issued at `given_us`, to inject a fault into a node.
 
-    `peers` are the Raft addresses of others; what `percent` and `delay_us` mean, the fault says.
-    An order that `ends` takes the fault back before its time.
+    `peers` are the Raft addresses of other nodes. The meaning of `percent` and `delay_us` depends
+    on the fault. An order with `ends` set removes the fault early.
     """
 
     experiment: str
@@ -45,32 +45,32 @@ class Effects(Record, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Seams:
-    """Where a fault takes hold of this node."""
+    """The hooks through which faults are injected into this node."""
 
     links: Links
     silence: Lasting[bool]
-    """Whether its API answers nobody."""
+    """Whether the node's API withholds all responses."""
     ahead_us: Lasting[int]
-    """By how much its clock is ahead."""
+    """Microseconds by which the node's clock is set ahead."""
     write_s: Lasting[float]
-    """How long each write of its history takes longer; for ever where there is no room."""
+    """Extra seconds that each write to the history takes. Infinity simulates a full disk."""
     burden: Burden
     hand_over: Callable[[], None]
 
     def hits(self) -> int:
-        """A count that grows whenever a lasting fault has an effect."""
+        """Return a counter that increases whenever an active fault has an effect."""
         return self.links.hits + self.ahead_us.hits + self.write_s.hits + self.burden.hits
 
 
 Fault: TypeAlias = Callable[[Seams, Order, int], None]
-"""Has an order hold for so many microseconds; ends it where that is 0."""
+"""Applies a fault order for a number of microseconds, or ends the fault if that is 0."""
 
 CARRIED_OUT: Final[dict[str, Fault]] = {}
-"""By the names in `engine.model.faults`."""
+"""Fault handlers by the name of their fault."""
 
 
 def carries_out(name: str) -> Callable[[Fault], Fault]:
-    """Declare what a fault does."""
+    """Register a function as the handler of the named fault."""
 
     def keep(fault: Fault) -> Fault:
         CARRIED_OUT[name] = fault

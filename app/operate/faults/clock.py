@@ -1,4 +1,4 @@
-"""The clock of a node is ahead."""
+"""Chaos fault that sets a node's clock ahead."""
 
 from __future__ import annotations
 
@@ -7,5 +7,5 @@ from app.operate.faults import Order, Seams, carries_out
 
 @carries_out("clock")
 def set_ahead(node: Seams, order: Order, lasts_us: int) -> None:
-    """By the delay, as this process reads it; the machine's own clock is left alone."""
+    """Set this process's clock ahead by the order's delay. The system clock is unchanged."""
     node.ahead_us.give(order.delay_us, lasts_us)

@@ -1,4 +1,4 @@
-"""The disk is full, or slow, as the history of a node sees it; no real disk is filled."""
+"""Chaos faults that simulate a full or slow disk for a node's history. No disk is filled."""
 
 from __future__ import annotations
 
@@ -17,21 +17,21 @@ LOOK_S: Final = 0.05
 
 @carries_out("disk-full")
 def fill(node: Seams, _order: Order, lasts_us: int) -> None:
-    """Writes are refused; the history tries them again."""
+    """Make writes to the history fail as on a full disk. The history retries them."""
     node.write_s.give(inf, lasts_us)
 
 
 @carries_out("disk-slow")
 def slow_down(node: Seams, order: Order, lasts_us: int) -> None:
-    """Each write takes longer by the delay."""
+    """Delay each write to the history by the order's delay."""
     node.write_s.give(order.delay_us / SECOND_US, lasts_us)
 
 
 def meet(write_s: Lasting[float]) -> None:
-    """What a write meets before it is carried out.
+    """Delay or fail a history write according to the active disk fault.
 
     Raises:
-        OSError: there is no room.
+        OSError: a full disk is being simulated.
     """
     began = time.monotonic()
     while (takes_s := write_s.value) is not None:

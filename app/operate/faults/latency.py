@@ -1,4 +1,4 @@
-"""Messages between nodes take longer."""
+"""Chaos fault that delays messages between nodes."""
 
 from __future__ import annotations
 
@@ -9,5 +9,5 @@ from engine.raft.pysync.links import Disturbed
 
 @carries_out("latency")
 def hold_back(node: Seams, order: Order, lasts_us: int) -> None:
-    """Each way by the delay."""
+    """Delay messages to and from the order's peers by its delay, in each direction."""
     node.links.give(Disturbed(frozenset(order.peers), order.delay_us / SECOND_US), lasts_us)

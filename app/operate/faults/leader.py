@@ -1,4 +1,4 @@
-"""Another node takes over."""
+"""Chaos fault that transfers leadership to another node."""
 
 from __future__ import annotations
 
@@ -7,6 +7,6 @@ from app.operate.faults import Order, Seams, carries_out
 
 @carries_out("leader")
 def hand_over(node: Seams, _order: Order, lasts_us: int) -> None:
-    """Once, as an upgrade does."""
+    """Transfer leadership to another node once, as an upgrade does."""
     if lasts_us:
         node.hand_over()

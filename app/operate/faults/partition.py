@@ -1,4 +1,4 @@
-"""A node is cut off from some others, or from all."""
+"""Chaos fault that cuts a node off from some or all other nodes."""
 
 from __future__ import annotations
 
@@ -8,5 +8,8 @@ from engine.raft.pysync.links import Disturbed
 
 @carries_out("partition")
 def cut(node: Seams, order: Order, lasts_us: int) -> None:
-    """Hang up the links of the log; the REST API stays, as the order comes through it."""
+    """Cut the Raft connections to the order's peers.
+
+    The REST API stays reachable, because orders arrive through it.
+    """
     node.links.give(Disturbed(frozenset(order.peers)), lasts_us)

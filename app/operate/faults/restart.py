@@ -1,4 +1,4 @@
-"""The process of a node ends without a word, and begins anew."""
+"""Chaos fault that restarts a node's process abruptly."""
 
 from __future__ import annotations
 
@@ -13,6 +13,6 @@ ANSWERED_S: Final = 0.2
 
 @carries_out("restart")
 def restart(_node: Seams, _order: Order, lasts_us: int) -> None:
-    """Once, and a moment later: whoever gave the order is answered."""
+    """Restart the node once, after a short delay so that it can respond to the order."""
     if lasts_us:
         threading.Timer(ANSWERED_S, begin_anew).start()

@@ -1,4 +1,4 @@
-"""A node that answers nobody, as one that hangs or whose network is gone."""
+"""Chaos fault that makes a node unresponsive, as if it hung or lost its network."""
 
 from __future__ import annotations
 
@@ -8,6 +8,6 @@ from engine.raft.pysync.links import Disturbed
 
 @carries_out("silence")
 def be_silent(node: Seams, order: Order, lasts_us: int) -> None:
-    """To other nodes and to callers, whose requests wait until it is over."""
+    """Stop responding to other nodes and to API callers, whose requests wait until the end."""
     node.links.give(Disturbed(frozenset(order.peers)), lasts_us)
     node.silence.give(True, lasts_us)
