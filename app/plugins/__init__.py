@@ -1,1 +1,1 @@
-"""Plugins: WebAssembly modules of users, called when a job is written, sent and judged."""
+"""Plugins: users' WebAssembly modules, called when a job is saved, sent or evaluated."""

@@ -1,4 +1,4 @@
-"""Which plugins are about which jobs, read once for each change of one."""
+"""Finds the plugins that apply to each job, cached until a plugin changes."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ JOBS_KEPT: Final = 50_000
 
 
 class Plugin(NamedTuple):
-    """A plugin that is switched on."""
+    """An enabled plugin, with its settings and resource limits."""
 
     name: str
     version: int
@@ -26,9 +26,9 @@ class Plugin(NamedTuple):
 
 
 class Edition(NamedTuple):
-    """The plugins as they were after so many changes, and those of jobs that were asked about.
+    """The enabled plugins at one value of the change counter, with a per-job cache.
 
-    Threads that read it while there is a newer one note nothing in that.
+    A thread that still uses an old snapshot never writes to the cache of a newer one.
     """
 
     changes: int
@@ -38,11 +38,11 @@ class Edition(NamedTuple):
 
 
 class Book:
-    """See the module; read by many threads.
+    """A thread-safe cache of the enabled plugins and the jobs that they apply to.
 
     Args:
-        resources: those of a kind, by its name.
-        changes: how often resources changed.
+        resources: returns the resources of a kind, by the kind's name.
+        changes: returns a counter of resource changes.
     """
 
     def __init__(self, resources: Callable[[str], Iterable[Resource]], changes: Callable[[], int]):
@@ -52,39 +52,41 @@ class Book:
 
     @property
     def plugins(self) -> tuple[Plugin, ...]:
-        """Those that are switched on, by name."""
+        """The enabled plugins, sorted by name."""
         return self._latest().plugins
 
     def of(self, job: Job) -> tuple[Plugin, ...]:
-        """Those that are about a job, in the order in which they are called."""
+        """Return the plugins that apply to a job, in the order in which they are called."""
         edition = self._latest()
         if not edition.plugins:
             return ()
         key = job.id, job.version
-        found = edition.of.get(key)
-        if found is None:
+        plugins = edition.of.get(key)
+        if plugins is None:
             if len(edition.of) >= JOBS_KEPT:
                 edition.of.clear()
-            found = edition.of[key] = _about(edition.plugins, job.spec, job.id)
-        return found
+            plugins = edition.of[key] = _about(edition.plugins, job.spec, job.id)
+        return plugins
 
     def about(self, spec: JobSpec) -> tuple[Plugin, ...]:
-        """Those that are about a job as it may be."""
+        """Return the plugins that would apply to a job with this spec."""
         return _about(self.plugins, spec)
 
     def _latest(self) -> Edition:
         edition, changes = self._edition, self._changes()
         if changes == edition.changes:
             return edition
-        found = sorted(self._resources(PLUGIN), key=lambda one: one.name)
-        # Another thing may have changed, and plugins are many.
-        versions = tuple((one.name, one.version, one.updated_us) for one in found)
+        resources = sorted(self._resources(PLUGIN), key=lambda resource: resource.name)
+        # The change may concern another kind of resource, so avoid parsing all plugins again.
+        versions = tuple(
+            (resource.name, resource.version, resource.updated_us) for resource in resources
+        )
         if versions == edition.versions:
             edition = edition._replace(changes=changes)
         else:
             plugins = tuple(
-                Plugin(one.name, one.version, spec, terms_of(spec))
-                for one, spec in readable(PluginSpec, found)
+                Plugin(resource.name, resource.version, spec, terms_of(spec))
+                for resource, spec in readable(PluginSpec, resources)
                 if spec.enabled
             )
             edition = Edition(changes, versions, plugins, {})
@@ -94,16 +96,16 @@ class Book:
 
 def _about(plugins: Iterable[Plugin], spec: JobSpec, job_id: JobId = "") -> tuple[Plugin, ...]:
     name = job_id, spec.namespace, spec.name, spec.tags
-    return tuple(one for one in plugins if one.spec.covers(*name))
+    return tuple(plugin for plugin in plugins if plugin.spec.covers(*name))
 
 
 def modules_of(plugins: Iterable[Resource]) -> set[str]:
-    """The modules that plugins name, also those that are switched off."""
-    return {one.body["module"] for one in plugins}
+    """Return the digests of the modules that plugins refer to, including disabled plugins."""
+    return {plugin.body["module"] for plugin in plugins}
 
 
 def terms_of(spec: PluginSpec) -> Terms:
-    """What a plugin's calls may use."""
+    """Return the time and memory limits, and the grants, of a plugin's calls."""
     return Terms(
         timeout_ms=parse_duration(spec.timeout) // 1_000,
         memory_mib=spec.memory,

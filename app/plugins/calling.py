@@ -1,7 +1,7 @@
-"""Calls the plugins of a job, one after the other, and lets nobody wait for them but their job.
+"""Calls a job's plugins in sequence, so that only that job waits for them.
 
-What hooks are asked is a generator: it yields a call and goes on with what that answered, in the
-thread of whichever process ran it. So no thread is held while a plugin runs.
+Each sequence of hooks is a generator. It yields a call and resumes with the result, in the thread
+that serves the process that ran the call. No thread is therefore blocked while a plugin runs.
 """
 
 from __future__ import annotations
@@ -39,17 +39,19 @@ log = structlog.get_logger(__name__)
 
 FAIL: Final = "fail"
 SLOW_US: Final = 10_000
-"""Who took longer last time, or broke, is called by a process of its own: the others go on."""
+"""A plugin that failed or took longer than this moves to a separate process for slow calls."""
 VALIDATED_S: Final = 60.0
 NOT_READY: Final = "its module is not ready on this node"
-BROKEN: Final = "what its plugins say cannot be used; the log of this node says why"
+BROKEN: Final = (
+    "the results of its plugins could not be processed; see this node's log for the reason"
+)
 PROBLEMS_MAX: Final = 100
 
 T = TypeVar("T")
 
 
 class Asked(NamedTuple):
-    """A hook of a plugin, and what it is given."""
+    """A call of one plugin hook, with its input."""
 
     plugin: Plugin
     hook: str
@@ -57,7 +59,7 @@ class Asked(NamedTuple):
 
 
 class Answer(NamedTuple):
-    """What a plugin answered, or why it did not."""
+    """The output of a plugin hook, or the error that prevented it."""
 
     told: Told = NOTHING
     fault: str = ""
@@ -67,13 +69,13 @@ Steps = Generator[Asked, Answer, T]
 
 
 class Plugins:
-    """See the module; stands between the log and targets.
+    """Calls plugin hooks when jobs are validated, before dispatch and after a response.
 
     Args:
-        view: where plugins and jobs are known.
-        folder: for their modules.
-        clock: says how long one is left alone.
-        epoch: under which this node leads; 0 where it does not.
+        view: the cluster state, with plugins and jobs.
+        folder: the directory for plugin modules.
+        clock: times how long a failing plugin is paused.
+        epoch: returns the epoch of this node's leadership, or 0 if it is not the leader.
     """
 
     def __init__(self, view: View, folder: Path, clock: Clock, epoch: Callable[[], int]):
@@ -81,7 +83,7 @@ class Plugins:
         self.costs = Costs(clock)
         self.book = Book(view.resources, lambda: view.resource_changes)
         self.lacking = lacks("plugins") or ""
-        """Why no plugin runs here; empty where they do."""
+        """Why plugins cannot run on this node, or "" if they can."""
         self._view = view
         self._epoch = epoch
         self._admissions: dict[ExecutionId, Future[Request | Unsendable]] = {}
@@ -91,10 +93,10 @@ class Plugins:
         self._hooks: dict[str, tuple[str, ...]] = {}
         self._ready: set[str] = set()
         self._put_off: list[Callable[[], None]] = []
-        """Calls that must not be left out, of modules that are being compiled."""
+        """Mandatory hook calls that are waiting for their modules to be compiled."""
 
     def warm(self) -> None:
-        """All modules are compiled: have the processes begin, and make the calls that waited."""
+        """Start the plugin processes and run the deferred calls, once all modules are compiled."""
         if self.book.plugins and not self.lacking:
             for lane in self._lanes:
                 lane.warm()
@@ -103,31 +105,31 @@ class Plugins:
             threading.Thread(target=lambda: [go_on() for go_on in put_off], daemon=True).start()
 
     def stop(self) -> None:
-        """End the processes."""
+        """Stop the plugin processes."""
         for lane in self._lanes:
             lane.stop()
 
-    # ---- between the log and targets -------------------------------------------------------------
+    # ---- dispatch hooks ----
 
     def prepares(self, request: Request) -> bool:
-        """As in `Between`."""
+        """Return whether any plugin has to be called before a request is sent."""
         if not self.book.plugins or request.execution.lease is not None:
             return False
         plugins = self._of(request.execution, request.job)
         return any(self._wants(plugin, BEFORE, REQUEST) for plugin in plugins)
 
     def prepare(self, request: Request, then: Callable[[Request | Unsendable], None]) -> None:
-        """As in `Between`."""
+        """Run the `before` and `request` hooks, and pass the resulting request to `then`."""
         runs = self._view.enclosing_runs(request.execution)
         self._admit([*runs, (request.execution, request.job)], request, then)
 
     def _of(self, execution: Execution, job: Job) -> Sequence[Plugin]:
-        """The plugins of a job, and of the workflows that run it as a step, by name."""
+        """Return the plugins of a job and of the workflows that run it, sorted by name."""
         if execution.part is None:
             return self.book.of(job)
         jobs = (job, *(workflow for _, workflow in self._view.enclosing_runs(execution)))
-        found = {plugin.name: plugin for member in jobs for plugin in self.book.of(member)}
-        return [found[name] for name in sorted(found)]
+        by_name = {plugin.name: plugin for member in jobs for plugin in self.book.of(member)}
+        return [by_name[name] for name in sorted(by_name)]
 
     def _admit(
         self,
@@ -135,9 +137,10 @@ class Plugins:
         request: Request,
         then: Callable[[Request | Unsendable], None],
     ) -> None:
-        """Call `before` for each of these runs that it has not admitted, then prepare the request.
+        """Call `before` for each run that has not been admitted yet, then prepare the request.
 
-        A workflow sends nothing itself, so its hook is called when its first step is about to.
+        A workflow sends nothing itself, so its hook is called when its first step is about to be
+        sent.
         """
         if not runs:
             self._go(self._prepared(request, REQUEST), then, Unsendable(BROKEN))
@@ -165,23 +168,23 @@ class Plugins:
         for plugin in self._of(request.execution, request.job):
             if not self._wants(plugin, hook):
                 continue
-            given = said.of_run(request.execution, request.job)
-            given[REQUEST] = said.of_request(request.job)
-            reply, fault = yield Asked(plugin, hook, given)
+            hook_input = said.of_run(request.execution, request.job)
+            hook_input[REQUEST] = said.of_request(request.job)
+            reply, failure = yield Asked(plugin, hook, hook_input)
             if reply.refuse:
                 return Unsendable(f"the plugin {plugin.name}: {reply.refuse}", is_final=True)
             if reply.request and hook == REQUEST:
                 try:
                     request = said.with_request(request, reply.request)
                 except (InvalidDocument, TypeError, AttributeError) as error:
-                    fault = f"what it wants to be sent cannot be: {said.reason_of(error)}"
-                    self.costs.add(plugin.name, plugin.version, hook, Done(fault=fault))
-            if fault and plugin.spec.on_error == FAIL:
-                return Unsendable(f"the plugin {plugin.name} failed: {fault}")
+                    failure = f"the request that it returned is invalid: {said.reason_of(error)}"
+                    self.costs.add(plugin.name, plugin.version, hook, Done(fault=failure))
+            if failure and plugin.spec.on_error == FAIL:
+                return Unsendable(f"the plugin {plugin.name} failed: {failure}")
         return request
 
     def judges(self, request: Request) -> bool:
-        """As in `Between`."""
+        """Return whether any plugin has to evaluate the response to a request."""
         if not self.book.plugins:
             return False
         plugins = self._of(request.execution, request.job)
@@ -190,8 +193,9 @@ class Plugins:
     def judge(
         self, request: Request, result: AttemptResult, then: Callable[[AttemptResult], None]
     ) -> None:
-        """As in `Between`."""
-        if result.lease is not UNSET:  # its target works on, and this is no answer yet
+        """Let plugins evaluate an attempt's response, and pass the final result to `then`."""
+        # the target is still working, so this is not the final response
+        if result.lease is not UNSET:
             then(result)
         else:
             self._go(self._judged(request, result), then, result)
@@ -200,19 +204,19 @@ class Plugins:
         for plugin in self._of(request.execution, request.job):
             if not self._wants(plugin, ANSWER):
                 continue
-            given = said.of_run(request.execution, request.job) | said.of_answer(result)
-            told, fault = yield Asked(plugin, ANSWER, given)
-            if told.answer:
-                result = said.with_answer(request.job, result, told.answer, plugin.name)
-            elif fault and plugin.spec.on_error == FAIL:
-                failed = said.Judged(error=f"it failed: {fault}")
+            hook_input = said.of_run(request.execution, request.job) | said.of_answer(result)
+            reply, failure = yield Asked(plugin, ANSWER, hook_input)
+            if reply.answer:
+                result = said.with_answer(request.job, result, reply.answer, plugin.name)
+            elif failure and plugin.spec.on_error == FAIL:
+                failed = said.Judged(error=f"it failed: {failure}")
                 result = said.with_answer(request.job, result, failed, plugin.name)
         return result
 
-    # ---- runs that are over ----------------------------------------------------------------------
+    # ---- finished runs ----
 
     def take(self, committed: Committed) -> None:
-        """Tell plugins of runs that ended while this node leads."""
+        """Call the `after` hooks for the runs that ended, if this node is the leader."""
         if not self._epoch() or not self.book.plugins:
             if self._admissions:
                 self._admissions.clear()
@@ -232,60 +236,66 @@ class Plugins:
         for plugin in plugins:
             yield Asked(plugin, AFTER, said.of_end(event))
 
-    # ---- documents -------------------------------------------------------------------------------
+    # ---- job validation ----
 
     def check(self, jobs: Sequence[tuple[JobSpec, bool]]) -> None:
-        """Let pass what no plugin finds fault with; not for a thread that others wait for.
+        """Validate jobs with their plugins. Blocks, so do not call it in a shared thread.
 
         Args:
-            jobs: each a spec, and whether it is enabled.
+            jobs: each job's spec, and whether the job is enabled.
 
         Raises:
-            InvalidDocument: with all that plugins say.
-            NotReady: that takes too long.
+            InvalidDocument: with all problems that the plugins reported.
+            NotReady: validation timed out.
         """
         if not self.book.plugins:
             return
-        found: Future[list[Problem]] = Future()
-        self._go(self._checked(jobs), found.set_result, [Problem("name", BROKEN)])
+        future: Future[list[Problem]] = Future()
+        self._go(self._checked(jobs), future.set_result, [Problem("name", BROKEN)])
         try:
-            problems = found.result(VALIDATED_S)
+            problems = future.result(VALIDATED_S)
         except TimeoutError:
-            raise NotReady("plugins are busy; write fewer jobs at once") from None
+            raise NotReady("validation by plugins timed out; save fewer jobs at once") from None
         if problems:
             raise InvalidDocument(problems[:PROBLEMS_MAX])
 
     def _checked(self, jobs: Sequence[tuple[JobSpec, bool]]) -> Steps[list[Problem]]:
         problems = []
-        for place, (spec, enabled) in enumerate(jobs):
-            where = f"jobs[{place}]." if len(jobs) > 1 else ""
+        for index, (spec, enabled) in enumerate(jobs):
+            prefix = f"jobs[{index}]." if len(jobs) > 1 else ""
             for plugin in self.book.about(spec):
                 if not self._wants(plugin, VALIDATE):
                     continue
-                told, fault = yield Asked(plugin, VALIDATE, said.of_document(spec, enabled=enabled))
-                if fault and plugin.spec.on_error == FAIL:
-                    reason = f"cannot be checked: the plugin {plugin.name} failed: {fault}"
-                    problems.append(Problem(f"{where}name", reason))
+                reply, failure = yield Asked(
+                    plugin, VALIDATE, said.of_document(spec, enabled=enabled)
+                )
+                if failure and plugin.spec.on_error == FAIL:
+                    reason = f"cannot be checked: the plugin {plugin.name} failed: {failure}"
+                    problems.append(Problem(f"{prefix}name", reason))
                 problems += [
-                    Problem(f"{where}{one.field}", one.reason, one.hint or f"so says {plugin.name}")
-                    for one in told.problems
+                    Problem(
+                        f"{prefix}{problem.field}",
+                        problem.reason,
+                        problem.hint or (f"reported by the plugin {plugin.name}"),
+                    )
+                    for problem in reply.problems
                 ]
         return problems
 
     # ---- calls -----------------------------------------------------------------------------------
 
     def _wants(self, plugin: Plugin, *hooks: str) -> bool:
-        """Whether a plugin has one of these hooks; one whose module is not here may have any."""
+        """Return whether a plugin has one of these hooks, assuming so if its module is missing."""
         digest = plugin.spec.module
-        known = self._hooks.get(digest)
-        if known is None:
-            if (known := self.files.hooks(digest)) is None:
+        exported = self._hooks.get(digest)
+        if exported is None:
+            if (exported := self.files.hooks(digest)) is None:
                 return True
-            self._hooks[digest] = known
-        return any(hook in known for hook in hooks)
+            self._hooks[digest] = exported
+        return any(hook in exported for hook in hooks)
 
     def is_ready(self, digest: str) -> bool:
-        """Whether a module is compiled here."""
+        """Return whether a plugin module has been compiled on this node."""
         if digest not in self._ready and self.files.found(digest) is not None:
             self._ready.add(digest)
         return digest in self._ready
@@ -295,47 +305,46 @@ class Plugins:
         steps: Steps[T],
         then: Callable[[T], None],
         instead: T,
-        answer: Answer | None = None,
+        result: Answer | None = None,
         again: Asked | None = None,
     ) -> None:
-        """Take the next steps, until a plugin has to be waited for or all are done.
+        """Advance a sequence of hooks until it has to wait for a plugin or has finished.
 
-        Whoever waits for the last of them hears of it `instead`, should this break. A call that was
-        put off is made `again`, once.
+        If that fails, `then` receives `instead`. `again` is a deferred call, which is retried once.
         """
         try:
             while True:
-                asked = again or (next(steps) if answer is None else steps.send(answer))
-                why = self._barred(asked.plugin)
-                if not why:
+                hook_call = again or (next(steps) if result is None else steps.send(result))
+                reason = self._barred(hook_call.plugin)
+                if not reason:
                     break
-                if why == NOT_READY and asked.plugin.spec.on_error == FAIL and not again:
-                    put_off = partial(self._go, steps, then, instead, again=asked)
+                if reason == NOT_READY and hook_call.plugin.spec.on_error == FAIL and not again:
+                    put_off = partial(self._go, steps, then, instead, again=hook_call)
                     self._put_off.append(put_off)
                     return
-                answer, again = Answer(fault=why), None
-            call = _call(asked)
+                result, again = Answer(fault=reason), None
+            call = _call(hook_call)
         except StopIteration as done:
             then(done.value)
         except Exception:
-            log.exception("what plugins say cannot be used")
+            log.exception("plugin results could not be processed")
             then(instead)
         else:
-            lane = self._lanes[asked.plugin.name in self._slow]
-            lane.ask(call, lambda done: self._go(steps, then, instead, self._read(asked, done)))
+            lane = self._lanes[hook_call.plugin.name in self._slow]
+            lane.ask(call, lambda done: self._go(steps, then, instead, self._read(hook_call, done)))
 
     def _barred(self, plugin: Plugin) -> str:
-        """Why a plugin is not called now."""
+        """Return why a plugin cannot be called now, or "" if it can."""
         if self.lacking:
             return self.lacking
         if not self.is_ready(plugin.spec.module):
             return NOT_READY
         if self.costs.rests(plugin.name, plugin.version):
-            return "it failed too often, and is left alone for a while"
+            return "it failed repeatedly and is temporarily paused"
         return ""
 
-    def _read(self, asked: Asked, done: Done) -> Answer:
-        plugin, hook, _ = asked
+    def _read(self, hook_call: Asked, done: Done) -> Answer:
+        plugin, hook, _ = hook_call
         if done.fault or done.took_us > SLOW_US:
             self._slow.add(plugin.name)
         else:
@@ -344,23 +353,23 @@ class Plugins:
             self.files.forget(plugin.spec.module)
             self._ready.discard(plugin.spec.module)
             return Answer(fault=done.fault)
-        fault, told = done.fault, NOTHING
-        if not fault:
+        failure, reply = done.fault, NOTHING
+        if not failure:
             try:
-                told = said.read(done.answer)
+                reply = said.read(done.answer)
             except ValueError as error:
-                fault = f"its answer cannot be read: {error}"
-        if not fault and (told.count or told.gauge):
-            fault = self.costs.note(plugin.name, told.count, told.gauge)
-        self.costs.add(plugin.name, plugin.version, hook, structs.replace(done, fault=fault))
-        return Answer(told, fault)
+                failure = f"its response cannot be parsed: {error}"
+        if not failure and (reply.count or reply.gauge):
+            failure = self.costs.note(plugin.name, reply.count, reply.gauge)
+        self.costs.add(plugin.name, plugin.version, hook, structs.replace(done, fault=failure))
+        return Answer(reply, failure)
 
 
-def _call(asked: Asked) -> Call:
-    plugin, hook, given = asked
+def _call(hook_call: Asked) -> Call:
+    plugin, hook, hook_input = hook_call
     return Call(
         digest=plugin.spec.module,
         hook=hook,
-        given=said.encode({"hook": hook, "settings": plugin.spec.settings, **given}),
+        given=said.encode({"hook": hook, "settings": plugin.spec.settings, **hook_input}),
         terms=plugin.terms,
     )

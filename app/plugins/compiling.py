@@ -1,4 +1,4 @@
-"""Compiles modules in a process beside the node: a large one takes seconds of all cores."""
+"""Compiles plugin modules in a subprocess, as a large one keeps all cores busy for seconds."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ SECONDS_MAX: Final = 120
 
 
 def compile_module(folder: Path, digest: str) -> Iterator[Found]:
-    """Compile a module of the folder, and say what it is."""
+    """Compile a stored plugin module under CPU and memory limits, and yield its description."""
     resource.setrlimit(resource.RLIMIT_DATA, (MEMORY_MAX, MEMORY_MAX))
-    used_s = int(process_time())  # by those before it
+    used_s = int(process_time())  # CPU time used by earlier modules
     resource.setrlimit(resource.RLIMIT_CPU, (used_s + SECONDS_MAX, resource.RLIM_INFINITY))
     files = ModuleFiles(folder)
     if (data := files.read(digest)) is not None:
@@ -29,11 +29,11 @@ def compile_module(folder: Path, digest: str) -> Iterator[Found]:
 
 
 def compile_into(files: ModuleFiles, data: bytes) -> Found:
-    """Write what a module is beside it, and its machine code if it is a plugin."""
-    found, module = compiled(new_engine(parallel=True), data)
-    path = files.compiled(found.digest)
+    """Compile a module, and store its description and, if valid, its machine code."""
+    description, module = compiled(new_engine(parallel=True), data)
+    path = files.compiled(description.digest)
     path.parent.mkdir(mode=0o700, exist_ok=True)
     if module is not None:
         write_whole(path, bytes(module.serialize()))
-    write_whole(path.with_suffix(".json"), msgspec.json.encode(found))
-    return found
+    write_whole(path.with_suffix(".json"), msgspec.json.encode(description))
+    return description

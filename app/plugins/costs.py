@@ -1,6 +1,6 @@
-"""What plugins cost and say: their calls, their time, their faults, and numbers of their own.
+"""Tracks the calls, durations, errors and custom metrics of plugins.
 
-One that fails again and again is left alone for a while, each time for longer.
+A plugin that fails repeatedly is paused, for longer each time.
 """
 
 from __future__ import annotations
@@ -20,24 +20,24 @@ from engine.core.ids import Instant
 from engine.model.job import Document
 
 FAULTS_MAX: Final = 5
-"""So many in a row, and it is left alone."""
+"""Number of consecutive errors after which a plugin is paused."""
 REST_US: Final = 10 * SECOND_US
 REST_US_MAX: Final = 600 * SECOND_US
 LATEST: Final = 1_000
-"""Calls of which the times are kept."""
+"""Number of recent calls whose durations are kept for percentiles."""
 NAMES_MAX: Final = 50
 NAME: Final = re.compile(r"[a-z][a-z0-9_]{0,62}")
 
 
 class Cost:
-    """What the calls of a hook came to on this node."""
+    """The totals for the calls of one plugin hook on this node."""
 
     def __init__(self) -> None:
         self.calls = self.faults = self.took_us = self.fuel = 0
         self.latest: deque[int] = deque(maxlen=LATEST)
 
     def document(self) -> Document:
-        """As a node says it to others."""
+        """Return the hook's totals in the form that is sent to other nodes."""
         return {
             "calls": self.calls,
             "faults": self.faults,
@@ -48,7 +48,7 @@ class Cost:
 
 
 class Account:
-    """One plugin's."""
+    """One plugin's usage, custom metrics and pause state on this node."""
 
     def __init__(self) -> None:
         self.hooks: dict[str, Cost] = {}
@@ -61,10 +61,10 @@ class Account:
 
 
 class Costs(Collector):
-    """See the module; used by many threads.
+    """Records plugin usage and exports it to Prometheus. Thread-safe.
 
     Args:
-        clock: dates faults, and says how long one is left alone.
+        clock: timestamps errors, and times how long a failing plugin is paused.
     """
 
     def __init__(self, clock: Clock):
@@ -73,7 +73,7 @@ class Costs(Collector):
         self._accounts: dict[str, Account] = {}
 
     def rests(self, name: str, version: int) -> bool:
-        """Whether a version of a plugin is left alone now; the next one has a chance of its own."""
+        """Return whether a plugin version is currently paused. A new version starts unpaused."""
         account = self._accounts.get(name)
         return (
             account is not None
@@ -82,7 +82,7 @@ class Costs(Collector):
         )
 
     def add(self, name: str, version: int, hook: str, done: Done) -> None:
-        """Count a call."""
+        """Record a plugin call, and pause the plugin after too many consecutive errors."""
         with self._lock:
             account = self._accounts.setdefault(name, Account())
             if account.version != version:
@@ -107,98 +107,111 @@ class Costs(Collector):
                 account.rests += 1
 
     def note(self, name: str, counts: Mapping[str, float], gauges: Mapping[str, float]) -> str:
-        """Keep a plugin's own numbers; why they are not, if so."""
+        """Record a plugin's custom counters and gauges. Return the error, or "" if valid."""
         with self._lock:
             account = self._accounts.setdefault(name, Account())
-            for kept, given in ((account.counts, counts), (account.gauges, gauges)):
-                for one, value in given.items():
-                    if not NAME.fullmatch(one):
-                        return f"{one[:40]!r} is no name of a metric; write orders_sent"
-                    if one not in kept and len(kept) >= NAMES_MAX:
+            for stored, reported in ((account.counts, counts), (account.gauges, gauges)):
+                for metric, value in reported.items():
+                    if not NAME.fullmatch(metric):
+                        return (
+                            f"{metric[:40]!r} is not a valid metric name; use a name such as "
+                            "orders_sent"
+                        )
+                    if metric not in stored and len(stored) >= NAMES_MAX:
                         return f"it has more than {NAMES_MAX} metrics"
-                    if kept is account.counts and value < 0:
-                        return f"the count {one} goes down; a gauge may"
-                    kept[one] = kept.get(one, 0) + value if kept is account.counts else value
+                    if stored is account.counts and value < 0:
+                        return f"the counter {metric} cannot decrease; use a gauge instead"
+                    stored[metric] = (
+                        stored.get(metric, 0) + value if stored is account.counts else value
+                    )
         return ""
 
     def documents(self) -> dict[str, Document]:
-        """What this node knows, by plugin."""
+        """Return this node's usage data for each plugin, by name."""
         now = self._clock.now_us()
         with self._lock:
             return {
                 name: {
-                    "hooks": {hook: cost.document() for hook, cost in one.hooks.items()},
-                    "counts": dict(one.counts),
-                    "gauges": dict(one.gauges),
-                    "memory": one.memory,
-                    "fault": one.fault,
-                    "fault_at": rfc3339(one.fault_us or None),
+                    "hooks": {hook: cost.document() for hook, cost in usage.hooks.items()},
+                    "counts": dict(usage.counts),
+                    "gauges": dict(usage.gauges),
+                    "memory": usage.memory,
+                    "fault": usage.fault,
+                    "fault_at": rfc3339(usage.fault_us or None),
                     "rests_until": rfc3339(
-                        one.rests_until_us if one.rests_until_us > now else None
+                        usage.rests_until_us if usage.rests_until_us > now else None
                     ),
                 }
-                for name, one in self._accounts.items()
+                for name, usage in self._accounts.items()
             }
 
     # ---- for Prometheus --------------------------------------------------------------------------
 
     def describe(self) -> Iterator[Metric]:
-        """Nothing, so that registering asks nobody."""
+        """Describe no metrics, so that registration does not collect any."""
         return iter(())
 
     def collect(self) -> Iterator[Metric]:
-        """All series."""
+        """Yield the usage metrics and custom metrics of all plugins."""
         of_hook = ("plugin", "hook")
-        calls = CounterMetricFamily("chronos_plugin_calls", "Calls of plugins.", labels=of_hook)
-        faults = CounterMetricFamily(
-            "chronos_plugin_faults", "Calls of plugins that broke or were stopped.", labels=of_hook
+        calls = CounterMetricFamily(
+            "chronos_plugin_calls", "Number of plugin calls.", labels=of_hook
+        )
+        errors = CounterMetricFamily(
+            "chronos_plugin_faults",
+            "Number of plugin calls that failed or were stopped.",
+            labels=of_hook,
         )
         seconds = CounterMetricFamily(
-            "chronos_plugin_seconds", "Time that calls of plugins took.", labels=of_hook
+            "chronos_plugin_seconds", "Total seconds spent in plugin calls.", labels=of_hook
         )
-        own = ("plugin", "name")
-        counts = CounterMetricFamily("chronos_plugin_own", "What plugins count.", labels=own)
-        gauges = GaugeMetricFamily("chronos_plugin_own_value", "What plugins measure.", labels=own)
+        custom_labels = ("plugin", "name")
+        counts = CounterMetricFamily(
+            "chronos_plugin_own", "Custom counters reported by plugins.", labels=custom_labels
+        )
+        gauges = GaugeMetricFamily(
+            "chronos_plugin_own_value", "Custom gauges reported by plugins.", labels=custom_labels
+        )
         with self._lock:
             for name, account in self._accounts.items():
                 for hook, cost in account.hooks.items():
                     calls.add_metric((name, hook), cost.calls)
-                    faults.add_metric((name, hook), cost.faults)
+                    errors.add_metric((name, hook), cost.faults)
                     seconds.add_metric((name, hook), cost.took_us / 1e6)
-                for one, value in account.counts.items():
-                    counts.add_metric((name, one), value)
-                for one, value in account.gauges.items():
-                    gauges.add_metric((name, one), value)
-        yield from (calls, faults, seconds, counts, gauges)
+                for metric, value in account.counts.items():
+                    counts.add_metric((name, metric), value)
+                for metric, value in account.gauges.items():
+                    gauges.add_metric((name, metric), value)
+        yield from (calls, errors, seconds, counts, gauges)
 
 
 def together(nodes: Mapping[str, Mapping[str, Any]]) -> dict[str, Document]:
-    """What all nodes say of each plugin, as one; times in microseconds."""
-    found: dict[str, Document] = {}
-    for node, said in nodes.items():
-        for name, one in said.items():
-            whole = found.setdefault(
+    """Merge the usage data of all nodes for each plugin. Times are in microseconds."""
+    merged: dict[str, Document] = {}
+    for node, node_usage in nodes.items():
+        for name, usage in node_usage.items():
+            total = merged.setdefault(
                 name,
                 {"hooks": {}, "counts": {}, "gauges": {}, "memory": 0, "fault": "", "nodes": []},
             )
-            whole["nodes"].append(node)
-            whole["memory"] = max(whole["memory"], one["memory"])
-            if (one["fault_at"] or "") > (whole.get("fault_at") or ""):
-                whole |= {"fault": one["fault"], "fault_at": one["fault_at"]}
-            if one["rests_until"]:
-                whole["rests_until"] = max(whole.get("rests_until") or "", one["rests_until"])
-            for key, value in one["counts"].items():
-                whole["counts"][key] = whole["counts"].get(key, 0) + value
-            whole["gauges"] |= one["gauges"]
-            for hook, cost in one["hooks"].items():
-                known = whole["hooks"].setdefault(hook, Cost().document())
+            total["nodes"].append(node)
+            total["memory"] = max(total["memory"], usage["memory"])
+            if (usage["fault_at"] or "") > (total.get("fault_at") or ""):
+                total |= {"fault": usage["fault"], "fault_at": usage["fault_at"]}
+            if usage["rests_until"]:
+                total["rests_until"] = max(total.get("rests_until") or "", usage["rests_until"])
+            for key, value in usage["counts"].items():
+                total["counts"][key] = total["counts"].get(key, 0) + value
+            total["gauges"] |= usage["gauges"]
+            for hook, cost in usage["hooks"].items():
+                hook_total = total["hooks"].setdefault(hook, Cost().document())
                 for key, value in cost.items():
-                    known[key] += value
-    return found
+                    hook_total[key] += value
+    return merged
 
 
 def shown(cost: Mapping[str, Any]) -> Document:
-    """The calls of a hook, as people read them."""
+    """Summarize the calls of a plugin hook for display: counts, durations and instructions."""
     latest = sorted(cost["latest"])
 
     def share(part: float) -> int:

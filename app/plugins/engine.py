@@ -1,4 +1,4 @@
-"""How WebAssembly is run here, and what a module must be like."""
+"""Configures the WebAssembly engine, and checks that a module is a valid plugin."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ MAGIC: Final = b"\x00asm"
 
 
 def new_engine(*, parallel: bool = False) -> wasmtime.Engine:
-    """An engine whose modules can be stopped and counted, and have no threads.
+    """Create a WebAssembly engine with interruption and fuel metering, and without threads.
 
-    Where it compiles, it may do so on all cores.
+    With `parallel`, it may compile on all cores.
     """
     config = wasmtime.Config()
     for name, value in ENGINE.items():
@@ -28,14 +28,14 @@ def new_engine(*, parallel: bool = False) -> wasmtime.Engine:
 
 
 def compiled(engine: wasmtime.Engine, data: bytes) -> tuple[Found, wasmtime.Module | None]:
-    """What a module is, and itself where nothing is wrong with it."""
+    """Compile a module, and return its description and, if it is valid, the module."""
     digest = sha256(data).hexdigest()
-    found = Found(digest=digest, size=len(data))
+    description = Found(digest=digest, size=len(data))
     if len(data) > MODULE_BYTES_MAX:
-        reason = f"has {len(data):,} bytes, and {MODULE_BYTES_MAX:,} is the most"
+        reason = f"has {len(data):,} bytes, but the maximum is {MODULE_BYTES_MAX:,}"
         return Found(digest=digest, size=len(data), problems=(reason,)), None
     if not data.startswith(MAGIC):
-        reason = "is no WebAssembly module: compile it first, to a file that ends in .wasm"
+        reason = "is not a WebAssembly module: compile it to a .wasm file first"
         return Found(digest=digest, size=len(data), problems=(reason,)), None
     try:
         module = wasmtime.Module(engine, data)
@@ -43,42 +43,42 @@ def compiled(engine: wasmtime.Engine, data: bytes) -> tuple[Found, wasmtime.Modu
         reason = " ".join(str(error).split())
         return Found(digest=digest, size=len(data), problems=(f"cannot be read: {reason}",)), None
     problems = tuple(faults(module))
-    exports = {one.name for one in module.exports}
-    found = Found(
+    exports = {export.name for export in module.exports}
+    description = Found(
         digest=digest,
         size=len(data),
         hooks=tuple(hook for hook in HOOKS if hook in exports),
-        imports=tuple(sorted({one.module for one in module.imports})),
+        imports=tuple(sorted({imported.module for imported in module.imports})),
         problems=problems,
     )
-    return found, None if problems else module
+    return description, None if problems else module
 
 
 def faults(module: wasmtime.Module) -> Iterator[str]:
-    """What keeps a module from being a plugin, in plain words."""
+    """Yield the reasons why a WebAssembly module cannot be used as a plugin."""
     yield from missing(module)
-    exports = {one.name: one.type for one in module.exports}
+    exports = {export.name: export.type for export in module.exports}
     if not isinstance(exports.get(MEMORY), wasmtime.MemoryType):
         yield f"exports no memory named {MEMORY}"
-    wanted: dict[str, tuple[list[str], list[str]]] = {ALLOC: (["i32"], ["i32"])}
-    wanted |= {hook: (["i32", "i32"], ["i64"]) for hook in HOOKS if hook in exports}
-    if len(wanted) == 1:
+    required: dict[str, tuple[list[str], list[str]]] = {ALLOC: (["i32"], ["i32"])}
+    required |= {hook: (["i32", "i32"], ["i64"]) for hook in HOOKS if hook in exports}
+    if len(required) == 1:
         yield f"exports none of the hooks: {', '.join(HOOKS)}"
     if INITIALIZE in exports:
-        wanted[INITIALIZE] = [], []
-    for name, shape in wanted.items():
+        required[INITIALIZE] = [], []
+    for name, shape in required.items():
         kind = exports.get(name)
         if kind is None:
             yield f"exports no function {name}{_shown(shape)}"
         elif not isinstance(kind, wasmtime.FuncType) or _shape(kind) != shape:
-            has = _shown(_shape(kind)) if isinstance(kind, wasmtime.FuncType) else " no function"
-            yield f"exports {name} as{has}, and {name}{_shown(shape)} is called"
+            actual = _shown(_shape(kind)) if isinstance(kind, wasmtime.FuncType) else " no function"
+            yield f"exports {name} as{actual}, but Chronos calls {name}{_shown(shape)}"
 
 
 def _shape(kind: Any) -> tuple[list[str], list[str]]:
-    return [str(one) for one in kind.params], [str(one) for one in kind.results]
+    return [str(param) for param in kind.params], [str(result) for result in kind.results]
 
 
 def _shown(shape: tuple[list[str], list[str]]) -> str:
-    taken, given = shape
-    return f"({', '.join(taken)})" + (f" -> {given[0]}" if given else "")
+    params, results = shape
+    return f"({', '.join(params)})" + (f" -> {results[0]}" if results else "")

@@ -1,4 +1,4 @@
-"""What a module exports, read from its bytes: for nodes that have not compiled it."""
+"""Reads a WebAssembly module's exports from its bytes, without compiling it."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ _SHIFT_MAX: Final = 28
 
 
 def exports_of(data: bytes) -> tuple[str, ...]:
-    r"""The names in the export section, as far as the bytes can be read.
+    r"""Return the names that a WebAssembly module exports, or () if it is malformed.
 
     >>> exports_of(b"\0asm\1\0\0\0" + bytes([7, 5, 1, 1, 97, 0, 0]))
     ('a',)
@@ -24,28 +24,28 @@ def exports_of(data: bytes) -> tuple[str, ...]:
 
 
 def _exports(data: bytes) -> Iterator[str]:
-    at = _HEAD
-    while at < len(data):
-        section = data[at]
-        size, at = _number(data, at + 1)
+    offset = _HEAD
+    while offset < len(data):
+        section = data[offset]
+        size, offset = _number(data, offset + 1)
         if section == _EXPORTS:
-            count, at = _number(data, at)
+            count, offset = _number(data, offset)
             for _ in range(count):
-                length, at = _number(data, at)
-                yield data[at : at + length].decode()
-                _, at = _number(data, at + length + 1)  # behind its kind
+                length, offset = _number(data, offset)
+                yield data[offset : offset + length].decode()
+                _, offset = _number(data, offset + length + 1)  # skip the kind byte and the index
             return
-        at += size
+        offset += size
 
 
-def _number(data: bytes, at: int) -> tuple[int, int]:
-    """A number in LEB128, and where the next thing begins."""
+def _number(data: bytes, offset: int) -> tuple[int, int]:
+    """Decode an unsigned LEB128 number, and return it with the offset after it."""
     value = shift = 0
     while True:
         if shift > _SHIFT_MAX:
-            raise IndexError("no number of a module is that long")
-        byte = data[at]
+            raise IndexError("LEB128 number is too long")
+        byte = data[offset]
         value |= (byte & (_MORE - 1)) << shift
-        shift, at = shift + 7, at + 1
+        shift, offset = shift + 7, offset + 1
         if byte < _MORE:
-            return value, at
+            return value, offset

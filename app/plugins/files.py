@@ -1,4 +1,4 @@
-"""The modules of plugins on this node, each under its SHA-256, as they came and as compiled."""
+"""Stores plugin modules on this node by their SHA-256, both as uploaded and compiled."""
 
 from __future__ import annotations
 
@@ -17,34 +17,34 @@ from app.plugins.terms import ENGINE, HOOKS, Found
 
 SUFFIX: Final = ".wasm"
 UNNAMED_S: Final = 30 * 86_400
-"""So long a module stays that no plugin names: an earlier version can be put back."""
+"""Seconds to keep a module that no plugin uses, so that a plugin can be rolled back."""
 _EDITION: Final = sha256(repr(ENGINE).encode()).hexdigest()[:8]
 
 
 class ModuleFiles:
-    """See the module.
+    """The directory of plugin modules and their compiled code on this node.
 
     Args:
-        folder: of the node's data directory.
+        folder: a directory within the node's data directory.
     """
 
     def __init__(self, folder: Path):
         self.folder = folder
 
     def path(self, digest: str) -> Path:
-        """Where a module lies."""
+        """Return the path of a module's `.wasm` file."""
         return self.folder / f"{digest}{SUFFIX}"
 
     def compiled(self, digest: str) -> Path:
-        """Where it lies as machine code, for the library that is installed here."""
+        """Return the path of a module's machine code for the installed Wasmtime version."""
         return self.folder / "compiled" / f"{digest}-{version('wasmtime')}-{_EDITION}.code"
 
     def has(self, digest: str) -> bool:
-        """Whether its bytes are here."""
+        """Return whether a module's `.wasm` file is on this node."""
         return self.path(digest).is_file()
 
     def keep(self, data: bytes) -> str:
-        """Write a module, whole or not at all; its digest."""
+        """Store a module atomically, and return its SHA-256 digest."""
         digest = sha256(data).hexdigest()
         if not self.has(digest):
             self.folder.mkdir(mode=0o700, exist_ok=True)
@@ -52,43 +52,46 @@ class ModuleFiles:
         return digest
 
     def read(self, digest: str) -> bytes | None:
-        """The bytes of a module, if they are here and as they came."""
+        """Return a module's bytes, or None if it is missing or does not match its digest."""
         try:
             data = self.path(digest).read_bytes()
         except FileNotFoundError:
             return None
         if sha256(data).hexdigest() == digest:
             return data
-        self.path(digest).unlink(missing_ok=True)  # the disk changed them; others have them
+        # corrupt on disk; it can be fetched from other nodes
+        self.path(digest).unlink(missing_ok=True)
         return None
 
     def found(self, digest: str) -> Found | None:
-        """What compiling it said; None where it was not compiled yet."""
+        """Return a module's description from compilation, or None if it is not compiled yet."""
         try:
-            said = self.compiled(digest).with_suffix(".json").read_bytes()
-            return msgspec.json.decode(said, type=Found)
+            content = self.compiled(digest).with_suffix(".json").read_bytes()
+            return msgspec.json.decode(content, type=Found)
         except (FileNotFoundError, msgspec.MsgspecError):
             return None
 
     def hooks(self, digest: str) -> tuple[str, ...] | None:
-        """What a module wants to be called for; None where its bytes are not here."""
-        if (found := self.found(digest)) is not None:
-            return found.hooks
+        """Return the hooks that a module exports, or None if it is not on this node."""
+        if (description := self.found(digest)) is not None:
+            return description.hooks
         data = self.read(digest)
-        return None if data is None else tuple(one for one in exports_of(data) if one in HOOKS)
+        return None if data is None else tuple(name for name in exports_of(data) if name in HOOKS)
 
     def forget(self, digest: str) -> None:
-        """Have a module compiled anew: its machine code is damaged, or of another engine."""
+        """Delete a module's damaged or incompatible machine code, so that it is recompiled."""
         self.compiled(digest).unlink(missing_ok=True)
         self.compiled(digest).with_suffix(".json").unlink(missing_ok=True)
 
     def waiting(self) -> list[str]:
-        """The modules that are here and not compiled."""
-        found = [path.stem for path in self.folder.glob(f"*{SUFFIX}")]
-        return [one for one in found if not self.compiled(one).with_suffix(".json").exists()]
+        """Return the digests of the modules that are stored but not compiled yet."""
+        digests = [path.stem for path in self.folder.glob(f"*{SUFFIX}")]
+        return [
+            digest for digest in digests if not self.compiled(digest).with_suffix(".json").exists()
+        ]
 
     def keep_to(self, named: Collection[str]) -> None:
-        """Delete what no plugin has named for a month, and machine code that nobody reads."""
+        """Delete modules that no plugin has used for a month, and obsolete machine code."""
         now = time.time()
         for path in self.folder.glob(f"*{SUFFIX}"):
             if path.stem in named:
@@ -97,13 +100,14 @@ class ModuleFiles:
                 path.unlink(missing_ok=True)
         for path in self.folder.glob("compiled/*"):
             digest = path.name.partition("-")[0]
-            is_read = path.stem == self.compiled(digest).stem  # else it is of another release
+            # otherwise another release compiled it
+            is_read = path.stem == self.compiled(digest).stem
             if not (is_read and self.has(digest)):
                 path.unlink(missing_ok=True)
 
 
 def write_whole(path: Path, data: bytes) -> None:
-    """Write a file that is there whole or not at all, also after the power was cut."""
+    """Write a file atomically, so that it is complete or absent even after a power failure."""
     part = path.with_name(f".{path.name}.{os.getpid()}")
     with part.open("wb") as file:
         file.write(data)

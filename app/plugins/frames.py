@@ -1,4 +1,4 @@
-"""Messages between a node and the processes that run its plugins: a length, and MessagePack."""
+"""Length-prefixed MessagePack framing between a node and its plugin processes."""
 
 from __future__ import annotations
 
@@ -8,25 +8,25 @@ _SIZE: Final = 4
 
 
 def read_frame(source: IO[bytes]) -> bytes | None:
-    """The next message, or None at the end."""
+    """Read the next length-prefixed message, or return None at the end of the stream."""
     head = _read(source, _SIZE)
     return None if head is None else _read(source, int.from_bytes(head, "big"))
 
 
 def write_frame(sink: IO[bytes], body: bytes) -> None:
-    """Write one message."""
-    left = memoryview(len(body).to_bytes(_SIZE, "big") + body)
-    while left:
-        left = left[sink.write(left) or 0 :]
+    """Write one length-prefixed message and flush the stream."""
+    remaining = memoryview(len(body).to_bytes(_SIZE, "big") + body)
+    while remaining:
+        remaining = remaining[sink.write(remaining) or 0 :]
     sink.flush()
 
 
 def _read(source: IO[bytes], size: int) -> bytes | None:
-    """So many bytes, also from a pipe that gives fewer at once."""
+    """Read exactly `size` bytes, even from a pipe, or return None if the stream ends."""
     data = source.read(size) if size else b""
     while data and len(data) < size:
-        more = source.read(size - len(data))
-        if not more:
+        chunk = source.read(size - len(data))
+        if not chunk:
             return None
-        data += more
+        data += chunk
     return data if len(data) == size else None

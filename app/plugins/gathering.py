@@ -1,4 +1,4 @@
-"""How plugins do on all nodes, and what else was installed with Python."""
+"""Collects the status of plugins and installed Python extensions from all nodes."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ WITHIN_S: Final = 2.0
 
 
 class Gathering:
-    """See the module.
+    """Queries all nodes for the status of their plugins.
 
     Args:
-        node: the name of this one.
-        plugins: those that run here.
-        peers: the URLs of the other nodes.
-        tokens: what nodes of this cluster show each other, one of them.
+        node: this node's ID.
+        plugins: this node's plugin runner.
+        peers: returns the URLs of the other nodes.
+        tokens: the tokens to try when authenticating to a peer.
     """
 
     def __init__(
@@ -41,37 +41,37 @@ class Gathering:
         self.costs = plugins.costs
 
     def own(self) -> Document:
-        """What this node knows."""
+        """Return this node's plugin status: ready modules, usage and installed extensions."""
         plugins = self._plugins
-        modules = {one.spec.module for one in plugins.book.plugins}
+        modules = {plugin.spec.module for plugin in plugins.book.plugins}
         return {
             "node": self._node,
             "lacking": plugins.lacking,
             "ready": [digest for digest in modules if plugins.is_ready(digest)],
             "costs": plugins.costs.documents(),
-            "installed": [one._asdict() for one in installed()],
+            "installed": [extension._asdict() for extension in installed()],
         }
 
     async def all(self) -> list[Document]:
-        """The same of every node that answers, this one first."""
-        asked = (self._ask(url) for url in self._peers())
-        return [self.own(), *filter(None, await asyncio.gather(*asked))]
+        """Return the plugin status of every node that responds, starting with this one."""
+        requests = (self._ask(url) for url in self._peers())
+        return [self.own(), *filter(None, await asyncio.gather(*requests))]
 
     async def _ask(self, url: str) -> Any:
         try:
             return await ask_node(url, self._tokens, "GET", PATH, within_s=WITHIN_S)
-        except (httpx.HTTPError, Refused, ValueError):  # it is down, or of an older release
+        except (httpx.HTTPError, Refused, ValueError):  # the node is down, or runs an older release
             return None
 
     def states(self, plugins: Sequence[Resource], nodes: Sequence[Document]) -> list[Document]:
-        """How each plugin does."""
-        costs = together({one["node"]: one["costs"] for one in nodes})
-        return [self._state(one, costs.get(one.name, {}), nodes) for one in plugins]
+        """Return the cluster-wide state and usage of each plugin."""
+        costs = together({node["node"]: node["costs"] for node in nodes})
+        return [self._state(plugin, costs.get(plugin.name, {}), nodes) for plugin in plugins]
 
     def _state(self, plugin: Resource, cost: Document, nodes: Sequence[Document]) -> Document:
         spec = PluginSpec.model_construct(None, **plugin.body)
-        ready = [one["node"] for one in nodes if spec.module in one["ready"]]
-        found = self._plugins.files.found(spec.module)
+        ready = [node["node"] for node in nodes if spec.module in node["ready"]]
+        description = self._plugins.files.found(spec.module)
         state = "on"
         if not spec.enabled:
             state = "off"
@@ -83,11 +83,11 @@ class Gathering:
             "name": plugin.name,
             "state": state,
             "version": plugin.version,
-            "hooks": list(found.hooks) if found else [],
+            "hooks": list(description.hooks) if description else [],
             "module": spec.module,
-            "size": found.size if found else 0,
+            "size": description.size if description else 0,
             "ready_on": ready,
-            "calls": {hook: shown(one) for hook, one in cost.get("hooks", {}).items()},
+            "calls": {hook: shown(usage) for hook, usage in cost.get("hooks", {}).items()},
             "counts": cost.get("counts", {}),
             "gauges": cost.get("gauges", {}),
             "memory": cost.get("memory", 0),
@@ -98,12 +98,12 @@ class Gathering:
 
 
 def together_installed(nodes: Sequence[Document]) -> list[Document]:
-    """What Python packages add, on which nodes, and why it cannot be used elsewhere."""
-    found: dict[tuple[str, ...], Document] = {}
+    """List the installed Python extensions, with the nodes that can use each and any error."""
+    merged: dict[tuple[str, ...], Document] = {}
     for node in nodes:
-        for one in node.get("installed", ()):  # nodes of an older release do not say
-            place = one["adds"], one["name"], one["package"], one["version"]
-            known = found.setdefault(place, one | {"nodes": []})
-            known["problem"] = known["problem"] or one["problem"]
-            known["nodes"] += [] if one["problem"] else [node["node"]]
-    return [found[place] for place in sorted(found)]
+        for extension in node.get("installed", ()):  # older releases do not report this
+            key = extension["adds"], extension["name"], extension["package"], extension["version"]
+            entry = merged.setdefault(key, extension | {"nodes": []})
+            entry["problem"] = entry["problem"] or extension["problem"]
+            entry["nodes"] += [] if extension["problem"] else [node["node"]]
+    return [merged[key] for key in sorted(merged)]

@@ -1,9 +1,9 @@
-"""All that a module can import: what compilers want of a system, answered without one.
+"""The host functions that a plugin module can import, emulated without a real system.
 
-Go and C expect the functions of WASI, AssemblyScript its own. They are answered here, and nowhere
-does a real system stand behind them: there are no files, no environment, no sockets and no waiting.
-Time and chance are the machine's only where they are granted; else a clock goes on by what was
-waited for, and chance repeats itself.
+Go and C expect the WASI functions, and AssemblyScript expects its own. None of them reaches the
+operating system: there are no files, environment, sockets or sleeping. A plugin gets the real clock
+and real randomness only if they are granted. Otherwise the clock advances by the time that the
+plugin asked to sleep, and random numbers are deterministic.
 """
 
 from __future__ import annotations
@@ -27,10 +27,10 @@ _NOT_THERE: Final = 52
 _OUTPUTS: Final = (1, 2)
 _CHARACTER_DEVICE: Final = 2
 _STOOD_STILL_NS: Final = 946_684_800 * 10**9
-"""Where the clock begins that was not granted: the year 2000."""
+"""Start of the fake clock for plugins without the `clock` grant: the year 2000."""
 _TICK_NS: Final = 1_000
 _EVENTS_MAX: Final = 64
-_OUTSIDE: Final = "it wanted to be given what lies outside of its memory"
+_OUTSIDE: Final = "it passed a pointer outside of its memory"
 _RANDOM_BYTES_MAX: Final = 1 << 16
 
 _FILES: Final = (
@@ -42,7 +42,7 @@ _FILES: Final = (
     *("path_remove_directory", "path_rename", "path_symlink", "path_unlink_file"),
     *("sock_accept", "sock_recv", "sock_send", "sock_shutdown"),
 )
-"""Functions of descriptors: a module has none."""
+"""The WASI functions for file descriptors. They all fail, because a module has none."""
 _ANSWERED: Final = {
     WASI: (
         *("args_get", "args_sizes_get", "environ_get", "environ_sizes_get", "sched_yield"),
@@ -51,49 +51,50 @@ _ANSWERED: Final = {
     ),
     "env": ("abort", "seed"),
 }
-"""What `Given` has a method for."""
+"""The imports that `Given` implements, by import module."""
 
 
 class Ended(Exception):
-    """The module ended itself; the message says how."""
+    """A plugin module exited or aborted. The message says how."""
 
 
 class Given:
-    """What one instance is given.
+    """The host functions of one plugin instance.
 
     Args:
-        terms: say what of the system it may know.
+        terms: the plugin's limits, whose grants decide what it may learn about the system.
 
     Attributes:
-        said: what it wrote since the last call.
-        ended: how it ended itself, if it did.
+        said: what the plugin wrote to its output since the last call.
+        ended: how the plugin exited, if it did.
     """
 
     def __init__(self, terms: Terms):
         self._waited_ns = 0
         self._knows_time = CLOCK in terms.grants
-        self._random = random.SystemRandom() if RANDOM in terms.grants else random.Random(0)  # noqa: S311  # repeats itself on purpose
+        # deterministic on purpose
+        self._random = random.SystemRandom() if RANDOM in terms.grants else random.Random(0)  # noqa: S311
         self.said = bytearray()
         self.ended = ""
 
     def imports(self, store: wasmtime.Store, module: wasmtime.Module) -> list[wasmtime.Func]:
-        """A function for each import of a module that `missing` finds nothing wrong with."""
-        found = []
-        for one in module.imports:
-            function = self._function(one.module, str(one.name))
-            assert isinstance(one.type, wasmtime.FuncType)
-            found.append(wasmtime.Func(store, one.type, function, access_caller=True))
-        return found
+        """Return a host function for each import of a module that has passed `missing`."""
+        functions = []
+        for imported in module.imports:
+            function = self._function(imported.module, str(imported.name))
+            assert isinstance(imported.type, wasmtime.FuncType)
+            functions.append(wasmtime.Func(store, imported.type, function, access_caller=True))
+        return functions
 
     def _function(self, module: str, name: str) -> Callable[..., Any]:
         if name in _FILES:
             return _no_descriptor
         assert name in _ANSWERED[module]
-        own: Callable[..., Any] = getattr(self, f"_{name}")
+        method: Callable[..., Any] = getattr(self, f"_{name}")
 
         def call(caller: wasmtime.Caller, *given: int) -> Any:
             try:
-                return own(caller, *given)
+                return method(caller, *given)
             except Ended as error:
                 self.ended = str(error)
                 raise
@@ -141,33 +142,33 @@ class Given:
         if descriptor not in _OUTPUTS:
             return _BAD_DESCRIPTOR
         written = 0
-        for place in range(min(count & 0xFFFFFFFF, _EVENTS_MAX)):
-            part = _read(caller, parts + 8 * place, 8)
-            at, size = int.from_bytes(part[:4], "little"), int.from_bytes(part[4:], "little")
-            room = max(0, SAID_BYTES_MAX - len(self.said))
-            self.said += _read(caller, at, min(size, room))
+        for index in range(min(count & 0xFFFFFFFF, _EVENTS_MAX)):
+            part = _read(caller, parts + 8 * index, 8)
+            address, size = int.from_bytes(part[:4], "little"), int.from_bytes(part[4:], "little")
+            capacity = max(0, SAID_BYTES_MAX - len(self.said))
+            self.said += _read(caller, address, min(size, capacity))
             written += size
         return _write(caller, out, (written & 0xFFFFFFFF).to_bytes(4, "little"))
 
     def _poll_oneoff(
-        self, caller: wasmtime.Caller, wanted: int, events: int, count: int, out: int
+        self, caller: wasmtime.Caller, subscriptions: int, events: int, count: int, out: int
     ) -> int:
-        """Nothing is waited for: what should come later is there at once."""
+        """Emulate WASI's `poll_oneoff` without waiting: all events are ready immediately."""
         count &= 0xFFFFFFFF
         if count > _EVENTS_MAX:
             return _NOT_THERE
-        for place in range(count):
-            asked = _read(caller, wanted + 48 * place, 48)
-            if asked[8] == 0:  # a clock, and not a descriptor
-                is_moment = asked[40] & 1
-                self._waited_ns += 0 if is_moment else int.from_bytes(asked[24:32], "little")
-            event = asked[:8] + bytes(2) + asked[8:9] + bytes(21)
-            if error := _write(caller, events + 32 * place, event):
+        for index in range(count):
+            subscription = _read(caller, subscriptions + 48 * index, 48)
+            if subscription[8] == 0:  # a clock subscription, not a descriptor
+                is_moment = subscription[40] & 1
+                self._waited_ns += 0 if is_moment else int.from_bytes(subscription[24:32], "little")
+            event = subscription[:8] + bytes(2) + subscription[8:9] + bytes(21)
+            if error := _write(caller, events + 32 * index, event):
                 return error
         return _write(caller, out, count.to_bytes(4, "little"))
 
     def _proc_exit(self, caller: wasmtime.Caller, code: int) -> None:
-        raise Ended(f"it ended itself with the code {code}")
+        raise Ended(f"it exited with code {code}")
 
     def _proc_raise(self, caller: wasmtime.Caller, signal: int) -> None:
         self._proc_exit(caller, 128 + signal)
@@ -177,22 +178,28 @@ class Given:
     def _abort(
         self, caller: wasmtime.Caller, message: int, file: int, line: int, column: int
     ) -> None:
-        place = f"{_text(caller, file)}:{line}:{column}"
-        raise Ended(f"it aborted: {_text(caller, message) or 'without a word'} ({place})")
+        location = f"{_text(caller, file)}:{line}:{column}"
+        raise Ended(f"it aborted: {_text(caller, message) or 'no message'} ({location})")
 
     def _seed(self, caller: wasmtime.Caller) -> float:
         return self._random.random()
 
 
 def missing(module: wasmtime.Module) -> Iterator[str]:
-    """What a module imports that no node has, in plain words."""
-    for one in module.imports:
-        name, kind = str(one.name), one.type
+    """Yield a message for each import of a module that Chronos does not provide."""
+    for imported in module.imports:
+        name, kind = str(imported.name), imported.type
         if not isinstance(kind, wasmtime.FuncType):
-            what = type(kind).__name__.removesuffix("Type").lower()
-            yield f"imports the {what} {one.module}.{name}; a module brings its own"
-        elif name not in (*_ANSWERED.get(one.module, ()), *(_FILES if one.module == WASI else ())):
-            yield f"imports {one.module}.{name}, which no node has; link it into the module"
+            kind_name = type(kind).__name__.removesuffix("Type").lower()
+            yield f"imports the {kind_name} {imported.module}.{name}; a module must define its own"
+        elif name not in (
+            *_ANSWERED.get(imported.module, ()),
+            *(_FILES if imported.module == WASI else ()),
+        ):
+            yield (
+                f"imports {imported.module}.{name}, which Chronos does not provide; link it into "
+                "the module"
+            )
 
 
 def _no_descriptor(caller: wasmtime.Caller, *_: int) -> int:
@@ -206,27 +213,27 @@ def _memory(caller: wasmtime.Caller) -> wasmtime.Memory:
     return memory
 
 
-def _read(caller: wasmtime.Caller, at: int, size: int) -> bytes:
-    at &= 0xFFFFFFFF
+def _read(caller: wasmtime.Caller, address: int, size: int) -> bytes:
+    address &= 0xFFFFFFFF
     memory = _memory(caller)
-    if at + size > memory.data_len(caller):
+    if address + size > memory.data_len(caller):
         raise Ended(_OUTSIDE)
-    return bytes(memory.read(caller, at, at + size))
+    return bytes(memory.read(caller, address, address + size))
 
 
-def _write(caller: wasmtime.Caller, at: int, data: bytes) -> int:
-    at &= 0xFFFFFFFF
+def _write(caller: wasmtime.Caller, address: int, data: bytes) -> int:
+    address &= 0xFFFFFFFF
     memory = _memory(caller)
-    if at + len(data) > memory.data_len(caller):
+    if address + len(data) > memory.data_len(caller):
         raise Ended(_OUTSIDE)
-    memory.write(caller, data, at)
+    memory.write(caller, data, address)
     return _OK
 
 
-def _text(caller: wasmtime.Caller, at: int) -> str:
-    """A text of AssemblyScript: UTF-16, its length in bytes before it."""
-    at &= 0xFFFFFFFF
-    if at < 4:  # there is no text
+def _text(caller: wasmtime.Caller, address: int) -> str:
+    """Read an AssemblyScript string: UTF-16, preceded by its length in bytes."""
+    address &= 0xFFFFFFFF
+    if address < 4:  # a null pointer
         return ""
-    size = int.from_bytes(_read(caller, at - 4, 4), "little")
-    return _read(caller, at, min(size, SAID_BYTES_MAX)).decode("utf-16-le", "replace")
+    size = int.from_bytes(_read(caller, address - 4, 4), "little")
+    return _read(caller, address, min(size, SAID_BYTES_MAX)).decode("utf-16-le", "replace")

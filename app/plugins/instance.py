@@ -1,7 +1,8 @@
-"""One instance of a module: its memory, and its functions called with JSON.
+"""One instance of a plugin module: its memory, and its hooks, which exchange JSON.
 
-A module exports `alloc(size)`, which gives the address of room for what comes in, and one function
-for each hook, which takes address and length, and returns those of its answer in one number.
+A module exports `alloc(size)`, which returns the address of a buffer for the input. It also exports
+one function per hook, which takes the input's address and length, and returns those of its output
+packed into one number.
 """
 
 from __future__ import annotations
@@ -18,7 +19,10 @@ from app.plugins.given import Given
 from app.plugins.terms import HOOKS, INPUT_BYTES_MAX, OUTPUT_BYTES_MAX, START_MS, Terms
 
 FUEL_A_MS: Final = 5_000_000
-"""More than a fast core does: it ends first what a loaded machine gives no time."""
+"""Fuel per millisecond of timeout, set above what a fast core executes.
+
+On an overloaded machine that gives a plugin little time, the fuel runs out first.
+"""
 TICK_MS: Final = 5
 TABLE_MAX: Final = 100_000
 ROOM_MIN: Final = 16 << 10
@@ -29,47 +33,51 @@ _U32: Final = 0xFFFFFFFF
 _FULL: Final = 0.9
 
 _REASONS: Final = {
-    wasmtime.TrapCode.OUT_OF_FUEL: "it was stopped: it does not end within {timeout} ms",
-    wasmtime.TrapCode.INTERRUPT: "it was stopped: it does not end within {timeout} ms",
-    wasmtime.TrapCode.STACK_OVERFLOW: "it calls itself without end: its stack is full",
-    wasmtime.TrapCode.MEMORY_OUT_OF_BOUNDS: "it reached outside of its memory",
-    wasmtime.TrapCode.UNREACHABLE: "it gave up (unreachable): a panic or a failed check",
+    wasmtime.TrapCode.OUT_OF_FUEL: "it was stopped because it did not finish within {timeout} ms",
+    wasmtime.TrapCode.INTERRUPT: "it was stopped because it did not finish within {timeout} ms",
+    wasmtime.TrapCode.STACK_OVERFLOW: (
+        "it overflowed its stack, probably through endless recursion"
+    ),
+    wasmtime.TrapCode.MEMORY_OUT_OF_BOUNDS: "it accessed an address outside of its memory",
+    wasmtime.TrapCode.UNREACHABLE: (
+        "it executed an unreachable instruction: a panic or a failed check"
+    ),
     wasmtime.TrapCode.INTEGER_DIVISION_BY_ZERO: "it divided by zero",
-    wasmtime.TrapCode.INDIRECT_CALL_TO_NULL: "it called a function that is not there",
+    wasmtime.TrapCode.INDIRECT_CALL_TO_NULL: "it called a null function pointer",
     wasmtime.TrapCode.TABLE_OUT_OF_BOUNDS: "it called a function outside of its table",
-    wasmtime.TrapCode.BAD_SIGNATURE: "it called a function as another one",
+    wasmtime.TrapCode.BAD_SIGNATURE: "it called a function with the wrong signature",
 }
 
 
 class Broken(Exception):
-    """A call came to nothing; the message says why. The instance is of no use any more."""
+    """A plugin call failed, and its instance cannot be reused. The message says why."""
 
 
 class Stale(Broken):
-    """The machine code of a module cannot be read."""
+    """The compiled machine code of a plugin module cannot be loaded."""
 
 
 class _Function:
-    """A function of an instance, called by wasmtime's C API.
+    """An exported function of a plugin instance, called through Wasmtime's C API.
 
-    `wasmtime.Func` asks for its type with each call, which takes longer than most plugins do.
+    `wasmtime.Func` looks up its type on each call, which takes longer than most plugins run.
     """
 
     def __init__(self, store: wasmtime.Store, function: wasmtime.Func, takes: int):
         self._context = store._context()
-        self._function = function  # holds what `_ref` points to
+        self._function = function  # keeps alive what `_ref` points to
         self._ref = byref(function._func)
         self._given = (ffi.wasmtime_val_t * takes)()
-        for one in self._given:
-            one.kind = ffi.WASMTIME_I32
+        for argument in self._given:
+            argument.kind = ffi.WASMTIME_I32
         self._answer = (ffi.wasmtime_val_t * 1)()
-        answers = function.type(store).results
-        self._answers = len(answers)
-        self._is_long = answers == [wasmtime.ValType.i64()]
+        result_types = function.type(store).results
+        self._answers = len(result_types)
+        self._is_long = result_types == [wasmtime.ValType.i64()]
 
     def __call__(self, *given: int) -> int:
-        for place, value in enumerate(given):
-            self._given[place].of.i32 = value
+        for index, value in enumerate(given):
+            self._given[index].of.i32 = value
         trap = POINTER(ffi.wasm_trap_t)()
         error = ffi.wasmtime_func_call(
             self._context,
@@ -84,23 +92,23 @@ class _Function:
             raise wasmtime.WasmtimeError._from_ptr(error)
         if trap:
             raise wasmtime.Trap._from_ptr(trap)
-        of = self._answer[0].of
-        return int(of.i64 if self._is_long else of.i32)
+        result = self._answer[0].of
+        return int(result.i64 if self._is_long else result.i32)
 
 
 class Instance:
-    """See the module.
+    """An instantiated plugin module whose hooks can be called within its limits.
 
     Args:
-        engine: of the process.
-        module: of which `faults` finds nothing.
-        terms: hold for all of its calls.
+        engine: the process's WebAssembly engine.
+        module: a module in which `faults` found no problem.
+        terms: the limits that apply to all of its calls.
 
     Attributes:
-        size: the bytes of its memory, which never shrinks.
+        size: the size of its memory in bytes, which never shrinks.
 
     Raises:
-        Broken: it does not even begin.
+        Broken: the module fails to initialize.
     """
 
     def __init__(self, engine: wasmtime.Engine, module: wasmtime.Module, terms: Terms):
@@ -123,8 +131,8 @@ class Instance:
             self._memory = byref(memory._memory)
             self._kept = memory, instance
             self._context = store._context()
-            place = ffi.wasmtime_memory_data(self._context, self._memory)
-            self._base = ctypes.addressof(place.contents)
+            pointer = ffi.wasmtime_memory_data(self._context, self._memory)
+            self._base = ctypes.addressof(pointer.contents)
             self.size = self._size()
             if INITIALIZE in exports:
                 self._function(exports[INITIALIZE], 0)()
@@ -141,61 +149,63 @@ class Instance:
         return int(ffi.wasmtime_memory_data_size(self._context, self._memory))
 
     def call(self, hook: str, given: bytes) -> tuple[bytes, int]:
-        """What a hook answers, and the instructions that took.
+        """Call a plugin hook, and return its output and the number of instructions executed.
 
         Raises:
-            Broken: it answers nothing that can be read.
+            Broken: the call failed, or its output cannot be read.
         """
         if hook not in self._hooks:
             raise Broken(f"it has no function {hook}")
         if len(given) > INPUT_BYTES_MAX:
-            most = f"{INPUT_BYTES_MAX:,} is the most"
-            raise Broken(f"it would be given {len(given):,} bytes, and {most}")
+            most = f"the maximum is {INPUT_BYTES_MAX:,}"
+            raise Broken(f"its input would have {len(given):,} bytes, but {most}")
         self.given.said.clear()
         fuel = self._grant(self.terms.timeout_ms)
         try:
             if len(given) > self._room:
                 self._find_room(len(given))
             ctypes.memmove(self._base + self._at, given, len(given))
-            answer = self._hooks[hook](self._at, len(given))
+            packed = self._hooks[hook](self._at, len(given))
         except (wasmtime.WasmtimeError, wasmtime.Trap) as error:
             raise self._broken(error, self.terms.timeout_ms) from None
         spent = fuel - self._store.get_fuel()
         size = self.size = self._size()
-        at, length = answer >> 32 & _U32, answer & _U32
+        address, length = packed >> 32 & _U32, packed & _U32
         if not length:
             return b"", spent
         if length > OUTPUT_BYTES_MAX:
-            raise Broken(f"its answer has {length:,} bytes, and {OUTPUT_BYTES_MAX:,} is the most")
-        if at + length > size:
-            raise Broken("its answer is not in its memory")
-        return ctypes.string_at(self._base + at, length), spent
+            raise Broken(
+                f"its response has {length:,} bytes, but the maximum is {OUTPUT_BYTES_MAX:,}"
+            )
+        if address + length > size:
+            raise Broken("its response is not in its memory")
+        return ctypes.string_at(self._base + address, length), spent
 
     def _find_room(self, size: int) -> None:
-        """Have the module say where what comes in can be written, also that of later calls."""
-        room = max(ROOM_MIN, size)
-        self._at = self._alloc(room) & _U32
+        """Have the module allocate an input buffer, which later calls reuse."""
+        capacity = max(ROOM_MIN, size)
+        self._at = self._alloc(capacity) & _U32
         if not self._at:
-            raise Broken(f"alloc has no room for {room:,} bytes")
-        if self._at + room > self._size():
-            raise Broken("alloc gave room that is not in its memory")
-        self._room = room
+            raise Broken(f"alloc could not allocate {capacity:,} bytes")
+        if self._at + capacity > self._size():
+            raise Broken("alloc returned a buffer that is not in its memory")
+        self._room = capacity
 
     def _grant(self, timeout_ms: int) -> int:
-        """Give it time from now on; as fuel, too."""
+        """Set the deadline and the matching amount of fuel for the next call."""
         fuel = timeout_ms * FUEL_A_MS
         self._store.set_fuel(fuel)
         self._store.set_epoch_deadline(timeout_ms // TICK_MS + 1)
         return fuel
 
     def _broken(self, error: wasmtime.WasmtimeError | wasmtime.Trap, timeout_ms: int) -> Broken:
-        func.LAST_EXCEPTION = None  # else it would be raised by whatever fails next
+        func.LAST_EXCEPTION = None  # otherwise Wasmtime would raise it on the next failure
         if self.given.ended:
             return Broken(self.given.ended)
         if isinstance(error, wasmtime.Trap):
             code = error.trap_code
-            known = _REASONS.get(code, "") if code else ""
-            reason = known.format(timeout=timeout_ms) or str(error).split("\n")[-1].strip()
+            template = _REASONS.get(code, "") if code else ""
+            reason = template.format(timeout=timeout_ms) or str(error).split("\n")[-1].strip()
         else:
             reason = " ".join(str(error).split())
         if hasattr(self, "_context") and self._size() > _FULL * (self.terms.memory_mib << 20):

@@ -1,4 +1,4 @@
-"""What an author of a plugin wants to know: whether a node takes it, and what it says and costs."""
+"""Tools for plugin authors: validate a module, and try out and time its hooks."""
 
 from __future__ import annotations
 
@@ -56,11 +56,11 @@ EXAMPLES: Final[dict[str, Document]] = {
         "run": {**_RUN, "status": "failed", "error": "HTTP 500", "took_ms": 4200},
     },
 }
-"""What each hook is given here; on a node it is more of the same."""
+"""Example input for each hook. On a node, the input has the same shape with more fields."""
 
 
 class Tried(NamedTuple):
-    """A hook that was called with an example; the times of many calls, microseconds."""
+    """The result of calling a plugin hook with an example, with timings in microseconds."""
 
     hook: str
     given: Document
@@ -80,42 +80,42 @@ def check(
     settings: Mapping[str, Any],
     examples: Mapping[str, Document] = EXAMPLES,
 ) -> tuple[Found, list[Tried]]:
-    """Load a module as a node would, and call each of its hooks."""
-    found, module = compiled(new_engine(), data)
+    """Load a plugin module as a node would, and call each of its hooks with an example."""
+    description, module = compiled(new_engine(), data)
     if module is None:
-        return found, []
-    own = bytes(module.serialize())
+        return description, []
+    machine_code = bytes(module.serialize())
 
     def load(engine: wasmtime.Engine, _: str) -> wasmtime.Module:
-        return wasmtime.Module.deserialize(engine, own)
+        return wasmtime.Module.deserialize(engine, machine_code)
 
     sandbox = Sandbox(load)
     tried = []
-    for hook in found.hooks:
-        given = {"hook": hook, "settings": dict(settings), **examples.get(hook, {})}
-        call = Call(digest=found.digest, hook=hook, given=encode(given), terms=terms)
-        tried.append(_try(sandbox, call, given))
-    return found, tried
+    for hook in description.hooks:
+        hook_input = {"hook": hook, "settings": dict(settings), **examples.get(hook, {})}
+        call = Call(digest=description.digest, hook=hook, given=encode(hook_input), terms=terms)
+        tried.append(_try(sandbox, call, hook_input))
+    return description, tried
 
 
-def _try(sandbox: Sandbox, call: Call, given: Document) -> Tried:
+def _try(sandbox: Sandbox, call: Call, hook_input: Document) -> Tried:
     first = sandbox.call(call)
-    answer: Document = {}
-    fault = first.fault
-    if not fault and first.answer:
+    output: Document = {}
+    failure = first.fault
+    if not failure and first.answer:
         try:
             read(first.answer)
-            answer = json.loads(first.answer)
+            output = json.loads(first.answer)
         except ValueError as error:
-            fault = f"its answer cannot be read: {error}"
-    calls = [first] if fault else [first, *_again(sandbox, call)]
-    fault = fault or next((one.fault for one in calls if one.fault), "")
-    times = sorted(one.took_us for one in calls[1:] or calls)
+            failure = f"its response cannot be parsed: {error}"
+    calls = [first] if failure else [first, *_again(sandbox, call)]
+    failure = failure or next((result.fault for result in calls if result.fault), "")
+    times = sorted(result.took_us for result in calls[1:] or calls)
     return Tried(
         hook=call.hook,
-        given=given,
-        answer=answer,
-        fault=fault,
+        given=hook_input,
+        answer=output,
+        fault=failure,
         first_us=first.took_us,
         p50_us=times[len(times) // 2],
         p99_us=times[int(len(times) * 0.99)],
@@ -126,7 +126,7 @@ def _try(sandbox: Sandbox, call: Call, given: Document) -> Tried:
 
 
 def _again(sandbox: Sandbox, call: Call) -> Iterator[Done]:
-    """The same call many times, as long as that takes little."""
+    """Repeat a plugin call many times, until the time budget is used up."""
     until = perf_counter_ns() + BUDGET_NS
     for _ in range(CALLS):
         yield sandbox.call(call)

@@ -1,7 +1,7 @@
-"""A process that runs calls of plugins one after the other, and the thread that hands them to it.
+"""A subprocess that runs plugin calls in sequence, and the thread that feeds it.
 
-Nobody waits in here but that thread: who asks is called back. A process that does not answer in
-time is ended, and the next call starts another one.
+Only that thread blocks; callers get a callback. A process that does not respond in time is killed,
+and the next call starts a new one.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ log = structlog.get_logger(__name__)
 
 WAITING_MAX: Final = 20_000
 MARGIN_S: Final = 30.0
-"""So much longer than its module a process may take: a loaded machine gives it little time."""
+"""Seconds that a process may take beyond the plugin's timeout, to allow for a busy machine."""
 BEGIN_S: Final = 120.0
 STOP_S: Final = 5.0
 
@@ -35,11 +35,11 @@ Then = Callable[[Done], None]
 
 
 class Lane:
-    """See the module.
+    """Queues plugin calls, and runs them one at a time in a sandbox process.
 
     Args:
-        folder: of the modules.
-        name: for people who look at the threads.
+        folder: the directory of the plugin modules.
+        name: the thread's name, for debugging.
     """
 
     def __init__(self, folder: Path, name: str):
@@ -53,38 +53,38 @@ class Lane:
         self._decode = msgspec.msgpack.Decoder(Done).decode
 
     def warm(self) -> None:
-        """Have the process begin before the first call, if there is none."""
+        """Start the plugin process ahead of the first call, unless it is already running."""
         with self._lock:
             if self._thread.ident is None:
                 self._thread.start()
 
     def ask(self, call: Call, then: Then) -> None:
-        """Have a call made; `then` is called once, in the lane's thread or in this one."""
+        """Queue a plugin call. `then` is called once, in the feeder thread or in this one."""
         if self._queue.qsize() >= WAITING_MAX:
-            then(Done(fault=f"{WAITING_MAX:,} calls of plugins are waiting already"))
+            then(Done(fault=f"{WAITING_MAX:,} plugin calls are already queued"))
             return
         self.warm()
         self._queue.put((call, then))
 
     def stop(self) -> None:
-        """End the process, whatever it does; what waits is not called any more."""
+        """Kill the plugin process, even during a call, and drop the queued calls."""
         self._is_over = True
         self._queue.put(None)
         if (process := self._process) is not None:
-            process.kill()  # the thread that reads its answer goes on at once
+            process.kill()  # unblocks the thread that is reading its response
         if self._thread.ident is not None:
             self._thread.join(STOP_S)
         self._end()
 
     def _run(self) -> None:
-        with contextlib.suppress(OSError):  # the first call says why
+        with contextlib.suppress(OSError):  # the first call reports the error
             self._started()
-        while (asked := self._queue.get()) is not None and not self._is_over:
-            call, then = asked
+        while (queued := self._queue.get()) is not None and not self._is_over:
+            call, then = queued
             try:
                 then(self._made(call))
             except Exception:
-                log.exception("what a plugin said was not taken", hook=call.hook)
+                log.exception("plugin result callback failed", hook=call.hook)
 
     def _made(self, call: Call) -> Done:
         try:
@@ -96,14 +96,14 @@ class Lane:
             if not select.select([process.stdout], [], [], within_s)[0]:
                 self._end()
                 return Done(
-                    fault=f"its process gave no answer within {within_s:g} s, and was ended"
+                    fault=f"its process did not respond within {within_s:g} s and was killed"
                 )
             frame = read_frame(process.stdout)
         except OSError:
             frame = None
         if frame is None:
             self._end()
-            return Done(fault="its process ended while it ran")
+            return Done(fault="its process exited during the call")
         return self._decode(frame)
 
     def _started(self) -> subprocess.Popen[bytes]:
@@ -113,7 +113,7 @@ class Lane:
             self._process = subprocess.Popen(self._command, stdin=pipe, stdout=pipe, bufsize=0)
             assert self._process.stdout is not None
             if select.select([self._process.stdout], [], [], BEGIN_S)[0]:
-                read_frame(self._process.stdout)  # that it is ready
+                read_frame(self._process.stdout)  # the ready signal
         return self._process
 
     def _end(self) -> None:

@@ -1,7 +1,8 @@
-"""The program of a process that runs plugins: `... running FOLDER`, calls in and answers out.
+"""Entry point of a plugin sandbox process, which reads calls and writes their results.
 
-`lane.py` is the other end. Modules have nothing of the system, and this process has little: should
-one ever leave its sandbox, it can write no file and start no process.
+It is started as `... running FOLDER`, and `Lane` is the other end. Modules have no access to the
+system, and this process has little: even if a module escapes its sandbox, it cannot write a file or
+start a process.
 """
 
 from __future__ import annotations
@@ -27,8 +28,8 @@ MEMORY_MAX: Final = 1 << 30
 
 
 def main() -> None:
-    """Answer calls until standard input ends."""
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # of a terminal; its node ends it
+    """Serve plugin calls until standard input closes."""
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # ignore Ctrl-C; the node stops this process
     sandbox = Sandbox(load_from(ModuleFiles(Path(sys.argv[1]))))
     Thread(target=end_with_the_node, daemon=True).start()
     bounds = (
@@ -37,23 +38,23 @@ def main() -> None:
         (resource.RLIMIT_CORE, 0),
         (resource.RLIMIT_NPROC, 0),
     )
-    for what, bound in bounds:
-        resource.setrlimit(what, (bound, bound))
+    for limit, bound in bounds:
+        resource.setrlimit(limit, (bound, bound))
     source, sink = sys.stdin.buffer, sys.stdout.buffer
     decoder, encoder = msgspec.msgpack.Decoder(Call), msgspec.msgpack.Encoder()
-    write_frame(sink, b"")  # ready: imports took most of a second
+    write_frame(sink, b"")  # signal readiness: the imports take most of a second
     while (frame := read_frame(source)) is not None:
         write_frame(sink, encoder.encode(sandbox.call(decoder.decode(frame))))
 
 
 def load_from(files: ModuleFiles) -> Load:
-    """Read what was compiled; it is mapped into memory, and costs little until it runs."""
+    """Return a loader that memory-maps compiled modules, which cost little until they run."""
 
     def load(engine: wasmtime.Engine, digest: str) -> wasmtime.Module:
         try:
             return wasmtime.Module.deserialize_file(engine, str(files.compiled(digest)))
         except wasmtime.WasmtimeError as error:
-            raise Stale(f"its module has to be compiled anew: {error}".partition("\n")[0]) from None
+            raise Stale(f"its module has to be recompiled: {error}".partition("\n")[0]) from None
 
     return load
 

@@ -1,4 +1,4 @@
-"""What hooks are given, and what they may answer: JSON, written without spaces."""
+"""The JSON input of plugin hooks, and the output that they may return."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ encode = msgspec.json.Encoder().encode
 
 
 class Wrong(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """What is wrong with a document."""
+    """A problem that a plugin's `validate` hook found in a job definition."""
 
     field: str
     reason: str
@@ -34,9 +34,10 @@ class Wrong(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Judged(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """An answer as it is to count; with an `error` its attempt has failed, with "" it has not.
+    """A plugin's verdict on a target's response, which overrides the attempt's result.
 
-    Without `retry` it is not tried again.
+    A non-empty `error` fails the attempt, and "" makes it succeed. If `retry` is false, a failed
+    attempt is not retried.
     """
 
     status: int | None = None
@@ -46,13 +47,13 @@ class Judged(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Told(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """All that a plugin can answer; each hook reads what is for it."""
+    """All fields that a plugin can return. Each hook uses only those that apply to it."""
 
     problems: tuple[Wrong, ...] = ()
     refuse: str = ""
     request: dict[str, Any] | None = None
     answer: Judged | None = None
-    count: dict[str, float] = {}  # a struct's default, made anew for each
+    count: dict[str, float] = {}  # msgspec copies this default for each instance
     gauge: dict[str, float] = {}
 
 
@@ -61,10 +62,10 @@ NOTHING = Told()
 
 
 def read(answer: bytes) -> Told:
-    """What a hook answered; nothing is an answer, too.
+    """Parse the output of a plugin hook. Empty output is valid.
 
     Raises:
-        ValueError: it is none of ours.
+        ValueError: the output is not in the expected format.
     """
     try:
         return _told.decode(answer) if answer else NOTHING
@@ -73,13 +74,13 @@ def read(answer: bytes) -> Told:
 
 
 def of_document(spec: JobSpec, *, enabled: bool) -> Document:
-    """A job that is written, as `validate` gets it."""
-    whole = job_document(unsaved(spec, enabled=enabled))
-    return {"job": {name: value for name, value in whole.items() if name not in READ_ONLY}}
+    """Return the input of the `validate` hook for a job that is being saved."""
+    document = job_document(unsaved(spec, enabled=enabled))
+    return {"job": {name: value for name, value in document.items() if name not in READ_ONLY}}
 
 
 def of_run(execution: Execution, job: Job) -> Document:
-    """What each hook is told of a run."""
+    """Return the job and run details that every run hook receives."""
     spec = job.spec
     return {
         "job": {"name": spec.name, "namespace": spec.namespace, "tags": spec.tags},
@@ -93,7 +94,7 @@ def of_run(execution: Execution, job: Job) -> Document:
 
 
 def of_request(job: Job) -> Document:
-    """What is sent; secrets that a job only names are put in later."""
+    """Return a job's request as plugins see it. Secret references are resolved later."""
     spec, target = job.spec, job.spec.target
     if target is None:
         webhook = spec.webhook
@@ -103,32 +104,34 @@ def of_request(job: Job) -> Document:
             "headers": webhook.headers,
             "body": webhook.body,
         }
-    options = {name: one for name, one in target.options.items() if name not in PLACE}
-    own: Document = {name: options.pop(name) for name in APART if name in options}
-    return {"url": target.address, "method": target.method, **own, "options": options}
+    options = {name: value for name, value in target.options.items() if name not in PLACE}
+    top_level: Document = {name: options.pop(name) for name in APART if name in options}
+    return {"url": target.address, "method": target.method, **top_level, "options": options}
 
 
-def with_request(request: Request, said: Mapping[str, Any]) -> Request:
-    """An attempt with what a plugin wants otherwise: headers are added, and null takes one away.
+def with_request(request: Request, changes: Mapping[str, Any]) -> Request:
+    """Apply a plugin's changes to a request. Headers are merged, and null removes one.
 
     Raises:
-        InvalidDocument: no job could send that.
+        InvalidDocument: the changed request is not valid for a job.
     """
     job = request.job
-    if (headers := said.get("headers")) is not None:
-        whole = of_request(job).get("headers") or {}
-        known = {name.lower(): name for name in whole}
+    if (headers := changes.get("headers")) is not None:
+        merged = of_request(job).get("headers") or {}
+        by_lower_name = {name.lower(): name for name in merged}
         for name, value in headers.items():
-            whole = {one: text for one, text in whole.items() if one != known.get(name.lower())}
+            merged = {
+                key: text for key, text in merged.items() if key != by_lower_name.get(name.lower())
+            }
             if value is not None:
-                whole[name] = value
-        said = {**said, "headers": whole}
-    change = parse_change(said, job)
+                merged[name] = value
+        changes = {**changes, "headers": merged}
+    change = parse_change(changes, job)
     return structs.replace(request, job=changed(job, change))
 
 
 def of_answer(result: AttemptResult) -> Document:
-    """What came back, as far as it is kept."""
+    """Return a target's response as plugins see it, as far as it was recorded."""
     return {
         ANSWER: {
             "status": result.status_code,
@@ -139,45 +142,49 @@ def of_answer(result: AttemptResult) -> Document:
     }
 
 
-def with_answer(job: Job, result: AttemptResult, said: Judged, plugin: str) -> AttemptResult:
-    """A result as a plugin wants it to count: another status is judged by the job's codes.
+def with_answer(job: Job, result: AttemptResult, verdict: Judged, plugin: str) -> AttemptResult:
+    """Apply a plugin's verdict to an attempt's result.
 
-    What it finds wrong says nothing of the target, which has answered.
+    A changed status is checked against the job's success codes. A failure that the plugin reports
+    does not count against the target, which did respond.
     """
-    status = result.status_code if said.status is None else said.status
-    error = said.error
-    if error is None and said.status is not None and job.spec.target is None:
+    status = result.status_code if verdict.status is None else verdict.status
+    error = verdict.error
+    if error is None and verdict.status is not None and job.spec.target is None:
         error = "" if succeeded(status, job.spec.webhook.success_codes) else f"HTTP {status}"
-    known = structs.asdict(result) | {"status_code": status}
-    if said.body is not None:
-        known["response"] = said.body
+    fields = structs.asdict(result) | {"status_code": status}
+    if verdict.body is not None:
+        fields["response"] = verdict.body
         if result.output is not UNSET:
-            known["output"] = replaced_output(result, said.body)
+            fields["output"] = replaced_output(result, verdict.body)
     if error is None:
-        return structs.replace(result, **known)
+        return structs.replace(result, **fields)
     if not error:
-        return structs.replace(result, **known | {"outcome": AttemptOutcome.SUCCESS, "error": ""})
-    known |= {"outcome": AttemptOutcome.FAILED, "error": f"{error} (says the plugin {plugin})"}
-    again_us = (result.retry_after_us or 0) if said.retry else None
-    return Answered(**known | {"retry_after_us": again_us})
+        return structs.replace(result, **fields | {"outcome": AttemptOutcome.SUCCESS, "error": ""})
+    fields |= {
+        "outcome": AttemptOutcome.FAILED,
+        "error": (f"{error} (reported by the plugin {plugin})"),
+    }
+    again_us = (result.retry_after_us or 0) if verdict.retry else None
+    return Answered(**fields | {"retry_after_us": again_us})
 
 
 def of_end(event: ExecutionEnded) -> Document:
-    """What `after` is told of a run that is over."""
+    """Return the input of the `after` hook for a finished run."""
     execution, result = event.execution, event.result
-    whole = of_run(execution, event.job)
-    whole["run"] |= {
+    document = of_run(execution, event.job)
+    document["run"] |= {
         "status": str(event.status),
         "error": (result.error if result else "") or event.reason,
         "took_ms": (event.completed_us - execution.started_us) // 1000
         if execution.started_us
         else 0,
     }
-    return whole
+    return document
 
 
 def reason_of(error: Exception) -> str:
-    """Why an answer cannot be used, in one line."""
+    """Describe in one line why a plugin's output cannot be used."""
     if isinstance(error, InvalidDocument):
-        return "; ".join(str(one) for one in error.problems)
+        return "; ".join(str(problem) for problem in error.problems)
     return str(error)

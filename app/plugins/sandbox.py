@@ -1,7 +1,7 @@
-"""Runs calls of many modules one after the other, each within its terms.
+"""Runs the calls of many plugin modules in sequence, each within its limits.
 
-It belongs to the thread that makes it. Modules are read when they are first called, and the
-instances that were called last are kept, as long as they need little memory together.
+A sandbox belongs to the thread that creates it. Modules are loaded on their first call, and the
+most recently used instances are cached up to a memory limit.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ KEPT_MAX: Final = 200
 IDLE_S: Final = 1.0
 
 Load = Callable[[wasmtime.Engine, str], wasmtime.Module]
-"""Gives a compiled module by its digest, or raises `Broken`."""
+"""Returns a compiled plugin module by its digest, or raises `Broken`."""
 
 
 class Sandbox:
-    """See the module.
+    """Executes plugin calls, caching their modules and instances.
 
     Args:
-        load: where modules come from.
+        load: loads a compiled module.
     """
 
     def __init__(self, load: Load):
@@ -47,62 +47,62 @@ class Sandbox:
 
     @property
     def modules(self) -> int:
-        """How many were read."""
+        """The number of loaded plugin modules."""
         return len(self._modules)
 
     @property
     def instances(self) -> int:
-        """How many are kept."""
+        """The number of cached plugin instances."""
         return len(self._kept)
 
     def call(self, call: Call) -> Done:
-        """Do a call; whatever goes wrong is in the answer."""
+        """Execute a plugin call. Any error is reported in the result."""
         began = time.perf_counter_ns()
         key = call.digest, call.terms
         instance = self._kept.pop(key, None)
         if instance is not None:
             self._bytes -= instance.size
-        self._ended_at = math.inf  # before it is looked whether time is counted
+        self._ended_at = math.inf  # set before checking whether the timer thread is running
         if not self._called.is_set():
             self._called.set()
-        fuel, answer, fault, is_stale = 0, b"", "", False
+        fuel, output, failure, is_stale = 0, b"", "", False
         try:
             if instance is None:
                 instance = Instance(self._engine, self.module(call.digest), call.terms)
-            answer, fuel = instance.call(call.hook, call.given)
+            output, fuel = instance.call(call.hook, call.given)
         except Broken as error:
-            fault, is_stale = str(error), isinstance(error, Stale)
-        size, said = 0, ""
+            failure, is_stale = str(error), isinstance(error, Stale)
+        size, printed = 0, ""
         if instance is not None:
             size = instance.size
             if instance.given.said:
-                said = instance.given.said.decode("utf-8", "replace")
-            if not fault:
+                printed = instance.given.said.decode("utf-8", "replace")
+            if not failure:
                 self._keep(key, instance)
         ended = time.perf_counter_ns()
         self._ended_at, took_us = ended / 1e9, (ended - began) // 1000
         return Done(
-            answer=answer,
-            fault=fault,
+            answer=output,
+            fault=failure,
             took_us=took_us,
             fuel=fuel,
             memory=size,
-            said=said,
+            said=printed,
             is_stale=is_stale,
         )
 
     def _keep(self, key: tuple[str, Terms], instance: Instance) -> None:
-        """Have it at hand for the next call, and let go of those that were called before others."""
+        """Cache an instance for the next call, evicting the least recently used ones."""
         self._kept[key] = instance
         self._bytes += instance.size
         while len(self._kept) > KEPT_MAX or self._bytes > KEPT_BYTES:
             self._bytes -= self._kept.popitem(last=False)[1].size
 
     def module(self, digest: str) -> wasmtime.Module:
-        """A module, read once.
+        """Return a compiled plugin module, loading it on first use.
 
         Raises:
-            Broken: it is not there.
+            Broken: the module cannot be loaded.
         """
         module = self._modules.get(digest)
         if module is None:
@@ -110,9 +110,9 @@ class Sandbox:
         return module
 
     def _tick(self) -> None:
-        """Count the time by which calls are stopped, until there was none for a while.
+        """Advance the timer that interrupts plugin calls, pausing when there are none.
 
-        It is that of the processor: a module cannot wait, and a loaded machine gives it little.
+        It counts CPU time, because a module cannot sleep and a busy machine gives it little time.
         """
         counted_s = time.clock_gettime(self._clock)
         while True:

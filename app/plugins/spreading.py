@@ -1,6 +1,6 @@
-"""Has each node have the modules that plugins name, and compiles them before they are called.
+"""Distributes plugin modules to all nodes, and compiles them before they are called.
 
-The node's loop compiles, one after the other; that of the API waits for what comes of it.
+The node's event loop compiles them one at a time, and the API's loop waits for the results.
 """
 
 from __future__ import annotations
@@ -32,20 +32,20 @@ TIDY_S: Final = 3_600.0
 ANSWER_S: Final = 10.0
 WAIT_S: Final = 0.05
 COMPILED_S: Final = 20.0
-"""A caller waits no longer; one of several MiB may take a minute on a slow machine."""
+"""Seconds that an upload waits for compilation, which can take a minute for a large module."""
 
 
 class Spreading:
-    """See the module.
+    """Replicates plugin modules between nodes, and compiles them on this node.
 
     Args:
-        files: of this node.
-        named: the digests that plugins name.
-        peers: the URLs of the other nodes.
-        tokens: what nodes of this cluster show each other, one of them.
-        others: how many other nodes there are.
-        lacking: why nothing is compiled here; empty where it is.
-        warm: told each time that all modules are ready.
+        files: this node's module storage.
+        named: returns the digests of the modules that plugins use.
+        peers: returns the URLs of the other nodes.
+        tokens: the tokens to try when authenticating to a peer.
+        others: the number of other nodes.
+        lacking: why this node cannot compile modules, or "" if it can.
+        warm: called each time that all modules are ready.
     """
 
     def __init__(
@@ -67,12 +67,15 @@ class Spreading:
         self._lacking = lacking
         self._warm = warm
         self._shared: set[str] = set()
-        """What a majority has."""
+        """The digests of the modules that a majority of the nodes has."""
         self._refused: dict[str, str] = {}
-        """What broke the compiler, and how; it is not tried again before the next start."""
+        """Modules that crashed the compiler, with the reason.
+
+        They are not retried until a restart.
+        """
 
     async def run(self) -> None:
-        """Fetch and compile what is there or named, until cancelled."""
+        """Fetch missing plugin modules and compile new ones, until cancelled."""
         tidied_s = 0.0
         while True:
             try:
@@ -83,83 +86,87 @@ class Spreading:
                             await self._fetch(digest)
                 if not self._lacking:
                     waiting = await asyncio.to_thread(self._files.waiting)
-                    await self._compile([one for one in waiting if one not in self._refused])
+                    await self._compile(
+                        [candidate for candidate in waiting if candidate not in self._refused]
+                    )
                 self._warm()
                 if tidied_s <= 0:
                     await asyncio.to_thread(self._files.keep_to, named)
                     tidied_s = TIDY_S
             except OSError as error:
-                log.warning("a module of a plugin is not ready", error=str(error))
+                log.warning("plugin module not ready", error=str(error))
             await asyncio.sleep(LOOK_S)
             tidied_s -= LOOK_S
 
     def read(self, digest: str) -> bytes | None:
-        """The bytes of a module, if it is here."""
+        """Return the bytes of a plugin module, or None if it is not on this node."""
         return self._files.read(digest) if DIGEST.fullmatch(digest) else None
 
     def keep(self, data: bytes) -> str:
-        """Keep a module for another node; its digest."""
+        """Store a plugin module that another node sent, and return its digest."""
         return self._files.keep(data)
 
     async def take(self, data: bytes) -> Found:
-        """Keep a module that somebody sends, here and on a majority of the nodes.
+        """Store and compile an uploaded module, and copy it to a majority of the nodes.
 
         Raises:
-            InvalidDocument: it is too much for the compiler.
-            NotReady: too few nodes answer, this one lacks the library, or it still compiles.
+            InvalidDocument: the module exceeds the compiler's limits.
+            NotReady: too few nodes respond, this node lacks the library, or it is still compiling.
         """
         if self._lacking:
             raise NotReady(self._lacking)
         digest = await asyncio.to_thread(self._files.keep, data)
         waited_s = 0.0
-        while (found := self._files.found(digest)) is None:
+        while (description := self._files.found(digest)) is None:
             if digest in self._refused:
                 raise InvalidDocument([Problem("module", self._refused[digest])])
             if waited_s >= COMPILED_S:
-                raise NotReady("the module is being compiled; send it again after a moment")
+                raise NotReady("the module is still being compiled; upload it again after a moment")
             await asyncio.sleep(WAIT_S)
             waited_s += WAIT_S
-        if not found.problems:
+        if not description.problems:
             await self._share(digest)
-        return found
+        return description
 
     async def confirm(self, documents: Iterable[Written]) -> None:
-        """Let plugins pass of which a majority of the nodes has the module.
+        """Make sure that a majority of the nodes has the module of each plugin being saved.
 
         Raises:
-            InvalidDocument: no node has it, or it is none.
-            NotReady: too few nodes answer.
+            InvalidDocument: no node has the module, or it is not a valid plugin.
+            NotReady: too few nodes respond.
         """
-        for one in documents:
-            if one.kind != PLUGIN or (digest := one.body["module"]) in self._shared:
+        for document in documents:
+            if document.kind != PLUGIN or (digest := document.body["module"]) in self._shared:
                 continue
             if not self._files.has(digest) and not await self._fetch(digest):
-                hint = "chronosctl plugin add FILE sends it"
-                raise InvalidDocument([Problem("module", "is on no node that answers", hint)])
-            found = self._files.found(digest)
-            if found is not None and found.problems:
-                raise InvalidDocument([Problem("module", text) for text in found.problems])
+                hint = "upload it with chronosctl plugin add FILE"
+                raise InvalidDocument(
+                    [Problem("module", "was not found on any reachable node", hint)]
+                )
+            description = self._files.found(digest)
+            if description is not None and description.problems:
+                raise InvalidDocument([Problem("module", text) for text in description.problems])
             await self._share(digest)
 
     async def _share(self, digest: str) -> None:
         if digest in self._shared:
             return
         data = await asyncio.to_thread(self._files.read, digest) or b""
-        taken = [await self._ask("PUT", url, digest, data) is not None for url in self._peers()]
-        if (sum(taken) + 1) * 2 <= self._others + 1:
+        accepted = [await self._ask("PUT", url, digest, data) is not None for url in self._peers()]
+        if (sum(accepted) + 1) * 2 <= self._others + 1:
             raise NotReady("a majority of the nodes must have the module first")
         self._shared.add(digest)
 
     async def _fetch(self, digest: str) -> bool:
-        """Get a module from whoever has it; whether it is here then."""
+        """Fetch a module from any peer that has it, and return whether that succeeded."""
         for url in self._peers():
-            answer = await self._ask("GET", url, digest)
-            if answer is not None and await asyncio.to_thread(self._files.keep, answer) == digest:
+            content = await self._ask("GET", url, digest)
+            if content is not None and await asyncio.to_thread(self._files.keep, content) == digest:
                 return True
         return False
 
     async def _compile(self, digests: list[str]) -> None:
-        """Compile modules, one after the other; one that is too much takes its process along."""
+        """Compile modules one at a time, restarting the subprocess if one of them kills it."""
         while digests:
             async with WorkerProcess(COMPILE, Found, self._files.folder) as process:
                 try:
@@ -169,20 +176,20 @@ class Spreading:
                         digests.pop()
                 except WorkerFailed as error:
                     digest = digests.pop()
-                    log.warning("a module was not compiled", module=digest, error=str(error))
-                    self._refused[digest] = "is too much for the compiler; make it smaller"
+                    log.warning("plugin module compilation failed", module=digest, error=str(error))
+                    self._refused[digest] = "exceeds the compiler's limits; make it smaller"
 
     async def _ask(self, method: str, url: str, digest: str, data: bytes = b"") -> bytes | None:
-        """What another node answers; None where it has nothing, or does not answer."""
+        """Send a module request to a peer. Return the body, or None if the request fails."""
         async with httpx.AsyncClient(timeout=ANSWER_S, **asking(url)) as client:
             for token in self._tokens:
                 headers = {"X-Chronos-Peer": token}
-                place = f"{url}{PATH}?digest={digest}"
+                endpoint = f"{url}{PATH}?digest={digest}"
                 try:
-                    answer = await client.request(method, place, content=data, headers=headers)
+                    response = await client.request(method, endpoint, content=data, headers=headers)
                 except httpx.HTTPError as error:
-                    log.warning("a node was not asked for a module", url=url, error=str(error))
+                    log.warning("module request to peer failed", url=url, error=str(error))
                     return None
-                if answer.is_success:
-                    return answer.content
+                if response.is_success:
+                    return response.content
         return None

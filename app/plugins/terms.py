@@ -1,4 +1,4 @@
-"""What a node and the processes that run its plugins say to each other, and the limits of both."""
+"""The messages between a node and its plugin processes, and the limits of both."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ ENGINE: Final = {
     "consume_fuel": True,
     "epoch_interruption": True,
     "max_wasm_stack": 512 << 10,
-    "memory_may_move": False,  # so its address is asked for once
-    # What no compiler needs, and each has limits of its own.
+    "memory_may_move": False,  # so that its address only has to be looked up once
+    # Features that no compiler needs, and that would each require their own limits.
     "wasm_threads": False,
     "wasm_memory64": False,
     "wasm_multi_memory": False,
@@ -21,14 +21,14 @@ ENGINE: Final = {
     "wasm_function_references": False,
     "wasm_exceptions": False,
 }
-"""How modules are compiled and run; after a change of it they are compiled anew."""
+"""The Wasmtime settings for plugins. Changing them causes all modules to be recompiled."""
 
 MODULE_BYTES_MAX: Final = 8 << 20
 INPUT_BYTES_MAX: Final = 4 << 20
 OUTPUT_BYTES_MAX: Final = 4 << 20
 SAID_BYTES_MAX: Final = 4 << 10
 START_MS: Final = 1_000
-"""So long a module may take to begin; Go sets its heap up."""
+"""Milliseconds that a module may take to initialize. Go has to set up its heap."""
 
 VALIDATE: Final = "validate"
 BEFORE: Final = "before"
@@ -36,17 +36,17 @@ REQUEST: Final = "request"
 ANSWER: Final = "answer"
 AFTER: Final = "after"
 HOOKS: Final = {
-    VALIDATE: "a job is written",
+    VALIDATE: "a job is saved",
     BEFORE: "a run begins",
     REQUEST: "a request is sent",
-    ANSWER: "an answer is judged",
-    AFTER: "a run is over",
+    ANSWER: "a response is evaluated",
+    AFTER: "a run ends",
 }
-"""What a module can export, and when each is called."""
+"""The hooks that a plugin module can export, and when each is called."""
 
 
 class Terms(Record, frozen=True, kw_only=True):
-    """What a call may use: time, memory, and of the system only what is granted."""
+    """The limits of a plugin call: time, memory, and the granted system capabilities."""
 
     timeout_ms: int = 100
     memory_mib: int = 32
@@ -54,7 +54,7 @@ class Terms(Record, frozen=True, kw_only=True):
 
 
 class Call(Record, frozen=True, kw_only=True):
-    """A hook of a module, by its digest, and the JSON that it is given."""
+    """A request to call a hook of a module, identified by its digest, with JSON input."""
 
     digest: str
     hook: str
@@ -63,11 +63,11 @@ class Call(Record, frozen=True, kw_only=True):
 
 
 class Done(Record, frozen=True, kw_only=True):
-    """What came of a call: JSON, or a fault in words.
+    """The result of a plugin call: its JSON output, or an error message.
 
-    `took_us` is the whole call, `fuel` how many instructions the module ran, `said` what it wrote
-    to its standard output, and `memory` the bytes that it holds. `is_stale` where the machine code
-    of the module cannot be read: it has to be compiled anew.
+    `took_us` is the duration of the whole call, `fuel` the number of instructions executed, `said`
+    what the module wrote to its standard output, and `memory` the size of its memory in bytes.
+    `is_stale` means that the module's machine code cannot be loaded and has to be recompiled.
     """
 
     answer: bytes = b""
@@ -80,7 +80,7 @@ class Done(Record, frozen=True, kw_only=True):
 
 
 class Found(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """What a module is: the hooks that it exports, or what is wrong with it, in plain words."""
+    """Describes a compiled module: the hooks that it exports, or why it is not valid."""
 
     digest: str = ""
     size: int = 0
