@@ -1,1 +1,1 @@
-"""Regions: how this cluster shares jobs with others."""
+"""Multi-region support: how this cluster shares jobs with other clusters."""

@@ -1,4 +1,4 @@
-"""Where jobs run that regions share, and why there."""
+"""Determines in which regions each shared job runs, and why."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ from engine.model.job import Document, Job, JobSpec
 from engine.state.view import View
 
 NOWHERE: Final = "-"
-"""In place of a region: jobs that no region may run now."""
+"""The region filter for jobs that no region may run at the moment."""
 
 
 class Placed(NamedTuple):
-    """Where a job runs, while it is enabled."""
+    """The regions in which a shared job runs while it is enabled."""
 
     job: Job
     placement: str
     choice: Choice
 
     def document(self) -> Document:
-        """As people read it."""
+        """Return the job's location in the form that the API returns."""
         return {
             "job": f"{self.job.namespace}/{self.job.name}",
             "enabled": self.job.enabled,
@@ -35,9 +35,9 @@ class Placed(NamedTuple):
 
 
 class Counts(NamedTuple):
-    """Of enabled jobs that regions share: all, those that run nowhere, and how many run where.
+    """Counts of enabled shared jobs: in total, with no region to run in, and by region.
 
-    `elsewhere` has by region how many of its own jobs run in which others.
+    `elsewhere` gives, for each region, how many of its own jobs run in each other region.
     """
 
     jobs: int
@@ -50,7 +50,7 @@ _Found = tuple[str, Choice]
 
 
 class _Known:
-    """What was worked out while the regions and all placements were the same."""
+    """Cached job locations, valid until the regions, placements or handoffs change."""
 
     def __init__(self, view: View):
         self.changes = view.resource_changes
@@ -58,15 +58,15 @@ class _Known:
         self.handoffs = view.replicated.handoffs_entry
         self.jobs: dict[JobId, tuple[JobSpec, _Found | None]] = {}
         self.equals: dict[_Found, _Found] = {}
-        """Many jobs run in the same regions for the same reason, and share one note of it."""
+        """Interned results, because many jobs run in the same regions for the same reason."""
         self.counted: tuple[Sequence[Job], Counts] | None = None
 
 
 class Atlas:
-    """Works out once where a job runs, since people look at many jobs every few seconds.
+    """Computes and caches where jobs run, because users list many jobs every few seconds.
 
     Args:
-        view: where placements are known, and what the regions agreed on.
+        view: the cluster state, with the placements and the agreed region membership.
     """
 
     def __init__(self, view: View):
@@ -74,68 +74,68 @@ class Atlas:
         self._known = _Known(view)
 
     def _current(self) -> _Known:
-        view, known = self._view, self._known
+        view, cache = self._view, self._known
         is_same = (
-            known.changes == view.resource_changes
-            and known.regions is view.register.value
-            and known.handoffs == view.replicated.handoffs_entry
+            cache.changes == view.resource_changes
+            and cache.regions is view.register.value
+            and cache.handoffs == view.replicated.handoffs_entry
         )
         if not is_same:
-            self._known = known = _Known(view)
-        return known
+            self._known = cache = _Known(view)
+        return cache
 
     def placed(self, jobs: Iterable[Job]) -> Iterator[Placed]:
-        """Those of the jobs that regions share; in any thread."""
-        view, known = self._view, self._current()
+        """Yield the location of each of these jobs that regions share. Thread-safe."""
+        view, cache = self._view, self._current()
         for job in jobs:
-            spec, found = known.jobs.get(job.id, (None, None))
+            spec, location = cache.jobs.get(job.id, (None, None))
             if spec is not job.spec:
-                found = None
+                location = None
                 placing = view.whereabouts.placing(job.spec)
                 if placing is not None and (choice := view.whereabouts.choice(job)) is not None:
-                    found = placing.name, choice
-                    found = known.equals.setdefault(found, found)
-                known.jobs[job.id] = (job.spec, found)
-            if found is not None:
-                yield Placed(job, *found)
+                    location = placing.name, choice
+                    location = cache.equals.setdefault(location, location)
+                cache.jobs[job.id] = (job.spec, location)
+            if location is not None:
+                yield Placed(job, *location)
 
     def counts(self, jobs: Sequence[Job]) -> Counts:
-        """What the jobs come to; the same ones are counted once."""
-        known = self._current()
-        if known.counted is not None and known.counted[0] is jobs:
-            return known.counted[1]
-        choices = Counter(one.choice for one in self.placed(jobs) if one.job.enabled)
+        """Count the shared jobs by region. The result is cached for the same sequence of jobs."""
+        cache = self._current()
+        if cache.counted is not None and cache.counted[0] is jobs:
+            return cache.counted[1]
+        choices = Counter(location.choice for location in self.placed(jobs) if location.job.enabled)
         runs: Counter[str] = Counter()
         elsewhere: dict[str, Counter[str]] = defaultdict(Counter)
         for choice, count in choices.items():
-            some = dict.fromkeys(choice.regions, count)
-            runs.update(some)
+            per_region = dict.fromkeys(choice.regions, count)
+            runs.update(per_region)
             if choice.owner not in choice.regions:
-                elsewhere[choice.owner].update(some)
+                elsewhere[choice.owner].update(per_region)
         nowhere = sum(count for choice, count in choices.items() if not choice.regions)
-        found = Counts(choices.total(), nowhere, runs, elsewhere)
-        known.counted = jobs, found
-        return found
+        result = Counts(choices.total(), nowhere, runs, elsewhere)
+        cache.counted = jobs, result
+        return result
 
     def search(
         self, view: View, ref: str = "", *, words: str = "", region: str = "", owner: str = ""
     ) -> list[Placed]:
-        """By the names of the jobs: one of them, or all that match.
+        """Return the locations of one job or of all matching jobs, sorted by name.
 
         Args:
-            view: what the caller may see.
-            ref: names the one.
-            words: all are found in `namespace/name`.
-            region: runs them, or NOWHERE.
-            owner: the region whose they are.
+            view: the state that the caller may see.
+            ref: the name or ID of a single job.
+            words: search terms that must all occur in `namespace/name`.
+            region: only jobs that run in this region, or NOWHERE.
+            owner: only jobs that this region owns.
         """
-        named = [found for found in [view.job(ref)] if found] if ref else None
+        named = [match for match in [view.job(ref)] if match] if ref else None
         jobs = view.jobs_by_name() if named is None else named
-        for word in words.casefold().split():
-            jobs = [job for job in jobs if word in f"{job.namespace}/{job.name}".casefold()]
+        for term in words.casefold().split():
+            jobs = [job for job in jobs if term in f"{job.namespace}/{job.name}".casefold()]
         return [
-            one
-            for one in self.placed(jobs)
-            if region in ("", *(one.choice.regions or [NOWHERE]))
-            and owner in ("", one.choice.owner)
+            location
+            for location in self.placed(jobs)
+            if region in ("", *(location.choice.regions or [NOWHERE]))
+            and owner in ("", location.choice.owner)
         ]

@@ -1,4 +1,4 @@
-"""Documents as they were, from this node's history: what an edit changed is what differs."""
+"""Reads earlier versions of documents from the history, to find what an edit changed."""
 
 from __future__ import annotations
 
@@ -17,32 +17,32 @@ PATIENCE_S: Final = 5.0
 
 
 class Before:
-    """Gives the document of a thing as it was when it was noted; see `Editions`."""
+    """Returns a resource's document as of its last replication record; see `Editions`."""
 
     def __init__(self, history: Readable, queries: Queries):
         self._history = history
         self._queries = queries
 
     def __call__(self, thing: Thing, replica: Replica) -> Document | None:
-        """None where nobody knows it any more.
+        """Return the recorded version of a job or resource, or None if the history lacks it.
 
         Raises:
-            NotReady: the history is behind; an edit must not be taken for one of all fields.
+            NotReady: the history is behind. Without it, an edit would seem to change all fields.
         """
         if not self._history.wait_for(replica.entry, PATIENCE_S):
             raise NotReady("the history of this node is behind; retry after a moment")
         version = version_in(replica.mark)
         if isinstance(thing, Resource):
-            found = past_of(self._history, thing.key).versions
-            return next((one["config"] for one in found if one["version"] == version), None)
+            versions = past_of(self._history, thing.key).versions
+            return next((past["config"] for past in versions if past["version"] == version), None)
         if not isinstance(thing, Job):
             return None
-        known = self._queries.version(thing.id, version)
-        if known is None:
+        recorded = self._queries.version(thing.id, version)
+        if recorded is None:
             return None
-        body = {name: value for name, value in known["config"].items() if name not in HERE}
+        body = {name: value for name, value in recorded["config"].items() if name not in HERE}
         body["enabled"] = is_enabled_in(replica.mark)
-        if thing.spec.written:  # which fields somebody wrote is nothing that one would lose
+        if thing.spec.written:  # losing track of which fields a user set is not a lost edit
             body["written"] = list(thing.spec.written)
         if thing.ping_key:  # the history does not record it
             body["ping"] = thing.ping_key

@@ -1,4 +1,4 @@
-"""What becomes of a thing here when another region tells of it."""
+"""Works out how a local job or resource changes when another region sends its version."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from engine.state.replicas import JOB, OPEN, SETTLED, Conflict, Notes
 
 
 class Told(NamedTuple):
-    """A thing as another region has it."""
+    """Another region's version of a job or resource."""
 
     key: str
     edition: Edition
@@ -24,9 +24,9 @@ class Told(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """A thing as it is here, as it was `told`, and the edition that both make.
+    """A local job or resource, the remote version `told`, and the result of merging them.
 
-    `generation` is that of a job in all regions, and `notes` are kept with what is written.
+    `generation` is a job's generation in all regions. `notes` are stored together with the write.
     """
 
     key: str
@@ -39,55 +39,60 @@ class Change:
 
     @property
     def is_new(self) -> bool:
-        """Whether there is nothing of that name yet."""
+        """Whether no job or resource with this name exists in this region yet."""
         return self.present.thing is None and self.edition.body is not None
 
     @property
     def is_same(self) -> bool:
-        """Whether it is here as it should be."""
-        known = self.present.edition.body if self.present.edition else None
+        """Whether the local document already equals the merged one."""
+        local_body = self.present.edition.body if self.present.edition else None
         is_equal = self.generation == generation_of(self.present.thing)
-        return is_equal and known == self.edition.body
+        return is_equal and local_body == self.edition.body
 
     @property
     def is_job(self) -> bool:
-        """Whether it is a job, or a workflow, which is one."""
+        """Whether the change is to a job, which includes workflows."""
         return self.key.startswith(f"{JOB}/")
 
     def made(self, edition: Edition, *lost: Overruled) -> Change:
-        """The same with another edition, made here, and with what that overrules."""
+        """Return this change with a locally created version, and the edits that it overrules."""
         notes = _notes(self.key, self.present, edition, self.rule, lost)
         return replace(self, edition=edition, notes=notes)
 
-    def apart(self, at: Instant, here: str) -> Change | None:
-        """The same with one of both editions, where they make no document together.
+    def apart(self, now_us: Instant, region: str) -> Change | None:
+        """Resolve a merge that gives an invalid document by letting the later version win.
 
-        The later one holds, as an edit of all of it; None where there is but one.
+        The winner is recorded as an edit of all fields. Return None if there is only one version.
         """
-        mine = self.present.edition
-        if mine is None or self.edition.body in (mine.body, self.told.body):
+        local = self.present.edition
+        if local is None or self.edition.body in (local.body, self.told.body):
             return None
-        lost, held = sorted((mine, self.told), key=lambda one: max(one.stamp.ranks))
-        edition = edited(Edition(self.edition.stamp, None), held.body, at, here)
+        lost, winner = sorted((local, self.told), key=lambda candidate: max(candidate.stamp.ranks))
+        edition = edited(Edition(self.edition.stamp, None), winner.body, now_us, region)
         return self.made(edition, Overruled(max(lost.stamp.ranks), lost.body))
 
 
-def change_of(told: Told, present: Present, sharing: Sharing) -> Change | None:
-    """What both editions make; None where that is known, or this region does not share it."""
-    key, edition, generation = told
+def change_of(remote: Told, present: Present, sharing: Sharing) -> Change | None:
+    """Merge a remote version with the local one, and return the resulting change.
+
+    Return None if the remote version is already known, or if this region does not share it.
+    """
+    key, edition, generation = remote
     tags = edition.body.get("tags") if edition.body else tags_of(present.thing)
     rule = sharing.rule(key, tags)
     if rule is None and (edition.body is not None or present.thing is not None):
         return None
-    known, lost = generation_of(present.thing), tuple[Overruled, ...]()
+    local_generation, lost = generation_of(present.thing), tuple[Overruled, ...]()
     if present.edition is not None:
         is_known = present.is_noted and present.edition.stamp.knows(edition.stamp)
-        if is_known and generation <= known:
+        if is_known and generation <= local_generation:
             return None
         edition, lost = joined(present.edition, edition)
     rule = rule or SETTINGS
     notes = _notes(key, present, edition, rule, lost)
-    return Change(key, present, told.edition, edition, max(generation, known), rule, notes)
+    return Change(
+        key, present, remote.edition, edition, max(generation, local_generation), rule, notes
+    )
 
 
 def _notes(
@@ -105,11 +110,11 @@ def _notes(
     )
 
 
-def together(found: Iterable[Notes]) -> Notes:
-    """Several notes as one."""
-    notes = [*found]
+def together(parts: Iterable[Notes]) -> Notes:
+    """Combine several sets of replication notes into one."""
+    notes = [*parts]
     return Notes(
-        things={key: one for note in notes for key, one in note.things.items()},
+        things={key: replica for note in notes for key, replica in note.things.items()},
         before={key: mark for note in notes for key, mark in note.before.items()},
-        conflicts=tuple(one for note in notes for one in note.conflicts),
+        conflicts=tuple(conflict for note in notes for conflict in note.conflicts),
     )

@@ -1,4 +1,4 @@
-"""Edits that others overruled without knowing them: shown beside what holds, and decided."""
+"""Lists and resolves conflicts: edits that a concurrent edit in another region overruled."""
 
 from __future__ import annotations
 
@@ -19,24 +19,26 @@ from engine.state.view import View
 
 
 def conflicts_of(view: View) -> list[Document]:
-    """All that are known, those first that wait for somebody, then the latest."""
-    found = sorted(view.replicated.conflicts(), key=lambda one: (one.state != OPEN, -one.at))
-    return [_shown(view, one) for one in found]
+    """Return all replication conflicts, unresolved ones first and then the most recent."""
+    conflicts = sorted(
+        view.replicated.conflicts(), key=lambda conflict: (conflict.state != OPEN, -conflict.at)
+    )
+    return [_shown(view, conflict) for conflict in conflicts]
 
 
-def _shown(view: View, one: Conflict) -> Document:
-    thing = view.replicated.thing(one.thing)
+def _shown(view: View, conflict: Conflict) -> Document:
+    resource = view.replicated.thing(conflict.thing)
     try:
-        now = public(body_of(thing)) if thing is not None else None
+        now = public(body_of(resource)) if resource is not None else None
     except HoldsSecret:
         now = {}
-    edit = public(one.body)
+    edit = public(conflict.body)
     return {
-        "conflict": one.id,
-        "thing": one.thing,
-        "state": one.state,
-        "region": one.region,
-        "edited_at": rfc3339(one.at),
+        "conflict": conflict.id,
+        "thing": conflict.thing,
+        "state": conflict.state,
+        "region": conflict.region,
+        "edited_at": rfc3339(conflict.at),
         "edit": edit,
         "present": now,
         "fields": [*_differences(now, edit)] if now is not None and edit is not None else [],
@@ -44,48 +46,50 @@ def _shown(view: View, one: Conflict) -> Document:
 
 
 def _differences(now: Document, edit: Document) -> Iterator[Document]:
-    """The fields in which both differ, each with both values."""
-    here, there = dict(leaves(now)), dict(leaves(edit))
-    for path in sorted({*here, *there}):
-        if here.get(path) != there.get(path):
+    """Yield the fields in which the current document and an overruled edit differ."""
+    current, edited = dict(leaves(now)), dict(leaves(edit))
+    for path in sorted({*current, *edited}):
+        if current.get(path) != edited.get(path):
             field = path.strip("/").replace("/", ".").replace("~1", "/").replace("~0", "~")
-            yield {"field": field, "present": here.get(path), "edit": there.get(path)}
+            yield {"field": field, "present": current.get(path), "edit": edited.get(path)}
 
 
 async def decide(
     view: View, gate: Gate, conflict: Conflict, *, takes_edit: bool, actor: str, request_id: str
 ) -> None:
-    """Leave a document as it is, or make it what the edit made of it; in all regions.
+    """Resolve a conflict in all regions, by keeping the document or applying the lost edit.
 
     Raises:
-        ChronosError: whoever acts may not write that, or it is refused as it would be today.
+        ChronosError: the caller may not write the document, or the edit is no longer valid.
     """
     if takes_edit:
-        how = {"actor": actor, "request_id": part_of(request_id, "edit")}
-        await _write(view, gate, conflict, how)
+        context = {"actor": actor, "request_id": part_of(request_id, "edit")}
+        await _write(view, gate, conflict, context)
     await gate.conflicts.decide(conflict.id, actor=actor, request_id=request_id)
 
 
-async def _write(view: View, gate: Gate, conflict: Conflict, how: dict[str, Any]) -> None:
-    thing, body = view.replicated.thing(conflict.thing), conflict.body
+async def _write(view: View, gate: Gate, conflict: Conflict, context: dict[str, Any]) -> None:
+    resource, body = view.replicated.thing(conflict.thing), conflict.body
     kind, _, name = conflict.thing.split("/", 2)
     if body is None:
-        if isinstance(thing, Job):
-            await gate.jobs.delete(thing.id, **how)
-        elif isinstance(thing, Resource):
-            await gate.resources.delete(thing, **how)
-        elif thing is not None:
-            await gate.calendars.delete(name, **how)
+        if isinstance(resource, Job):
+            await gate.jobs.delete(resource.id, **context)
+        elif isinstance(resource, Resource):
+            await gate.resources.delete(resource, **context)
+        elif resource is not None:
+            await gate.calendars.delete(name, **context)
     elif kind == JOB:
         document, _ = job_in(body)
-        if isinstance(thing, Job):
-            said = f"the edit of {conflict.region}"
-            await gate.jobs.update(thing.id, document, comment=said, **how)
+        if isinstance(resource, Job):
+            comment = f"the edit of {conflict.region}"
+            await gate.jobs.update(resource.id, document, comment=comment, **context)
         else:
-            await gate.jobs.create([document], **how)
+            await gate.jobs.create([document], **context)
     elif kind == CALENDAR:
-        await gate.calendars.save(calendar_in(body), if_version=None, **how)
+        await gate.calendars.save(calendar_in(body), if_version=None, **context)
     elif kind in KINDS:
-        await gate.resources.apply([(KINDS[kind], body)], **how)
+        await gate.resources.apply([(KINDS[kind], body)], **context)
     else:
-        raise Refused("CONFLICT", f"this node knows no {kind}; upgrade it first")
+        raise Refused(
+            "CONFLICT", f"this node does not support the resource kind {kind}; upgrade it first"
+        )

@@ -1,4 +1,4 @@
-"""The documents of this region with the edits that they consist of, as other regions know them."""
+"""This region's documents together with their edit history, as other regions see them."""
 
 from __future__ import annotations
 
@@ -20,11 +20,14 @@ from engine.state.replicas import CALENDAR, JOB, Replica, Thing, mark_of, versio
 from engine.state.view import View
 
 FindBefore = Callable[[Thing, Replica], Document | None]
-"""Gives the document of a thing as it was when it was noted, if that is known."""
+"""Returns a resource's document as of its last replication record, or None if unknown."""
 
 
 class Present(NamedTuple):
-    """A thing as it is here: its mark, and its edition; None where there never was one."""
+    """A job or resource in this region, with its change mark and its edition.
+
+    The edition is None if the resource has never existed here.
+    """
 
     thing: Thing | None
     mark: int
@@ -33,12 +36,12 @@ class Present(NamedTuple):
 
 
 class Editions:
-    """See the module.
+    """Builds the editions of local jobs and resources, including unrecorded edits.
 
     Args:
-        view: where things are known, and what is noted of them.
-        clock: dates what was edited.
-        find_before: see there.
+        view: the cluster state, with the resources and their replication records.
+        clock: timestamps edits.
+        find_before: returns the last recorded version of a document.
     """
 
     def __init__(self, view: View, clock: Clock, find_before: FindBefore):
@@ -47,54 +50,57 @@ class Editions:
         self._clock = clock
         self._find_before = find_before
         self.ahead_us = 0
-        """How far this region is ahead of the clock by which all date their edits."""
+        """Microseconds by which this region is ahead of the clock used to timestamp edits."""
 
     @property
     def now_us(self) -> Instant:
-        """The time by which edits are dated."""
+        """The current time on the clock that all regions use to timestamp edits."""
         return self._clock.now_us() - self.ahead_us
 
     def job(self, identity: str) -> Job | None:
-        """A job by its id."""
+        """Return a job by its ID, or None if it does not exist."""
         return self._view.job(identity)
 
     def present(self, key: str, sharing: Sharing) -> Present:
-        """What is here now; an edit that nobody noted yet is in it.
+        """Return the local version of a resource, including any edit that is not recorded yet.
 
         Raises:
-            HoldsSecret: it stays here.
+            HoldsSecret: it contains a secret, and so is not replicated.
         """
-        thing, replica = self._known.thing(key), self._known.replica(key)
-        mark = mark_of(thing)
-        if thing is None and (replica is None or not replica.mark):
+        resource, replica = self._known.thing(key), self._known.replica(key)
+        mark = mark_of(resource)
+        if resource is None and (replica is None or not replica.mark):
             return Present(None, 0, Edition(replica, None) if replica else None)
-        body = body_of(thing) if thing is not None else None
+        body = body_of(resource) if resource is not None else None
         if replica is not None and replica.mark == mark:
-            return Present(thing, mark, Edition(replica, body))
-        rule = sharing.rule(key, tags_of(thing)) or SETTINGS
+            return Present(resource, mark, Edition(replica, body))
+        rule = sharing.rule(key, tags_of(resource)) or SETTINGS
         before = None
         if replica is not None:
             old = None
-            if rule.conflicts == "merge" and thing is not None and replica.mark:
-                old = self._find_before(thing, replica)
+            if rule.conflicts == "merge" and resource is not None and replica.mark:
+                old = self._find_before(resource, replica)
             before = Edition(replica, old)
         edition = edited(
             before,
             body,
-            self._at(thing, replica),
+            self._at(resource, replica),
             sharing.here,
             latest=self._known.latest_edit,
             conflicts=rule.conflicts,
-            is_owner=sharing.is_owner(key, thing, rule),
+            is_owner=sharing.is_owner(key, resource, rule),
         )
-        return Present(thing, mark, edition, is_noted=False)
+        return Present(resource, mark, edition, is_noted=False)
 
-    def _at(self, thing: Thing | None, replica: Replica | None) -> Instant:
-        """When a thing was edited last; a switch of a job and a deletion say no time."""
-        if thing is None or (replica and version_in(replica.mark) == thing.version):
+    def _at(self, resource: Thing | None, replica: Replica | None) -> Instant:
+        """Return when a resource was last edited, on the regions' common clock.
+
+        Enabling, disabling and deleting leave no timestamp, so the current time is used for them.
+        """
+        if resource is None or (replica and version_in(replica.mark) == resource.version):
             return self.now_us
-        at = thing.updated_us if isinstance(thing, Resource) else thing.updated_at
-        return at - self.ahead_us
+        updated_us = resource.updated_us if isinstance(resource, Resource) else resource.updated_at
+        return updated_us - self.ahead_us
 
 
 _EDIT_EVENTS: Final = frozenset(
@@ -103,21 +109,21 @@ _EDIT_EVENTS: Final = frozenset(
         *(ResourceSaved, ResourceDeleted, CalendarSaved, CalendarDeleted),
     }
 )
-"""The events that `keys_of` handles. Most events are about runs, and should cost no call."""
+"""The events that `keys_of` handles. Filtering by type avoids a call for every run event."""
 
 
 class Edits:
-    """The keys of what was edited here since somebody asked last; it hears all entries."""
+    """A Raft log subscriber that collects the keys of locally edited jobs and resources."""
 
     MOST: Final = 100_000
 
     def __init__(self) -> None:
         self._keys = deque[str](maxlen=self.MOST)
         self.is_over = True
-        """Whether more was edited than it has, or what is shared changed: all must be looked at."""
+        """Whether a full scan is needed: the queue overflowed or the sharing rules changed."""
 
     def take(self, committed: Committed) -> None:
-        """Hear of an entry, in the thread of the log."""
+        """Queue the keys that a committed log entry edited. Called in the Raft tick thread."""
         for event in committed.events:
             for key in keys_of(event) if type(event) in _EDIT_EVENTS else ():
                 self._keys.append(key)
@@ -125,11 +131,11 @@ class Edits:
                     self.is_over = True
 
     def again(self, key: str) -> None:
-        """Have one looked at once more."""
+        """Queue a key to be checked again."""
         self._keys.append(key)
 
     def taken(self) -> list[str]:
-        """Those keys, each once; nothing where all must be looked at."""
+        """Remove and return the queued keys, without duplicates."""
         keys = dict[str, None]()
         while self._keys:
             keys[self._keys.popleft()] = None
@@ -137,7 +143,7 @@ class Edits:
 
 
 def keys_of(event: Event) -> Iterator[str]:
-    """The things that a fact made, changed or ended."""
+    """Yield the keys of the jobs and resources that an event created, changed or deleted."""
     if isinstance(event, JobCreated | JobSwitched | JobDeleted | JobUpdated):
         yield job_key(event.job)
         if isinstance(event, JobUpdated) and event.before and event.before.name != event.job.name:
@@ -152,18 +158,18 @@ def keys_of(event: Event) -> Iterator[str]:
 
 
 def job_key(job: Job) -> str:
-    """By what regions know a job."""
+    """Return the key by which regions identify a job."""
     return f"{JOB}/{job.namespace}/{job.name}"
 
 
 def all_keys(view: View) -> Iterable[str]:
-    """Everything that is here, and what is noted although it is gone."""
-    known = dict.fromkeys(one.key for one in view.resources())
-    known |= dict.fromkeys(f"{CALENDAR}//{one.name}" for one in view.calendars())
-    known |= dict.fromkeys(map(job_key, view.jobs()))
-    return known | dict.fromkeys(key for key, _ in view.replicated.after(-1))
+    """Return the keys of all local jobs and resources, and of recorded deletions."""
+    keys = dict.fromkeys(resource.key for resource in view.resources())
+    keys |= dict.fromkeys(f"{CALENDAR}//{calendar.name}" for calendar in view.calendars())
+    keys |= dict.fromkeys(map(job_key, view.jobs()))
+    return keys | dict.fromkeys(key for key, _ in view.replicated.after(-1))
 
 
 def replica_of(stamp: Stamp) -> Replica:
-    """What is noted of a stamp."""
+    """Return the replication record for an edition's stamp."""
     return Replica(stamp.at, stamp.region, stamp.held, stamp.fields, stamp.seen)

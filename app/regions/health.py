@@ -1,4 +1,4 @@
-"""How regions do: metrics, which the leader shows, and alarms."""
+"""Region monitoring: metrics that the leader exports, and alarms."""
 
 from __future__ import annotations
 
@@ -15,35 +15,42 @@ from engine.federation.peer import LOST_US, Peer
 from engine.state.view import View
 
 SILENT_US: Final = 15 * SECOND_US
-"""Regions that can agree without one of them have done so long before."""
+"""Silence after which a region raises an alarm. A majority would have marked it away by then."""
 
 
 def region_alarms(view: View, peer: Peer | None) -> Iterator[str]:
-    """What somebody should look at; `peer` is this region's part, on the node that leads."""
+    """Yield alarms for regions that are away or do not respond.
+
+    `peer` is this region's participant in the membership protocol, which only the leader has.
+    """
     members = view.register.value.members
-    for one in members:
-        if one.state == AWAY:
+    for member in members:
+        if member.state == AWAY:
             yield (
-                f"the region {one.name} is away: chronosctl region jobs --of {one.name} says where "
-                "its jobs run"
+                f"the region {member.name} is away: run chronosctl region jobs --of "
+                f"{member.name} to see where its jobs run"
             )
     if peer is None or len(members) < 2:
         return
-    there = {one.name for one in members if one.state != AWAY} - {peer.name}
-    silent = sorted(name for name in there if peer.silence_us(name) > SILENT_US)
+    active = {member.name for member in members if member.state != AWAY} - {peer.name}
+    silent = sorted(name for name in active if peer.silence_us(name) > SILENT_US)
     if silent:
-        so = "nobody takes over jobs there" if peer.holds else "no job that regions share runs here"
-        yield f"nothing is heard of {' and '.join(silent)}: without a majority, {so}"
+        consequence = (
+            "no region can take over their jobs"
+            if peer.holds
+            else ("no shared job runs in this region")
+        )
+        yield f"no response from {' and '.join(silent)}: without a majority, {consequence}"
 
 
 class RegionMetrics(Collector):
-    """Shows what the regions agreed on.
+    """Prometheus collector for the state of regions and their job counts.
 
     Args:
-        view: where that is known.
-        atlas: says where jobs run.
-        leads: whether this node is the leader.
-        peer: returns this region's part in the membership.
+        view: the cluster state, with the agreed region membership.
+        atlas: determines where jobs run.
+        leads: returns whether this node is the leader.
+        peer: returns this region's participant in the membership protocol.
     """
 
     def __init__(
@@ -55,27 +62,35 @@ class RegionMetrics(Collector):
         self._leads = leads
 
     def collect(self) -> Iterator[Metric]:
-        """A series for each."""
+        """Yield the availability and job count of each region, on the leader only."""
         up = GaugeMetricFamily(
-            "chronos_region_up", "1 while other regions hear of a region.", labels=("region",)
+            "chronos_region_up",
+            "1 while the region responds to the other regions.",
+            labels=("region",),
         )
         jobs = GaugeMetricFamily(
-            "chronos_region_jobs", "Enabled jobs that a region runs.", labels=("region",)
+            "chronos_region_jobs",
+            "Number of enabled jobs that the region runs.",
+            labels=("region",),
         )
         members = self._view.register.value.members
         if len(members) > 1 and self._leads():
             runs = self._atlas.counts(self._view.jobs()).runs
-            for one in members:
-                up.add_metric((one.name,), float(self._is_up(one)))
-                jobs.add_metric((one.name,), runs[one.name])
+            for member in members:
+                up.add_metric((member.name,), float(self._is_up(member)))
+                jobs.add_metric((member.name,), runs[member.name])
         yield from (up, jobs)
 
     def _is_up(self, member: Member) -> bool:
-        """Without a majority, a region that does not respond is never agreed to be away."""
+        """Return whether a region is neither marked as away nor unresponsive.
+
+        Both are checked because, without a majority, an unresponsive region is never marked as
+        away.
+        """
         peer = self._peer()
         is_silent = peer and peer.name != member.name and peer.silence_us(member.name) >= LOST_US
         return member.state != AWAY and not is_silent
 
     def describe(self) -> Iterator[Metric]:
-        """Nothing, so that registering does not ask the node before it runs."""
+        """Describe no metrics, so that registration does not query the node before it starts."""
         return iter(())

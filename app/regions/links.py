@@ -1,4 +1,4 @@
-"""Reaches other regions by their REST API, at whichever of their nodes answers."""
+"""Calls other regions through their REST API, on whichever of their nodes responds."""
 
 from __future__ import annotations
 
@@ -18,19 +18,19 @@ if TYPE_CHECKING:
     from engine.federation.reports import Cursor, ReportPage
 
 BEAT_S: Final = 2.0
-"""So long another region may take to answer a beat."""
+"""Seconds that another region may take to respond to a heartbeat."""
 AGREE_S: Final = 4.0
-"""So long for its log to take something."""
+"""Seconds that another region may take for a request that writes to its Raft log."""
 
 T = TypeVar("T")
 
 
 class Links:
-    """Keeps the promises of `Others`.
+    """Implements `Others`, the calls of the membership protocol, over the regions' REST APIs.
 
     Args:
-        view: where regions and their connections are known.
-        dialer: opens their APIs.
+        view: the cluster state, with the regions and their connections.
+        dialer: opens connections to their APIs.
     """
 
     def __init__(self, view: View, dialer: Dialer):
@@ -39,21 +39,21 @@ class Links:
         self._open: dict[str, tuple[int, Calls]] = {}
 
     async def close(self) -> None:
-        """Leave all."""
+        """Close the connections to all other regions."""
         for _, calls in self._open.values():
             await calls.__aexit__()
         self._open.clear()
 
     async def beat(self, region: str, beat: Beat) -> Reply:
-        """As in `Others`."""
+        """Send a heartbeat to a region, and return its reply."""
         return await self._ask(region, "beat", beat, Reply, BEAT_S)
 
     async def prepare(self, region: str, ballot: Ballot) -> Promise:
-        """As in `Others`."""
+        """Ask a region to promise a ballot, the first phase of agreeing on the membership."""
         return await self._ask(region, "prepare", ballot, Promise, AGREE_S)
 
     async def accept(self, region: str, ballot: Ballot, value: Membership) -> bool:
-        """As in `Others`."""
+        """Ask a region to accept a membership under a ballot, and return whether it did."""
         return await self._ask(region, "accept", (ballot, value), bool, AGREE_S)
 
     async def reports(self, region: str, after: Cursor) -> ReportPage:
@@ -63,29 +63,29 @@ class Links:
         return await self._ask(region, "reports", after, ReportPage, AGREE_S)
 
     async def _ask(
-        self, region: str, what: str, document: Any, answer: type[T], most_s: float
+        self, region: str, operation: str, document: Any, response_type: type[T], most_s: float
     ) -> T:
         try:
             async with asyncio.timeout(most_s):
                 calls = await self._calls(region)
-                path, told = f"/api/v1/regions/-/{what}", msgspec.to_builtins(document)
-                found = await calls.ask("POST", path, {"said": told}, silent_s=most_s)
-            return msgspec.convert(found, answer)
+                path, payload = f"/api/v1/regions/-/{operation}", msgspec.to_builtins(document)
+                response = await calls.ask("POST", path, {"said": payload}, silent_s=most_s)
+            return msgspec.convert(response, response_type)
         except TimeoutError:
-            raise Unread(f"no answer within {most_s:g} s") from None
+            raise Unread(f"no response within {most_s:g} s") from None
         except (ValueError, msgspec.ValidationError) as error:
-            raise Unread(f"it cannot be understood: {error}") from None
+            raise Unread(f"its response cannot be parsed: {error}") from None
 
     async def _calls(self, region: str) -> Calls:
-        """The API of a region; opened anew when somebody edited it or its connection."""
-        one = self._view.resource(key_of(REGION, "", region))
-        if one is None or not one.body.get("connection"):
-            raise Unread("this cluster does not know how to reach it")
+        """Return the API client for a region, reopening it after any resource has changed."""
+        resource = self._view.resource(key_of(REGION, "", region))
+        if resource is None or not resource.body.get("connection"):
+            raise Unread("this cluster has no connection configured for it")
         changes = self._view.resource_changes
-        known = self._open.get(region)
-        if known is None or known[0] != changes:
-            if known is not None:
+        cached = self._open.get(region)
+        if cached is None or cached[0] != changes:
+            if cached is not None:
                 del self._open[region]
-                await known[1].__aexit__()
-            self._open[region] = known = (changes, await self._dialer.calls(one))
-        return known[1]
+                await cached[1].__aexit__()
+            self._open[region] = cached = (changes, await self._dialer.calls(resource))
+        return cached[1]

@@ -21,8 +21,8 @@ class Readiness:
     """Finds the first reason why a job would fail in this region, without calling its target.
 
     Args:
-        view: where jobs, secrets, connections and workers are known.
-        settings: what this node may run and read.
+        view: the cluster state, with jobs, secrets, connections and workers.
+        settings: the dispatcher settings, which limit what this node may run and read.
     """
 
     def __init__(self, view: View, settings: DispatcherSettings):
@@ -31,10 +31,10 @@ class Readiness:
         self._local_secrets = LocalSecrets(settings.secrets.env, settings.secrets.files)
 
     def problem(self, job: Job) -> str:
-        """Why this region cannot run a job or one of its steps. Empty if it can."""
+        """Return why this region cannot run a job or one of its steps, or "" if it can."""
         return next(self._job_problems(job, set()), "")
 
-    def _job_problems(self, job: Job, seen: set[str]) -> Iterator[str]:
+    def _job_problems(self, job: Job, visited: set[str]) -> Iterator[str]:
         if reason := self._view.barred(job):
             yield reason
         # Pings are not passed between regions, so any other region would report them as missed.
@@ -45,13 +45,15 @@ class Readiness:
         for spec in job.spec.parts:
             yield from self._missing_credentials(spec)
             yield from self._missing_runner(spec)
-        for name in sorted(jobs_run_by(job.spec) - seen):
-            seen.add(name)
+        for name in sorted(jobs_run_by(job.spec) - visited):
+            visited.add(name)
             if (step := self._view.job(name)) is None:
                 yield f"a step runs {name}, which does not exist there"
             elif step.namespace == job.namespace:
-                yield from (f"step {name}: {one}" for one in self._job_problems(step, seen))
-            elif any(self._job_problems(step, seen)):  # its details belong to another namespace
+                yield from (
+                    f"step {name}: {problem}" for problem in self._job_problems(step, visited)
+                )
+            elif any(self._job_problems(step, visited)):  # its details belong to another namespace
                 yield f"a step runs {name}, which cannot run there"
 
     def _missing_credentials(self, spec: JobSpec) -> Iterator[str]:

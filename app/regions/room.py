@@ -1,4 +1,4 @@
-"""This cluster as one of several regions, while this node leads it."""
+"""Leader task through which this cluster takes part in a group of regions."""
 
 from __future__ import annotations
 
@@ -36,24 +36,26 @@ log = structlog.get_logger(__name__)
 LOOK_S: Final = 1.0
 START_S: Final = 0.2
 CLAIM_S: Final = 0.002
-ABSENT: Final = "no node leads here that takes part in regions; retry after a moment"
+ABSENT: Final = (
+    "this region has no leader that takes part in region membership; retry after a moment"
+)
 
 
 class Regions:
     """Runs the membership protocol and the handoffs of jobs, and responds to other regions.
 
     Args:
-        node: this node's id, the actor of what it keeps.
-        store: the log, which knows the regions and what they agreed on.
-        turns: the scheduler's, which asks what may run here.
-        dialer: opens the APIs of the others.
-        leader: asks the node that leads.
-        leads: whether this node does, for sure.
-        epoch: under which.
-        is_claiming: whether its scheduler is about to begin runs.
-        clock: the cluster's time.
-        load: how busy this cluster is, in percent.
-        settings: what this node may run and read.
+        node: this node's ID, recorded as the actor of its commands.
+        store: the replicated store, with the regions and their agreed membership.
+        turns: the object that the scheduler asks which jobs may run in this region.
+        dialer: opens connections to the other regions' APIs.
+        leader: forwards requests to the leader.
+        leads: returns whether this node is certainly the leader.
+        epoch: returns the epoch of this node's leadership.
+        is_claiming: returns whether the scheduler is about to start runs.
+        clock: the cluster clock.
+        load: returns this cluster's load, in percent.
+        settings: the dispatcher settings, which limit what this node may run and read.
     """
 
     def __init__(
@@ -88,7 +90,7 @@ class Regions:
     # ---- while this node leads ----------------------------------------------------------------
 
     async def run(self) -> None:
-        """Take part until cancelled."""
+        """Take part in the region membership protocol, until cancelled."""
         view, self._loop = self._store.view, asyncio.get_running_loop()
         try:
             while True:
@@ -109,7 +111,7 @@ class Regions:
             await self._links.close()
 
     async def _run_peer(self, name: str) -> None:
-        """Run a new peer, built from the log, so that a restart inherits no half-updated state."""
+        """Run a new peer built from the Raft log, so a restart inherits no half-updated state."""
         self._turns.peer = peer = self._peer(name)
         try:
             async with asyncio.TaskGroup() as tasks:
@@ -140,10 +142,10 @@ class Regions:
         )
 
     async def _clear_handoffs(self) -> None:
-        """Delete assignments that no longer apply, which would keep their jobs from running."""
+        """Delete job handoffs that no longer apply and would keep their jobs from running."""
         view = self._store.view
         if view.replicated.has_handoffs and not view.whereabouts.hands_off:
-            with suppress(ChronosError):  # it is tried again at the next look
+            with suppress(ChronosError):  # retried in the next iteration
                 await self._store.propose(ClearHandoffs(epoch=self._epoch()), actor=self._node)
 
     def _peer(self, name: str) -> Peer:
@@ -162,100 +164,108 @@ class Regions:
         command = NoteRegister(epoch=self._epoch(), register=register)
         before = self._store.view.register.value
         if not accepted(await self._store.propose(command, actor=self._node)):
-            raise NotReady("this node leads no more")
-        # By what was agreed before; others go on behind that.
+            raise NotReady("this node is no longer the leader")
+        # Wait for runs claimed under the previous membership; other regions continue after them.
         while self._is_claiming():  # noqa: ASYNC110  # it ends within milliseconds
             await asyncio.sleep(CLAIM_S)
         if register.value != before:
-            states = {one.name: one.state for one in register.value.members}
-            log.info("the regions agreed", regions=states)
+            states = {member.name: member.state for member in register.value.members}
+            log.info("region membership changed", regions=states)
 
     def _knows(self) -> list[str]:
         regions = self._store.view.resources(REGION)
-        return [one.name for one in regions if one.body.get("connection")]
+        return [region.name for region in regions if region.body.get("connection")]
 
     def _about(self) -> Member:
-        """This region as it is now."""
+        """Return this region's current membership entry, including its load."""
         view = self._store.view
         name = view.whereabouts.region
-        own = view.resource(key_of(REGION, "", name))
-        said = own.body if own else {}
-        known = {field: said[field] for field in Member.__struct_fields__ if field in said}
+        resource = view.resource(key_of(REGION, "", name))
+        body = resource.body if resource else {}
+        fields = {field: body[field] for field in Member.__struct_fields__ if field in body}
         through_us, behind = self._turns.decided()
         return Member(
-            **known | {"name": name},
+            **fields | {"name": name},
             load=self._load(),
             through_us=through_us,
             behind=behind,
             hands_off=view.level() >= ChangeHandoffs.LEVEL,
         )
 
-    # ---- what other regions ask ---------------------------------------------------------------
+    # ---- requests from other regions ----
 
-    async def take(self, what: str, said: Any, *, forward: bool = True) -> Any:
-        """Answer another region, in any loop; `what` is beat, prepare, accept or reports.
+    async def take(self, operation: str, payload: Any, *, forward: bool = True) -> Any:
+        """Handle another region's request, from any event loop.
+
+        `operation` is beat, prepare, accept or reports.
 
         Raises:
-            NotReady: no leader answers, or its log does not.
-            Refused: it knows no such region.
+            NotReady: no leader responds, or its Raft log cannot be written.
+            Refused: the calling region is not declared in this one.
         """
         if forward and not self._leader.is_here:
-            asked = {"what": what, "said": said}
-            return await self._leader.ask("POST", "/internal/regions", asked)
+            request = {"what": operation, "said": payload}
+            return await self._leader.ask("POST", "/internal/regions", request)
         if self._loop is None:
             raise NotReady(ABSENT)
-        found = asyncio.run_coroutine_threadsafe(self._answer(what, said), self._loop)
-        return await asyncio.wrap_future(found)
+        future = asyncio.run_coroutine_threadsafe(self._answer(operation, payload), self._loop)
+        return await asyncio.wrap_future(future)
 
-    async def _answer(self, what: str, said: Any) -> Any:
+    async def _answer(self, operation: str, payload: Any) -> Any:
         peer = self._turns.peer
         if peer is None or not self._leads():
             raise NotReady(ABSENT)
-        answer: Any
-        if what == "beat":
-            beat = msgspec.convert(said, Beat)
+        response: Any
+        if operation == "beat":
+            beat = msgspec.convert(payload, Beat)
             self._check(peer, beat.about.name)
-            answer = peer.answer(beat)
-        elif what == "prepare":
-            ballot = msgspec.convert(said, Ballot)
+            response = peer.answer(beat)
+        elif operation == "prepare":
+            ballot = msgspec.convert(payload, Ballot)
             self._check(peer, ballot.region)
-            answer = await peer.promise(ballot)
-        elif what == "reports":
-            answer = self._turns.handoffs and self._turns.handoffs.page(said)
-            if answer is None:
+            response = await peer.promise(ballot)
+        elif operation == "reports":
+            response = self._turns.handoffs and self._turns.handoffs.page(payload)
+            if response is None:
                 raise NotReady("this region does not hand off jobs yet; retry after a moment")
         else:
-            answer = await peer.accept(*msgspec.convert(said, tuple[Ballot, Membership]))
+            response = await peer.accept(*msgspec.convert(payload, tuple[Ballot, Membership]))
         if not self._leads():
-            raise NotReady("this node leads no more")
-        return msgspec.to_builtins(answer)
+            raise NotReady("this node is no longer the leader")
+        return msgspec.to_builtins(response)
 
     def _check(self, peer: Peer, name: str) -> None:
-        """Let only regions pass that people told this one of."""
+        """Refuse a request from a region that has not been declared in this one."""
         if name not in self._knows():
-            said = f"{peer.name} knows no region {name}; declare it there, too"
-            raise Refused("NOT_FOUND", said)
+            message = f"{peer.name} does not know the region {name}; declare it there too"
+            raise Refused("NOT_FOUND", message)
 
-    # ---- what people ask ----------------------------------------------------------------------
+    # ---- requests from users ----
 
     @property
     def peer(self) -> Peer | None:
-        """This region's part in the membership, on the node that leads."""
+        """This region's participant in the membership protocol. None unless this is the leader."""
         return self._turns.peer
 
     async def told(self, *, forward: bool = True) -> Mapping[str, Any]:
-        """How the regions are, as the leader knows it."""
+        """Return the leader's view of the other regions: silence, last heartbeat and errors."""
         if forward and not self._leader.is_here:
-            found: Mapping[str, Any] = await self._leader.ask("GET", "/internal/regions")
-            return found
+            status: Mapping[str, Any] = await self._leader.ask("GET", "/internal/regions")
+            return status
         peer = self._turns.peer
         if peer is None:
             return {"holds": True, "silent_us": {}, "said": {}, "faults": {}}
-        names = {*self._knows(), *(one.name for one in peer.register.value.members)} - {peer.name}
-        said = {name: peer.said(name) for name in names}
+        names = {*self._knows(), *(member.name for member in peer.register.value.members)} - {
+            peer.name
+        }
+        heartbeats = {name: peer.said(name) for name in names}
         return {
             "holds": peer.holds,
             "silent_us": {name: peer.silence_us(name) for name in names},
-            "said": {name: msgspec.to_builtins(one) for name, one in said.items() if one},
+            "said": {
+                name: msgspec.to_builtins(heartbeat)
+                for name, heartbeat in heartbeats.items()
+                if heartbeat
+            },
             "faults": dict(peer.faults),
         }

@@ -1,4 +1,4 @@
-"""What regions share of this cluster: which things, and what they tell each other of one."""
+"""Decides which jobs and resources are shared between regions, and in what form."""
 
 from __future__ import annotations
 
@@ -23,32 +23,32 @@ from engine.state.replicas import CALENDAR, JOB, SHARED, Thing
 from engine.state.view import View
 
 OF_ITS_OWN: Final = (CONNECTION, SECRET, "exception")
-"""Kinds that each region has for itself: where it reaches things, and what is allowed there."""
+"""Resource kinds that are never shared: each region has its own access and permissions."""
 TIMES: Final = (
     *("schedule", "timezone", "dialect", "dst", "starts_at", "ends_at", "calendar", "on_closed"),
 )
-"""What says when a job fires."""
+"""The fields that determine when a job fires."""
 HERE: Final = frozenset(
     {"version", "created_at", "updated_at", "updated_by", "next_run", "last_run"}
 )
-"""What of a job's document differs between regions."""
+"""The fields of a job document that differ between regions."""
 UNSHOWN: Final = ("id", "written", "ping")
-"""What of a job's document people neither read nor write."""
+"""The fields of a replicated job document that users neither read nor write."""
 SETTINGS: Final = Placing()
-"""How everything else is shared."""
+"""The sharing rule for everything other than jobs."""
 EACH: Final = "all_clusters"
 _PARTS: Final = 1 << 20
 
 
 class HoldsSecret(ChronosError):
-    """A document has a secret in its text, and stays in its region."""
+    """A document contains a secret value, and so is not replicated to other regions."""
 
 
 class Sharing:
-    """Which things of this cluster regions share; as placements are at one time.
+    """A snapshot of the placements, which decides what this cluster shares with other regions.
 
     Args:
-        view: where they are known, and what regions agreed on, by which it is known whose one is.
+        view: the cluster state, with the placements and the membership that determines ownership.
     """
 
     def __init__(self, view: View):
@@ -57,13 +57,16 @@ class Sharing:
         self._members = view.register.value.members
         placements = view.resources(PLACEMENT)
         self._placements = Placements(placements)
-        self._namespaces = [one.body.get("namespaces", ("*",)) for one in placements]
+        self._namespaces = [placement.body.get("namespaces", ("*",)) for placement in placements]
         self.is_any = bool(self.here and placements)
-        self.scope = self.here, {one.name: one.body for one in placements}
-        """Changes whenever other resources may have become shared."""
+        self.scope = self.here, {placement.name: placement.body for placement in placements}
+        """A value that changes whenever other resources may have become shared."""
 
     def rule(self, key: str, tags: Mapping[str, str] | None = None) -> Placing | None:
-        """How regions share a thing, if they do; `tags` are those of a job."""
+        """Return the sharing rule for a resource, or None if it is not shared.
+
+        `tags` are the tags of a job.
+        """
         kind, namespace, _ = key.split("/", 2)
         if not self.here:
             return None
@@ -72,8 +75,13 @@ class Sharing:
             return self._placements.placing_of(spec)
         if kind == PLACEMENT or (kind == CALENDAR and self.is_any):
             return SETTINGS
-        known = KINDS.get(kind)
-        if known is None or known.is_global or known.guard or kind in OF_ITS_OWN:
+        resource_kind = KINDS.get(kind)
+        if (
+            resource_kind is None
+            or resource_kind.is_global
+            or resource_kind.guard
+            or kind in OF_ITS_OWN
+        ):
             return None
         is_shared = any(
             fnmatchcase(namespace, pattern) for patterns in self._namespaces for pattern in patterns
@@ -81,64 +89,64 @@ class Sharing:
         return SETTINGS if is_shared else None
 
     def wants_copy(self, rule: Placing) -> bool:
-        """Whether this region takes a copy of a job that it does not have yet."""
+        """Return whether this region takes a copy of a shared job that it does not have yet."""
         return not rule.regions or any(fnmatchcase(self.here, name) for name in rule.regions)
 
     def part(self, rule: Placing) -> int:
-        """What the generation of a job has of this region, where each runs it.
+        """Return this region's offset to the generation of a job that runs in every region.
 
-        So the run of a fire time has another id in each of them.
+        The offset gives the run of a fire time a different ID in each region.
         """
         return (crc32(self.here.encode()) % _PARTS + 1) * SHARED if rule.runs == EACH else 0
 
-    def is_owner(self, key: str, thing: Thing | None, rule: Placing) -> bool:
-        """Whether a job is this region's; of one that is gone, by what its placement says."""
-        choice = self._where.choice(thing) if isinstance(thing, Job) else None
+    def is_owner(self, key: str, resource: Thing | None, rule: Placing) -> bool:
+        """Return whether this region owns a job. For a deleted job, go by its placement."""
+        choice = self._where.choice(resource) if isinstance(resource, Job) else None
         choice = choice or choose(rule, key.partition("/")[2], self._members)
         return choice.owner == self.here
 
 
-def tags_of(thing: Thing | None) -> Mapping[str, str]:
-    """Those of a job."""
-    return thing.spec.tags if isinstance(thing, Job) else {}
+def tags_of(resource: Thing | None) -> Mapping[str, str]:
+    """Return a job's tags, or an empty mapping for any other resource."""
+    return resource.spec.tags if isinstance(resource, Job) else {}
 
 
-def generation_of(thing: Thing | None) -> int:
-    """That which a job has in all regions."""
-    return thing.generation % SHARED if isinstance(thing, Job) else 0
+def generation_of(resource: Thing | None) -> int:
+    """Return the part of a job's generation that all regions share; 0 for other resources."""
+    return resource.generation % SHARED if isinstance(resource, Job) else 0
 
 
-def body_of(thing: Thing) -> Document:
-    """The document of a thing without what differs between regions, as JSON gives it back.
+def body_of(resource: Thing) -> Document:
+    """Return a resource's document as JSON values, without its region-specific fields.
 
     Raises:
-        HoldsSecret: there is a secret in it.
+        HoldsSecret: the document contains a secret.
     """
-    if isinstance(thing, Job):
-        body = job_document(thing)
-        _check_secrets(thing, body)
+    if isinstance(resource, Job):
+        body = job_document(resource)
+        _check_secrets(resource, body)
         body = {name: value for name, value in body.items() if name not in HERE}
-        if thing.spec.written:
-            body["written"] = thing.spec.written
-        if thing.ping_key:  # under the name of a read-only field, which earlier releases ignore
-            body["ping"] = thing.ping_key
-    elif isinstance(thing, Resource):
-        if thing.sealed:
-            raise HoldsSecret(f"holds a secret: {', '.join(thing.sealed)}")
-        body = as_written(thing)
+        if resource.spec.written:
+            body["written"] = resource.spec.written
+        if resource.ping_key:  # under the name of a read-only field, which earlier releases ignore
+            body["ping"] = resource.ping_key
+    elif isinstance(resource, Resource):
+        if resource.sealed:
+            raise HoldsSecret(f"holds a secret: {', '.join(resource.sealed)}")
+        body = as_written(resource)
     else:
-        body = msgspec.to_builtins(thing)
+        body = msgspec.to_builtins(resource)
         for name in ("version", "updated_at", "updated_by"):
             del body[name]
-    found: Document = msgspec.json.decode(msgspec.json.encode(body))
-    return found
+    normalized: Document = msgspec.json.decode(msgspec.json.encode(body))
+    return normalized
 
 
 def _check_secrets(job: Job, document: Document) -> None:
-    """Refuse a job of which not all is in its document, since something is hidden there.
+    """Check that a job's document is complete, with no secret value redacted from it.
 
     Raises:
-        HoldsSecret: so it is.
+        HoldsSecret: the job contains a secret value.
     """
     try:
         spec, _ = parse_job(document)
@@ -155,29 +163,32 @@ def _check_secrets(job: Job, document: Document) -> None:
 
 
 def public(body: Document | None) -> Document | None:
-    """A document without what only regions tell each other."""
+    """Return a document without the fields that are only used for replication."""
     return body and {name: value for name, value in body.items() if name not in UNSHOWN}
 
 
 def calendar_in(body: Document) -> Calendar:
-    """The calendar that another region told of."""
+    """Parse a calendar that another region sent."""
     return msgspec.convert(body, Calendar)
 
 
 def job_in(body: Document) -> tuple[Document, tuple[str, ...]]:
-    """The document of a job that another region told of, and what of it somebody wrote."""
-    document: dict[str, Any] = {name: one for name, one in body.items() if name != "written"}
+    """Split a job that another region sent into its document and its user-set field names."""
+    document: dict[str, Any] = {name: value for name, value in body.items() if name != "written"}
     return document, tuple(body.get("written", ()))
 
 
 def is_named(key: str, body: Document | None) -> bool:
-    """Whether a document is of the thing as which it was told: only that is known to be shared."""
+    """Return whether a document's name and namespace match the key that it was sent under.
+
+    Only the key has been checked against the sharing rules.
+    """
     if body is None:
         return True
     kind = key.partition("/")[0]
     return key == f"{kind}/{body.get('namespace') or ''}/{body.get('name')}"
 
 
-def differs_in_time(one: Document, other: Document) -> bool:
-    """Whether jobs of two documents fire at other times."""
-    return any(one.get(name) != other.get(name) for name in TIMES)
+def differs_in_time(first: Document, second: Document) -> bool:
+    """Return whether two job documents differ in any field that affects their fire times."""
+    return any(first.get(name) != second.get(name) for name in TIMES)

@@ -1,4 +1,4 @@
-"""What people see of regions: how each is."""
+"""Builds the status of all regions, as shown to users."""
 
 from __future__ import annotations
 
@@ -14,23 +14,30 @@ from engine.model.resource import REGION
 from engine.state.view import View
 
 NEW: Final = "new"
-"""Of a region that others have not agreed on yet."""
+"""The state of a region that is not part of the agreed membership yet."""
 
 
-def status_of(view: View, atlas: Atlas, told: Mapping[str, Any], clock: Clock) -> Document:
-    """All regions, as this cluster knows them, with those of the jobs that `view` shows."""
+def status_of(view: View, atlas: Atlas, peer_status: Mapping[str, Any], clock: Clock) -> Document:
+    """Return the status of all known regions, counting only the jobs that `view` shows."""
     own_name, members = view.whereabouts.region, view.register.value.members
-    known = {one.name: one for one in members}
-    names = {*known, *(one.name for one in view.resources(REGION))}
+    members_by_name = {member.name: member for member in members}
+    names = {*members_by_name, *(region.name for region in view.resources(REGION))}
     counts = atlas.counts(view.jobs())
     now = clock.now_us()
     return {
         "region": own_name,
-        "runs_jobs": bool(told["holds"]),
+        "runs_jobs": bool(peer_status["holds"]),
         "shared_jobs": counts.jobs,
         "unplaced_jobs": counts.nowhere,
         "regions": [
-            _region(name, known.get(name), told, counts.runs[name], now, is_own=name == own_name)
+            _region(
+                name,
+                members_by_name.get(name),
+                peer_status,
+                counts.runs[name],
+                now,
+                is_own=name == own_name,
+            )
             | {"elsewhere": dict(sorted(counts.elsewhere.get(name, {}).items()))}
             for name in sorted(names)
         ],
@@ -38,10 +45,16 @@ def status_of(view: View, atlas: Atlas, told: Mapping[str, Any], clock: Clock) -
 
 
 def _region(
-    name: str, member: Member | None, told: Mapping[str, Any], jobs: int, now: int, *, is_own: bool
+    name: str,
+    member: Member | None,
+    peer_status: Mapping[str, Any],
+    jobs: int,
+    now: int,
+    *,
+    is_own: bool,
 ) -> Document:
-    silent_us = None if is_own else told["silent_us"].get(name)
-    said = told["said"].get(name, {})
+    silent_us = None if is_own else peer_status["silent_us"].get(name)
+    heartbeat = peer_status["said"].get(name, {})
     return {
         "region": name,
         "is_own": is_own,
@@ -52,8 +65,8 @@ def _region(
         "longitude": member.longitude if member else None,
         "capacity": member.capacity if member else None,
         "priority": member.priority if member else None,
-        "load": said.get("load", member.load if member else None),
+        "load": heartbeat.get("load", member.load if member else None),
         "jobs": 0 if member is None or member.state == AWAY else jobs,
         "heard_at": rfc3339(None if silent_us is None else now - silent_us),
-        "why": told["faults"].get(name, ""),
+        "why": peer_status["faults"].get(name, ""),
     }

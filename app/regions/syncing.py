@@ -1,7 +1,7 @@
-"""Keeps documents the same in all regions, while this node leads.
+"""Leader task that replicates shared jobs and resources between regions.
 
-What is edited here is noted in the log with the edits that it consists of. Each other region has a
-task of its own, which asks it for what was noted there since, and writes here what differs.
+Local changes are recorded in the Raft log together with the edits that they consist of. One task
+per other region polls that region for newly recorded edits, and applies the differences here.
 """
 
 from __future__ import annotations
@@ -53,28 +53,28 @@ from engine.state.replicas import Conflict, Notes, mark_of
 log = structlog.get_logger(__name__)
 
 NOTE_S: Final = 0.25
-"""So often what was edited here is noted."""
+"""Seconds between writes of local edits to the replication records."""
 ASK_S: Final = 1.0
-"""So often another region is asked."""
+"""Seconds between polls of another region for its edits."""
 AGAIN_S: Final = 5.0
-"""The wait after a failure, and before something is tried again that was refused here."""
+"""Seconds to wait after a failure, and before retrying a change that was refused here."""
 WHOLE_US: Final = 600 * SECOND_US
-"""So often all is compared, whatever was noted."""
+"""Interval between full comparisons of all documents, regardless of recorded edits."""
 NOTED_AT_ONCE: Final = 2_000
 FORGOTTEN_US: Final = 90 * 86_400 * SECOND_US
-"""So long it is known that something was deleted."""
+"""How long the record of a deleted job or resource is kept."""
 
 
 class Syncing:
-    """See the module.
+    """Records local edits, and pulls and applies the edits of other regions.
 
     Args:
-        node: this node's id, the actor of its notes.
-        store: the log.
-        gate: writes what was edited elsewhere.
-        dialer: opens the APIs of other regions.
-        epoch: under which this node leads.
-        clock: the cluster's time.
+        node: this node's ID, recorded as the actor of its commands.
+        store: the replicated store.
+        gate: the write service, which applies edits from other regions.
+        dialer: opens connections to the other regions' APIs.
+        epoch: returns the epoch of this node's leadership.
+        clock: the cluster clock.
         find_before: see `Editions`.
     """
 
@@ -107,35 +107,39 @@ class Syncing:
 
     @property
     def _sharing(self) -> Sharing:
-        """What is shared under the placements and the membership as they are now."""
+        """The sharing rules for the current placements and region membership."""
         view = self._store.view
         if self._cached[0] != (version := (view.resource_changes, view.register)):
             self._cached = version, Sharing(view)
         return self._cached[1]
 
     async def run(self) -> None:
-        """Keep them the same until cancelled."""
-        view, known = self._store.view, -1
+        """Replicate jobs and resources between regions, until cancelled."""
+        view, seen_changes = self._store.view, -1
         self._edits.is_over = True
         try:
             while True:
-                if known != (known := view.resource_changes):
-                    others = (one for one in view.resources(REGION) if one.body.get("connection"))
-                    await self._watched.follow((one, one.body["connection"]) for one in others)
+                if seen_changes != (seen_changes := view.resource_changes):
+                    remote_regions = (
+                        region for region in view.resources(REGION) if region.body.get("connection")
+                    )
+                    await self._watched.follow(
+                        (region, region.body["connection"]) for region in remote_regions
+                    )
                 try:
                     await self._note()
-                except Exception as error:  # what one document says must not end it for all
+                except Exception as error:  # one bad document must not stop replication for all
                     self._edits.is_over = True
-                    log.warning("what was edited is not noted yet", reason=str(error))
+                    log.warning("local edits not recorded yet", reason=str(error))
                     await asyncio.sleep(AGAIN_S)
                 await asyncio.sleep(NOTE_S)
         finally:
             await self._watched.end()
 
-    # ---- what was edited here -----------------------------------------------------------------
+    # ---- local edits ----
 
     async def _note(self) -> None:
-        """Note what was edited here."""
+        """Record local edits in the Raft log, so that other regions can fetch them."""
         keys: Iterable[str] = self._edits.taken()
         if not self._sharing.here:
             return
@@ -143,8 +147,8 @@ class Syncing:
         if self._edits.is_over or now - self._whole_us > WHOLE_US:
             self._edits.is_over, self._whole_us = False, now
             keys = await asyncio.to_thread(all_keys, self._store.view)
-        rest = iter(keys)
-        while part := list(islice(rest, NOTED_AT_ONCE)):
+        remaining = iter(keys)
+        while part := list(islice(remaining, NOTED_AT_ONCE)):
             async with self._writing:
                 notes = await asyncio.to_thread(self._found, part)
                 if notes.things or notes.faults:
@@ -154,21 +158,21 @@ class Syncing:
                         await self._number(job)
 
     def _found(self, keys: Sequence[str]) -> Notes:
-        """What of these was edited here since it was noted last, and what is long gone."""
-        notes, known = Notes(), self._known.faults()
+        """Return notes for the keys with unrecorded local edits, and for expired deletions."""
+        notes, errors = Notes(), self._known.faults()
         forgotten_us = self._clock.now_us() - FORGOTTEN_US
         for key in keys:
-            thing, replica = self._known.thing(key), self._known.replica(key)
-            if replica is not None and replica.mark == mark_of(thing):
-                if thing is None and replica.at < forgotten_us:
+            resource, replica = self._known.thing(key), self._known.replica(key)
+            if replica is not None and replica.mark == mark_of(resource):
+                if resource is None and replica.at < forgotten_us:
                     notes.things[key] = None
                 continue
-            if thing is not None and self._sharing.rule(key, tags_of(thing)) is None:
+            if resource is not None and self._sharing.rule(key, tags_of(resource)) is None:
                 continue
             try:
                 present = self._editions.present(key, self._sharing)
             except HoldsSecret as error:
-                if known.get(key) != str(error):
+                if errors.get(key) != str(error):
                     notes.faults[key] = str(error)
                 continue
             except NotReady:
@@ -176,33 +180,33 @@ class Syncing:
                 continue
             except Exception as error:
                 report_item_failure("resource", key, error)
-                if known.get(key) != (reason := describe_error(error)):
+                if errors.get(key) != (reason := describe_error(error)):
                     notes.faults[key] = reason
                 continue
             if present.edition is not None:
                 notes.things[key] = replica_of(present.edition.stamp)
                 notes.before[key] = present.mark
-                if key in known:
+                if key in errors:
                     notes.faults[key] = ""
         return notes
 
     def _misnumbered(self, keys: Sequence[str]) -> list[Job]:
-        """Jobs whose generation lacks what it has in this region alone, or has it in vain."""
+        """Return the jobs whose generation lacks this region's offset, or has it needlessly."""
         jobs = (self._known.thing(key) for key in keys)
         return [job for job in jobs if isinstance(job, Job) and self._part(job) is not None]
 
     def _part(self, job: Job) -> int | None:
-        """What a generation should have of this region; None where it has that."""
+        """Return the offset that a job's generation should have here, or None if it has it."""
         rule = self._sharing.rule(job_key(job), job.spec.tags)
         part = self._sharing.part(rule or SETTINGS)
         return None if job.generation - generation_of(job) == part else part
 
     async def _number(self, job: Job) -> None:
-        """Give a job the generation that it should have here."""
+        """Update a job so that its generation has the correct offset for this region."""
         key, part = job_key(job), self._part(job)
         replica = self._known.replica(key)
         if replica is None or part is None or replica.mark != mark_of(job):
-            return  # an edit that was not offered, such as one with a secret, must stay as it is
+            return  # leave an edit that was not replicated, such as one with a secret, unchanged
         document, written = job_in(body_of(job))
         notes = Notes(things={key: replica}, before={key: replica.mark})
         try:
@@ -214,24 +218,24 @@ class Syncing:
                 request_id=new_request_id(),
             )
         except ChronosError as error:
-            log.info("a job is not numbered by its region yet", job=key, reason=str(error))
+            log.info("job generation not updated for region yet", job=key, reason=str(error))
 
     async def _propose(self, notes: Notes) -> None:
         command = NoteReplicas(epoch=self._epoch(), notes=notes)
         await self._store.propose(command, actor=self._node)
 
-    # ---- what was edited elsewhere --------------------------------------------------------------
+    # ---- edits from other regions ----
 
     async def _watch(self, region: Resource) -> None:
-        """Take what another region has, again and again."""
+        """Pull another region's edits until cancelled, reconnecting after errors."""
         reason = ""
         while True:
             try:
                 async with await self._dialer.calls(region) as calls:
                     await self._follow(region.name, calls)
-            except Exception as error:  # whatever it answered, the others go on
+            except Exception as error:  # a bad response from one region must not affect the others
                 if reason != (reason := str(error) or type(error).__name__):
-                    log.info("a region is not heard", region=region.name, reason=reason)
+                    log.info("replication from region failed", region=region.name, reason=reason)
             self._ahead.pop(region.name, None)
             await asyncio.sleep(AGAIN_S)
 
@@ -240,26 +244,28 @@ class Syncing:
         tried_us, scope = whole_us, self._sharing.scope
         while True:
             asked_us = self._clock.now_us()
-            found = await calls.ask("GET", "/api/v1/regions/-/edits", params={"after": f"{after}"})
-            self._ahead[region] = (asked_us + self._clock.now_us()) // 2 - found["now_us"]
+            response = await calls.ask(
+                "GET", "/api/v1/regions/-/edits", params={"after": f"{after}"}
+            )
+            self._ahead[region] = (asked_us + self._clock.now_us()) // 2 - response["now_us"]
             self._editions.ahead_us = common_clock(self._ahead.values())
             now = self._clock.monotonic_us()
-            wanted = [key for key, *stamp in found["edits"] if self._lacks(key, stamp)]
+            missing_keys = [key for key, *stamp in response["edits"] if self._lacks(key, stamp)]
             if refused and now - tried_us > AGAIN_S * SECOND_US:
-                wanted += refused.keys() - {*wanted}
+                missing_keys += refused.keys() - {*missing_keys}
                 tried_us = now
-            await self._fetch(region, calls, wanted, refused)
-            await self._keep(found["conflicts"])
-            after = found["upto"]
+            await self._fetch(region, calls, missing_keys, refused)
+            await self._keep(response["conflicts"])
+            after = response["upto"]
             # Edits that were ignored because no placement selected them may be shared now.
             if scope != (scope := self._sharing.scope) or now - whole_us > WHOLE_US:
                 after, whole_us = -1, now
-            elif not found["more"]:
+            elif not response["more"]:
                 await asyncio.sleep(ASK_S)
 
-    def _lacks(self, key: str, told: Sequence[Any]) -> bool:
-        """Whether there are edits in a stamp that are not known here, or a later generation."""
-        replica, (*stamp, generation) = self._known.replica(key), told
+    def _lacks(self, key: str, remote_stamp: Sequence[Any]) -> bool:
+        """Return whether a remote stamp has edits unknown here, or a later generation."""
+        replica, (*stamp, generation) = self._known.replica(key), remote_stamp
         if replica is None or not replica.knows(msgspec.convert(stamp, Stamp)):
             return True
         return bool(generation > generation_of(self._known.thing(key)))
@@ -267,34 +273,38 @@ class Syncing:
     async def _fetch(
         self, region: str, calls: Calls, keys: Sequence[str], refused: dict[str, str]
     ) -> None:
-        """Ask for documents and write them; what is refused is noted, and tried again later."""
-        rest = list(keys)
-        while rest:
-            part = rest[:ASKED_AT_ONCE]
-            found = await calls.ask("POST", "/api/v1/regions/-/documents", {"things": part})
-            told = [msgspec.convert(one, Told) for one in found["documents"]]
-            answered = {*found["unknown"], *(one.key for one in told)}
-            rest = [key for key in rest if key not in answered]
+        """Fetch documents from a region and apply them, recording refused ones for a retry."""
+        remaining = list(keys)
+        while remaining:
+            part = remaining[:ASKED_AT_ONCE]
+            response = await calls.ask("POST", "/api/v1/regions/-/documents", {"things": part})
+            documents = [msgspec.convert(raw, Told) for raw in response["documents"]]
+            handled = {*response["unknown"], *(document.key for document in documents)}
+            remaining = [key for key in remaining if key not in handled]
             async with self._writing:
                 taking = Taking(region, self._sharing, self._gate, self._editions, self._propose)
-                await taking.take(told)
-            for one in told:
-                refused.pop(one.key, None)
+                await taking.take(documents)
+            for document in documents:
+                refused.pop(document.key, None)
             refused |= taking.faults
-            await self._tell({one.key: taking.faults.get(one.key, "") for one in told})
-            if not answered:
+            await self._tell(
+                {document.key: taking.faults.get(document.key, "") for document in documents}
+            )
+            if not handled:
                 break
 
-    async def _tell(self, faults: Mapping[str, str]) -> None:
-        """Keep why something is not the same here, where that is news."""
-        known = self._known.faults()
-        news = {key: fault for key, fault in faults.items() if known.get(key, "") != fault}
+    async def _tell(self, errors: Mapping[str, str]) -> None:
+        """Record the replication errors of resources, if they have changed."""
+        recorded = self._known.faults()
+        news = {key: error for key, error in errors.items() if recorded.get(key, "") != error}
         if news:
             await self._propose(Notes(faults=news))
 
     async def _keep(self, conflicts: Sequence[Any]) -> None:
-        """Keep what other regions know of conflicts."""
-        known = self._known.conflict
-        told = (msgspec.convert(one, Conflict) for one in conflicts)
-        if news := tuple(one for one in told if one.is_news(known(one.id))):
+        """Record the new or updated conflicts that another region reported."""
+        find_conflict = self._known.conflict
+        received = (msgspec.convert(raw, Conflict) for raw in conflicts)
+        if news := tuple(
+            conflict for conflict in received if conflict.is_news(find_conflict(conflict.id))
+        ):
             await self._propose(Notes(conflicts=news))

@@ -1,4 +1,4 @@
-"""Writes here what was edited in another region, through the gate as people do."""
+"""Applies edits from another region through the write service, like a user's edits."""
 
 from __future__ import annotations
 
@@ -34,22 +34,22 @@ from engine.state.origin import Region
 from engine.state.replicas import CALENDAR, Notes
 
 AT_ONCE: Final = 50
-"""So many edits wait for the log together."""
+"""Maximum number of edits that wait for the Raft log at the same time."""
 CREATED_AT_ONCE: Final = 500
 
 
 class Taking:
-    """What one region told at one time, on its way into the log.
+    """Applies one batch of documents received from another region.
 
     Args:
-        region: which.
-        sharing: what regions share.
-        gate: writes.
-        editions: know what is here.
-        note: keeps what needs no writing.
+        region: the name of the region that sent them.
+        sharing: the rules for what regions share.
+        gate: the write service.
+        editions: provides the local versions of the documents.
+        note: records replication notes for documents that need no write.
 
     Attributes:
-        faults: why something could not be written.
+        faults: why a document could not be written, by key.
     """
 
     def __init__(
@@ -68,49 +68,52 @@ class Taking:
         self._at_once = asyncio.Semaphore(AT_ONCE)
         self.faults: dict[str, str] = {}
 
-    async def take(self, told: Sequence[Told]) -> None:
-        """Write what differs here, and note the rest."""
-        changes = await asyncio.to_thread(self._changes, told)
-        if same := [one.notes for one in changes if one.is_same]:
+    async def take(self, documents: Sequence[Told]) -> None:
+        """Write the remote documents that differ from local ones, and record the rest as seen."""
+        changes = await asyncio.to_thread(self._changes, documents)
+        if same := [change.notes for change in changes if change.is_same]:
             await self._note(together(same))
-        jobs = [one for one in changes if not one.is_same and one.is_job]
-        new = [one for one in jobs if one.is_new and self._renamed(one) is None]
-        # What jobs name comes before them, and a job's new name before the old one goes.
-        await self._each(one for one in changes if not one.is_same and not one.is_job)
-        await self._each(one for one in jobs if one.is_new and one not in new)
-        await self._each(one for one in jobs if not one.is_new)
+        jobs = [change for change in changes if not change.is_same and change.is_job]
+        new = [change for change in jobs if change.is_new and self._renamed(change) is None]
+        # Write resources before the jobs that use them, and renames before old names are deleted.
+        await self._each(change for change in changes if not change.is_same and not change.is_job)
+        await self._each(change for change in jobs if change.is_new and change not in new)
+        await self._each(change for change in jobs if not change.is_new)
         for first in range(0, len(new), CREATED_AT_ONCE):
             await self._create(new[first : first + CREATED_AT_ONCE])
 
-    def _changes(self, told: Iterable[Told]) -> list[Change]:
-        found = []
-        for one in told:
-            if not is_named(one.key, one.edition.body):
-                self.faults[one.key] = "is told under another name than its own"
+    def _changes(self, documents: Iterable[Told]) -> list[Change]:
+        changes = []
+        for remote in documents:
+            if not is_named(remote.key, remote.edition.body):
+                self.faults[remote.key] = "was sent under a key that does not match its name"
                 continue
             try:
-                present = self._editions.present(one.key, self._sharing)
-                change = change_of(one, present, self._sharing)
+                present = self._editions.present(remote.key, self._sharing)
+                change = change_of(remote, present, self._sharing)
                 if change is not None and self._is_wanted(change):
-                    found.append(change)
+                    changes.append(change)
             except (HoldsSecret, NotReady) as error:
-                self.faults[one.key] = str(error)
+                self.faults[remote.key] = str(error)
             except Exception as error:
-                self._fail(one.key, error)
-        return found
+                self._fail(remote.key, error)
+        return changes
 
     def _is_wanted(self, change: Change) -> bool:
-        """A region that a placement does not list follows the jobs it has, but takes no others."""
+        """Return whether this region should apply a change from another region.
+
+        A region that a placement does not list updates the jobs that it has, but takes no new ones.
+        """
         is_new_job = change.is_job and change.is_new and self._renamed(change) is None
         return not is_new_job or self._sharing.wants_copy(change.rule)
 
     def _fail(self, key: str, error: Exception) -> None:
-        """Record an unexpected error for one resource."""
+        """Record an unexpected error while replicating one resource."""
         report_item_failure("resource", key, error)
         self.faults[key] = describe_error(error)
 
     def _renamed(self, change: Change) -> Job | None:
-        """The job that a new one is, under another name."""
+        """Return the local job that has the same ID as an incoming job with a new name."""
         body = change.edition.body
         return self._editions.job(body["id"]) if body else None
 
@@ -125,12 +128,14 @@ class Taking:
         return Shared(body["id"], generation, written, body.get("ping", ""))
 
     async def _create(self, changes: Sequence[Change]) -> None:
-        """Create jobs together; where one is refused, the others without it."""
-        how = self._how(together(one.notes for one in changes))
+        """Create jobs in one batch, splitting it to isolate any job that is refused."""
+        context = self._how(together(change.notes for change in changes))
         try:
-            found = [(change, *job_in(change.edition.body or {})) for change in changes]
-            shared = [self._shared(job, job.generation, written) for job, _, written in found]
-            await self._gate.jobs.create([one for _, one, _ in found], shared=shared, **how)
+            parsed = [(change, *job_in(change.edition.body or {})) for change in changes]
+            shared = [self._shared(job, job.generation, written) for job, _, written in parsed]
+            await self._gate.jobs.create(
+                [document for _, document, _ in parsed], shared=shared, **context
+            )
         except (NotReady, OutcomeUnknown):
             raise
         except Exception as error:
@@ -148,36 +153,36 @@ class Taking:
                 tasks.create_task(self._write(change))
 
     async def _write(self, change: Change) -> None:
-        """Write one thing, or keep why it is refused."""
+        """Write one replicated job or resource, or record why it was refused."""
         async with self._at_once:
             try:
                 try:
                     await self._carry_out(change)
                 except InvalidDocument:
-                    found = change.apart(self._editions.now_us, self._sharing.here)
-                    if found is None:
+                    fallback = change.apart(self._editions.now_us, self._sharing.here)
+                    if fallback is None:
                         raise
-                    await self._carry_out(found)
+                    await self._carry_out(fallback)
             except ChronosError as error:
                 self.faults[change.key] = _words(error)
             except Exception as error:
                 self._fail(change.key, error)
 
     async def _carry_out(self, change: Change) -> None:
-        body, thing, how = change.edition.body, change.present.thing, self._how(change.notes)
+        body, resource, context = change.edition.body, change.present.thing, self._how(change.notes)
         kind, _, name = change.key.split("/", 2)
         if change.is_job and body is not None:
             await self._write_job(change)
-        elif isinstance(thing, Job):
-            await self._gate.jobs.delete(thing.id, **how)
+        elif isinstance(resource, Job):
+            await self._gate.jobs.delete(resource.id, **context)
         elif kind == CALENDAR and body is not None:
-            await self._gate.calendars.save(calendar_in(body), if_version=None, **how)
+            await self._gate.calendars.save(calendar_in(body), if_version=None, **context)
         elif kind == CALENDAR:
-            await self._gate.calendars.delete(name, **how)
+            await self._gate.calendars.delete(name, **context)
         elif body is not None:
-            await self._gate.resources.apply([(KINDS[kind], body)], **how)
-        elif isinstance(thing, Resource):
-            await self._gate.resources.delete(thing, **how)
+            await self._gate.resources.apply([(KINDS[kind], body)], **context)
+        elif isinstance(resource, Resource):
+            await self._gate.resources.delete(resource, **context)
 
     async def _write_job(self, change: Change) -> None:
         job = change.present.thing
@@ -186,34 +191,37 @@ class Taking:
         elif job.id == (change.edition.body or {})["id"]:
             await self._update(change, job)
         else:
-            # Made in two regions at once: one id holds. Until it is here, nobody speaks of the job.
-            gone = structs.replace(change.notes, things={change.key: None})
-            await self._gate.jobs.delete(job.id, **self._how(gone))
-            left = structs.replace(change.notes, before={change.key: 0}, conflicts=())
-            await self._create([replace(change, notes=left)])
+            # Created in two regions at once, so one ID wins. Do not offer the job until it is
+            # replaced.
+            delete_notes = structs.replace(change.notes, things={change.key: None})
+            await self._gate.jobs.delete(job.id, **self._how(delete_notes))
+            create_notes = structs.replace(change.notes, before={change.key: 0}, conflicts=())
+            await self._create([replace(change, notes=create_notes)])
 
     async def _update(self, change: Change, job: Job) -> None:
         body, generation = change.edition.body or {}, change.generation
-        known = change.present.edition
-        if generation == generation_of(job) and known and known.body:
-            generation += differs_in_time(known.body, body)
+        local = change.present.edition
+        if generation == generation_of(job) and local and local.body:
+            generation += differs_in_time(local.body, body)
         document, written = job_in(body)
         shared = self._shared(change, generation, written)
         await self._gate.jobs.update(job.id, document, shared=shared, **self._how(change.notes))
 
     async def _rename(self, change: Change) -> None:
-        """Of two names of one job, given in two regions or one after the other, the later holds."""
+        """Apply a job's rename from another region. If both renamed it, the later name wins."""
         job = self._renamed(change)
-        assert job is not None, "only such a change comes here"
-        key, here, now = job_key(job), self._sharing.here, self._editions.now_us
+        assert job is not None, "only renamed jobs reach this method"
+        key, region, now = job_key(job), self._sharing.here, self._editions.now_us
         present = self._editions.present(key, self._sharing)
-        assert present.edition is not None, "it is there"
-        whole = change.edition.stamp.whole
-        if present.edition.stamp.whole > whole:
-            gone = edited(change.edition, None, now, here)
-            await self._note(change.made(gone, Overruled(whole, change.edition.body)).notes)
+        assert present.edition is not None, "an existing job has an edition"
+        remote_rank = change.edition.stamp.whole
+        if present.edition.stamp.whole > remote_rank:
+            deletion = edited(change.edition, None, now, region)
+            await self._note(
+                change.made(deletion, Overruled(remote_rank, change.edition.body)).notes
+            )
             return
-        replica = replica_of(edited(present.edition, None, now, here).stamp)
+        replica = replica_of(edited(present.edition, None, now, region).stamp)
         old = Notes(things={key: replica}, before={key: present.mark})
         named = replace(change, present=present, notes=together([change.notes, old]))
         await self._update(named, job)

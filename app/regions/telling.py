@@ -1,4 +1,4 @@
-"""What this region tells others: what was noted since they asked last, and documents by key."""
+"""Serves this region's recorded edits and documents to the other regions."""
 
 from __future__ import annotations
 
@@ -15,53 +15,62 @@ from engine.state.replicas import mark_of
 from engine.state.view import View
 
 ASKED_AT_ONCE: Final = 500
-"""The most documents that one request may name."""
+"""Maximum number of documents that another region may fetch in one request."""
 BYTES_MAX: Final = 3 << 20
-"""An answer ends with the entry or the document by which it has so much."""
+"""Soft limit on a response's size. It ends with the entry or document that exceeds it."""
 
 
 def edits_after(view: View, after: int) -> Document:
-    """The stamps of documents, and the conflicts, that later entries than `after` noted."""
-    upto, known = view.applied_index, view.replicated
+    """Return the document stamps and conflicts recorded after the log entry `after`."""
+    upto, replicated = view.applied_index, view.replicated
     noted: list[tuple[int, str, Any]] = [
-        (one.entry, "edits", [key, one.at, one.region, one.held, one.fields, one.seen])
-        for key, one in known.after(after)
+        (
+            replica.entry,
+            "edits",
+            [key, replica.at, replica.region, replica.held, replica.fields, replica.seen],
+        )
+        for key, replica in replicated.after(after)
     ]
-    noted += [(one.entry, "conflicts", one) for one in known.conflicts() if one.entry > after]
+    noted += [
+        (conflict.entry, "conflicts", conflict)
+        for conflict in replicated.conflicts()
+        if conflict.entry > after
+    ]
     noted.sort(key=itemgetter(0))
-    found: dict[str, list[Any]] = {"edits": [], "conflicts": []}
+    page: dict[str, list[Any]] = {"edits": [], "conflicts": []}
     size, last = 0, after
     for entry, group in groupby(noted, itemgetter(0)):
         if size > BYTES_MAX:
-            return {**found, "upto": last, "more": True}
-        for _, what, one in group:
-            if what == "edits":
-                one.append(generation_of(known.thing(one[0])))
-            size += len(msgspec.json.encode(one))
-            found[what].append(msgspec.to_builtins(one))
+            return {**page, "upto": last, "more": True}
+        for _, section, item in group:
+            if section == "edits":
+                item.append(generation_of(replicated.thing(item[0])))
+            size += len(msgspec.json.encode(item))
+            page[section].append(msgspec.to_builtins(item))
         last = entry
-    return {**found, "upto": max(upto, last), "more": False}
+    return {**page, "upto": max(upto, last), "more": False}
 
 
 def documents_of(view: View, keys: Iterable[str]) -> Document:
-    """The documents of these things with their edits, as many as there is room for.
+    """Return the documents for these keys with their edit stamps, up to the size limit.
 
-    Those are `unknown` of which nothing is noted, or that changed since.
+    Keys that have no replication record, or that changed since it was written, are listed as
+    `unknown`.
     """
-    documents, unknown, size, known = [], [], 0, view.replicated
+    documents, unknown, size, replicated = [], [], 0, view.replicated
     for key in keys:
         if size > BYTES_MAX:
             break
-        thing, replica = known.thing(key), known.replica(key)
+        resource, replica = replicated.thing(key), replicated.replica(key)
         try:
-            if replica is None or mark_of(thing) != replica.mark:
+            if replica is None or mark_of(resource) != replica.mark:
                 unknown.append(key)
                 continue
-            body = body_of(thing) if thing is not None else None
+            body = body_of(resource) if resource is not None else None
         except HoldsSecret:
             unknown.append(key)
             continue
         stamp = [replica.at, replica.region, replica.held, replica.fields, replica.seen]
         size += len(msgspec.json.encode(body))
-        documents.append([key, [msgspec.to_builtins(stamp), body], generation_of(thing)])
+        documents.append([key, [msgspec.to_builtins(stamp), body], generation_of(resource)])
     return {"documents": documents, "unknown": unknown}
