@@ -26,12 +26,12 @@ class Exposure(NamedTuple):
 
 
 async def fetch_exposure(url: str, options: dict[str, Any], *, local: bool) -> Exposure | None:
-    """Query a node; return None if it gives no usable response.
+    """Fetch a node's exposure settings, or return None if it gives no usable response.
 
     Args:
         url: the node's base URL.
-        options: for httpx, such as the certificates to trust.
-        local: whether the node leaves the other members of its cluster out of account.
+        options: options for httpx, such as the certificates to trust.
+        local: whether the node should ignore the other members of its cluster.
     """
     with suppress(httpx.HTTPError, ValueError, LookupError, TypeError):
         async with httpx.AsyncClient(timeout=TIMEOUT_S, **options) as client:

@@ -23,16 +23,16 @@ from app.request_guard.rules import (
 from app.request_guard.socket_owner import peer_uid
 
 POLICY_VIOLATION: Final = 1008
-"""The WebSocket close code."""
+"""The WebSocket close code for a policy violation."""
 
 
 def plain_response(rejection: Rejection) -> Response:
-    """Return a rejection as plain text."""
+    """Return a plain-text HTTP response that explains why a request was refused."""
     return PlainTextResponse(f"Chronos refused this request: {rejection.message}", rejection.status)
 
 
 class RequestGuard:
-    """Refuses what the rules refuse, and forbids framing.
+    """ASGI middleware that enforces the request guard's rules and forbids framing.
 
     It must be outside any middleware that wraps `receive`; otherwise every peer is unidentified.
     """
@@ -74,7 +74,10 @@ class RequestGuard:
             await self._app(scope, receive, send_unframed)
 
     async def _receive_checked(self, request: Request, receive: Receive, send: Send) -> Message:
-        """Check the user for each message: the node may have begun to run commands meanwhile."""
+        """Receive a WebSocket message, and close the socket if its user is no longer allowed.
+
+        The user is checked for each message, because the node may have started to run commands.
+        """
         message = await receive()
         if message["type"] == "websocket.receive" and await check_user(request, self._policy):
             await send({"type": "websocket.close", "code": POLICY_VIOLATION})

@@ -20,7 +20,7 @@ FRAMING_HEADERS: Final = (
     (b"content-security-policy", b"frame-ancestors 'self'"),
     (b"x-frame-options", b"SAMEORIGIN"),
 )
-"""Added to every response, so that no other origin can show it in a frame."""
+"""Headers added to every response, so that no other origin can show it in a frame."""
 ROOT_UID: Final = 0
 _FORM_TYPES: Final = frozenset(
     {"application/x-www-form-urlencoded", "multipart/form-data", "text/plain"}
@@ -56,12 +56,12 @@ class Rejection(NamedTuple):
 
     @property
     def message(self) -> str:
-        """The problem and its remedy as one line."""
+        """The reason for the rejection and its remedy, as one line."""
         return f"{self.problem.field} {self.problem.reason}; {self.problem.hint}"
 
 
 class Policy(ABC):
-    """The facts about one server that the rules depend on.
+    """The server-specific settings and checks that the request guard's rules depend on.
 
     The asynchronous methods may be slow. They are called only for unusual requests.
 
@@ -81,22 +81,22 @@ class Policy(ABC):
 
     @abstractmethod
     def accepts_cross_site(self, request: Request) -> bool:
-        """Whether another site may cause this request, which has no Origin: a link or an image."""
+        """Return whether to serve a cross-site request with no Origin, like a link or image."""
 
     @abstractmethod
     async def accepts_host(self, request: Request) -> bool:
-        """Whether to serve this request although its Host is a public DNS name."""
+        """Return whether to serve a request although its Host is a public DNS name."""
 
     @abstractmethod
     async def accepts_user(self, request: Request) -> bool:
-        """Whether to serve this request although it is from neither the server's user nor root."""
+        """Return whether to serve a request that is from neither the server's user nor root."""
 
     def is_open_to_any_user(self, request: Request) -> bool:
-        """Whether the request is served without even looking up its user."""
+        """Return whether to serve a request without looking up its local user."""
         return False
 
     def expects_json(self, request: Request) -> bool:
-        """Whether the request is for a route to which the server's own pages post no forms."""
+        """Return whether a request is for a route to which the server's pages post no forms."""
         return False
 
 
@@ -130,12 +130,12 @@ def _check_origin(request: Request, policy: Policy) -> Rejection | None:
 
 
 def is_listed(origin: str | None, allowed: Collection[str]) -> bool:
-    """Whether an Origin header is on a list of allowed origins."""
+    """Return whether an Origin header is on a list of allowed origins."""
     return origin is not None and (origin in allowed or "*" in allowed)
 
 
 def is_cross_site(headers: Mapping[str, str]) -> bool:
-    """Whether the browser reports that a page of another origin caused the request.
+    """Return whether the browser reports that a page of another origin caused the request.
 
     Following a link within one site, such as from the console's port to the API's, does not count.
     """
@@ -144,12 +144,12 @@ def is_cross_site(headers: Mapping[str, str]) -> bool:
 
 
 def is_link(headers: Mapping[str, str]) -> bool:
-    """Whether the browser loads the response as a page of its own, outside any frame."""
+    """Return whether the browser loads the response as a top-level page, not in a frame."""
     return headers.get("sec-fetch-dest") == "document"
 
 
 def _is_own(origin: str, headers: Mapping[str, str], policy: Policy) -> bool:
-    """Whether the origin is the one at which the browser reaches this server.
+    """Return whether an origin is the one at which the browser reaches this server.
 
     The scheme is not compared, because a proxy may terminate TLS. A page of another origin cannot
     set any of the headers used here.
@@ -200,7 +200,7 @@ def split_host(host: str) -> tuple[str, str]:
 
 
 def is_public_name(name: str) -> bool:
-    """Whether a host name could belong to someone else's DNS zone."""
+    """Return whether a host name could belong to someone else's DNS zone."""
     if "." not in name or name.endswith(".localhost"):
         return False
     try:

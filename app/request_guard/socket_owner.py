@@ -90,15 +90,15 @@ def _query_netlink(source: _Endpoint, destination: _Endpoint) -> _Entry | None:
 def _search_proc(source: _Endpoint, destination: _Endpoint) -> _Entry | None:
     """Look up one socket in /proc/net, which lists all of them and is therefore much slower."""
     for table, prefix in (("tcp", b""), ("tcp6", bytes(10) + b"\xff\xff")):
-        wanted = [_proc_format(endpoint, prefix) for endpoint in (source, destination)]
+        endpoints = [_proc_format(endpoint, prefix) for endpoint in (source, destination)]
         for line in Path("/proc/net", table).read_text("ascii").splitlines():
             fields = line.split()
-            if fields[1:3] == wanted:
+            if fields[1:3] == endpoints:
                 return _Entry(int(fields[3], 16), int(fields[7]), int(fields[9]))
     return None
 
 
 def _proc_format(endpoint: _Endpoint, ipv4_prefix: bytes) -> str:
     address = ipv4_prefix + endpoint.address if len(endpoint.address) == 4 else endpoint.address
-    words = "".join(f"{word:08X}" for (word,) in struct.iter_unpack("=I", address))
-    return f"{words}:{endpoint.port:04X}"
+    hex_address = "".join(f"{chunk:08X}" for (chunk,) in struct.iter_unpack("=I", address))
+    return f"{hex_address}:{endpoint.port:04X}"
