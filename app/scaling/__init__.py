@@ -1,1 +1,1 @@
-"""How many workers jobs need: foreseen, decided, and brought to whoever has them."""
+"""Autoscaling: forecasts how many workers jobs need, and applies that number."""

@@ -1,7 +1,7 @@
-"""How many workers a scaler asks for now; from the log and the history alone, so all nodes agree.
+"""Decides how many workers an autoscaler requests now, from the Raft log and history.
 
-Nothing is remembered between two decisions: what was open lately is in the history.
-So a new leader, or another node that KEDA asks, goes on as the one before.
+No state is carried between decisions, because the history shows which runs were open recently. All
+nodes therefore agree, and a new leader, or another node that KEDA queries, continues seamlessly.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _OPEN: Final = np.iinfo(np.int64).max
 
 
 class Decision(NamedTuple):
-    """The workers to ask for at a moment, those that were planned, and what open runs need."""
+    """An autoscaler's decision: the workers requested, planned, and needed by open runs."""
 
     at_us: Instant
     workers: int
@@ -39,7 +39,7 @@ class Decision(NamedTuple):
 
 
 class _Kept(NamedTuple):
-    """A plan, and what it was made of."""
+    """A cached capacity plan, with the inputs that it was computed from."""
 
     made_of: tuple[object, ...]
     jobs: object
@@ -47,7 +47,7 @@ class _Kept(NamedTuple):
 
 
 def scope_of(scaler: Resource) -> Scope:
-    """What a scaler says, which was checked when it was written."""
+    """Return an autoscaler's spec and namespace. The spec was validated when it was saved."""
     return Scope(ScalerSpec.model_construct(None, **_as_tuples(scaler)), scaler.namespace)
 
 
@@ -59,11 +59,11 @@ def _as_tuples(scaler: Resource) -> dict[str, object]:
 
 
 class Decider:
-    """Keeps the plans of scalers while they hold; for any thread.
+    """Computes autoscaler decisions, caching each plan while it is valid. Thread-safe.
 
     Args:
-        view: where jobs and scalers are.
-        history: has the runs that are over.
+        view: the cluster state, with jobs and autoscalers.
+        history: provides the finished runs.
     """
 
     def __init__(self, view: View, history: Readable):
@@ -73,45 +73,48 @@ class Decider:
         self._lock = threading.Lock()
 
     def foreseen(self, scaler: Resource, now_us: Instant) -> Foreseen:
-        """The plan of a scaler; made anew each hour, and when jobs or pauses change."""
+        """Return an autoscaler's plan, recomputed each hour and when jobs or pauses change."""
         view = self._view
         made_of = (scaler.created_us, scaler.version, now_us // HOUR_US, tuple(view.pauses()))
         jobs = view.jobs()
-        with self._lock:  # who asks meanwhile gets the same plan
-            known = self._kept.get(scaler.key)
-            if known is None or known.made_of != made_of or known.jobs is not jobs:
-                found = foresee(view, self._history, scope_of(scaler), now_us)
-                known = self._kept[scaler.key] = _Kept(made_of, jobs, found)
-                existing = {one.key for one in view.resources(SCALER)}
+        with self._lock:  # concurrent callers get the same plan
+            cached = self._kept.get(scaler.key)
+            if cached is None or cached.made_of != made_of or cached.jobs is not jobs:
+                forecast = foresee(view, self._history, scope_of(scaler), now_us)
+                cached = self._kept[scaler.key] = _Kept(made_of, jobs, forecast)
+                existing = {resource.key for resource in view.resources(SCALER)}
                 for key in self._kept.keys() - existing:
                     del self._kept[key]
-            return known.foreseen
+            return cached.foreseen
 
     def decide(self, scaler: Resource, now_us: Instant) -> Decision:
-        """The workers to ask for now."""
+        """Return the number of workers that an autoscaler should request now."""
         scope, foreseen = scope_of(scaler), self.foreseen(scaler, now_us)
         strategy, bounds = scope.strategy, scope.bounds
-        # What began just now has begun by the log's time, which may be a little ahead.
+        # Runs that have just started did so by the log's time, which may be slightly ahead.
         at_us = min(max(now_us, self._view.now_us), now_us + STEP_US)
         count, is_reactive = looked_back(bounds), strategy is Strategy.REACTIVE
-        moments = [at_us - place * STEP_US for place in reversed(range(count))]
+        moments = [at_us - steps_back * STEP_US for steps_back in reversed(range(count))]
         wait_us = int(scope.wait_s * SECOND_US)
-        known, others = self._places(foreseen, moments, wait_us, is_reactive=is_reactive)
+        scheduled, unscheduled = self._places(foreseen, moments, wait_us, is_reactive=is_reactive)
         first = (at_us - foreseen.begin_us) // STEP_US - count + 1
-        asking, workers = Asking(strategy, bounds, foreseen.plan), 0
-        for step, (one, other) in enumerate(zip(known, others, strict=True), first):
-            workers = asking.at(step, one, other)
+        controller, workers = Asking(strategy, bounds, foreseen.plan), 0
+        for step, (scheduled_slots, other_slots) in enumerate(
+            zip(scheduled, unscheduled, strict=True), first
+        ):
+            workers = controller.at(step, scheduled_slots, other_slots)
         planned = 0 if is_reactive else int(foreseen.plan.workers[foreseen.minute(at_us)])
-        return Decision(at_us, workers, planned, workers_for(known[-1] + others[-1], bounds))
+        return Decision(
+            at_us, workers, planned, workers_for(scheduled[-1] + unscheduled[-1], bounds)
+        )
 
     def _places(
         self, foreseen: Foreseen, moments: Sequence[Instant], wait_us: int, *, is_reactive: bool
     ) -> tuple[list[float], list[float]]:
-        """What the runs needed that were open at some moments, and those that no schedule knew.
+        """Return the slots that scheduled and unscheduled open runs needed at each moment.
 
-        `reactive` looks at all runs as at those.
-
-        One that is open for longer than it may wait needs a whole place, whatever is usual.
+        The `reactive` strategy treats all runs as unscheduled. A run that has been open for longer
+        than it may wait needs a whole slot, whatever its job usually needs.
         """
         names = [*foreseen.jobs]
         over = ended(self._history, names, moments[0])
@@ -120,13 +123,13 @@ class Decider:
         due_by_us = max(moments[-1], self._view.now_us)
         open_now = [
             (
-                one.started_us or one.due_us,
-                foreseen.jobs[one.job_id],
-                one.trigger is Trigger.SCHEDULE,
+                run.started_us or run.due_us,
+                foreseen.jobs[run.job_id],
+                run.trigger is Trigger.SCHEDULE,
             )
-            for one in open_runs
-            if one.job_id in foreseen.jobs
-            and (one.status is Status.RUNNING or (one.is_timed and one.due_us <= due_by_us))
+            for run in open_runs
+            if run.job_id in foreseen.jobs
+            and (run.status is Status.RUNNING or (run.is_timed and run.due_us <= due_by_us))
         ]
         still = np.array(open_now, dtype=np.int64).reshape(-1, 3)
         begun = np.append(over.column("since_us").to_numpy(), still[:, 0])
@@ -134,11 +137,11 @@ class Decider:
         job = np.append(numbers_of(over, names), still[:, 1])
         is_known = np.append(over.column("is_known").to_numpy(), still[:, 2]).astype(np.bool_)
         part: Floats = np.ones(len(job)) if is_reactive else foreseen.places[job]
-        known, others = list[float](), list[float]()
+        scheduled, unscheduled = list[float](), list[float]()
         for moment in moments:
             is_open = (begun <= moment) & (moment < end)
-            whole = np.where(begun <= moment - wait_us, 1.0, part) * is_open
-            foreknown = 0.0 if is_reactive else float(whole[is_known].sum())
-            known.append(foreknown)
-            others.append(float(whole.sum()) - foreknown)
-        return known, others
+            slots = np.where(begun <= moment - wait_us, 1.0, part) * is_open
+            foreknown = 0.0 if is_reactive else float(slots[is_known].sum())
+            scheduled.append(foreknown)
+            unscheduled.append(float(slots.sum()) - foreknown)
+        return scheduled, unscheduled

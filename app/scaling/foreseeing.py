@@ -1,7 +1,7 @@
-"""The plan of a day for the workers of some jobs: what is due, and how long it takes.
+"""Plans a day's worker capacity for a set of jobs, from their schedules and durations.
 
-Every node finds the same: it goes by the log's jobs, and by runs that were over when the day began.
-So a plan is the same all day, until somebody changes a job.
+The plan is based on the jobs in the Raft log and on runs that finished before the day began. It is
+therefore the same on every node, and stays the same all day unless a job is changed.
 """
 
 from __future__ import annotations
@@ -35,33 +35,33 @@ from engine.timing.schedule import Schedule
 HOUR_US: Final = 60 * MINUTE_US
 DAY_US: Final = 24 * HOUR_US
 AHEAD: Final = 25 * 60
-"""And ends so many after its hour has begun, beside what it looks ahead."""
+"""Minutes that a plan covers from the start of its hour, plus start-up and cooldown time."""
 ROWS_MAX: Final = 1_000_000
 RUNS_MAX: Final = 24 * LEARNED_DAYS
 RUNS_MIN: Final = 8
-"""Of each job: between these, so that all jobs together have `ROWS_MAX`."""
+"""Lower bound of the past runs read per job, which are chosen to total about `ROWS_MAX`."""
 BUSIEST: Final = 5
 
 
 class Scope(NamedTuple):
-    """A scaler, and the namespace that it is in."""
+    """An autoscaler's spec, and the namespace that it is in."""
 
     spec: ScalerSpec
     namespace: str
 
     @property
     def strategy(self) -> Strategy:
-        """What its number follows."""
+        """The strategy that determines the autoscaler's worker count."""
         return Strategy(self.spec.strategy)
 
     @property
     def wait_s(self) -> float:
-        """How long a run may wait."""
+        """The number of seconds that a run may wait for a worker."""
         return parse_duration(self.spec.wait or "0s") / SECOND_US
 
     @property
     def bounds(self) -> Bounds:
-        """Its limits."""
+        """The autoscaler's limits: worker size and count, start-up time and cooldown."""
         spec = self.spec
         size = spec.runs_per_worker
         is_priced = self.strategy is Strategy.COST_OPTIMIZED
@@ -75,7 +75,7 @@ class Scope(NamedTuple):
         )
 
     def jobs(self, view: View) -> list[Job]:
-        """The jobs whose runs its workers do, by namespace and name."""
+        """Return the jobs whose runs the autoscaler's workers execute, by namespace and name."""
         target = target_named(self.spec.target) if self.spec.target else ""
         return [
             job
@@ -86,7 +86,7 @@ class Scope(NamedTuple):
 
 
 class Begin(NamedTuple):
-    """Runs of a job that are due in an hour, and how many minutes they take together."""
+    """The number of a job's runs that are due in an hour, and their total minutes."""
 
     job_id: JobId
     runs: int
@@ -94,14 +94,17 @@ class Begin(NamedTuple):
 
 
 class Hour(NamedTuple):
-    """All runs that are due in an hour, and the jobs with the most work in it."""
+    """The number of runs that are due in an hour, and the jobs with the most work in it."""
 
     runs: int
     busiest: tuple[Begin, ...]
 
 
 class _Fires(NamedTuple):
-    """The fire times of a schedule, and how far apart they usually are; it keeps that alive."""
+    """A schedule's fire times, and the median interval between them.
+
+    It holds the schedule so that its `id()`, the cache key, is not reused.
+    """
 
     schedule: Schedule
     due_us: Places
@@ -110,15 +113,15 @@ class _Fires(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Foreseen:
-    """See the module.
+    """The capacity forecast of one autoscaler for the coming day.
 
     Attributes:
         begin_us: the first minute of the plan.
-        plan: workers by the minute.
-        jobs: whose runs these do, those that are off included.
-        places: how many places a run of each job needs.
-        hours: what begins in each hour, by the hour since 1970.
-        unlearned: jobs with runs to come that have none behind them.
+        plan: the number of workers for each minute.
+        jobs: the index of each job that the workers serve, including disabled jobs.
+        places: the number of slots that a run of each job needs.
+        hours: the runs that start in each hour, by hours since 1970.
+        unlearned: the jobs that have upcoming runs but no past runs to learn from.
     """
 
     begin_us: Instant
@@ -129,7 +132,7 @@ class Foreseen:
     unlearned: tuple[JobId, ...]
 
     def minute(self, at_us: Instant) -> int:
-        """The place in the plan of a moment."""
+        """Return the index in the plan of the minute that contains an instant."""
         return (at_us - self.begin_us) // MINUTE_US
 
 
@@ -138,17 +141,17 @@ def _minutes(text: str) -> int:
 
 
 def foresee(view: View, history: Readable, scope: Scope, now_us: Instant) -> Foreseen:
-    """The plan for the hour of a moment and the day behind it."""
+    """Compute an autoscaler's capacity forecast for the current hour and the next day."""
     jobs = scope.jobs(view)
     numbers = {job.id: number for number, job in enumerate(jobs)}
     hour_us = now_us // HOUR_US * HOUR_US
-    behind = -(-looked_back(scope.bounds) // STEPS)  # so that the first number has its past, too
+    behind = -(-looked_back(scope.bounds) // STEPS)  # so that the first decision can look back too
     begin_us = hour_us - behind * MINUTE_US
     minutes = behind + AHEAD + scope.bounds.startup_min + scope.bounds.cooldown_min
-    habits, known = _learned(history, [*numbers], hour_us, scope.wait_s)
+    habits, learned_jobs = _learned(history, [*numbers], hour_us, scope.wait_s)
     everybody = np.arange(len(jobs))
     lasts_s = habits.took_s.mean(axis=1)[habits.of(everybody)]
-    # What was due before may still run when the plan begins.
+    # Runs that were due earlier may still be running when the plan begins.
     before = min(BEFORE, int(habits.took_s.max() // MINUTE_S) + 1)
     since_us, until_us = begin_us - before * MINUTE_US, begin_us + minutes * MINUTE_US
     number, due_us = coming(view, jobs, lasts_s, since_us, until_us)
@@ -160,24 +163,24 @@ def foresee(view: View, history: Readable, scope: Scope, now_us: Instant) -> For
         is_known=np.ones(len(number), dtype=np.bool_),
     )
     needs = known_demand(habits, ahead, begin_us / SECOND_US, minutes, scope.wait_s)
-    shown = due_us >= hour_us
-    unlearned = np.setdiff1d(np.unique(number[shown]), known)
+    is_upcoming = due_us >= hour_us
+    unlearned = np.setdiff1d(np.unique(number[is_upcoming]), learned_jobs)
     return Foreseen(
         begin_us=begin_us,
         plan=planned(needs, scope.bounds),
         jobs=numbers,
         places=habits.places(scope.wait_s)[habits.of(everybody)],
-        hours=_by_hour(jobs, habits, number[shown], due_s[shown]),
-        unlearned=tuple(jobs[one].id for one in unlearned),
+        hours=_by_hour(jobs, habits, number[is_upcoming], due_s[is_upcoming]),
+        unlearned=tuple(jobs[index].id for index in unlearned),
     )
 
 
 def _learned(
     history: Readable, jobs: Sequence[JobId], hour_us: Instant, wait_s: float
 ) -> tuple[Habits, Places]:
-    """Habits by the runs that were over when the day began, and whose they are.
+    """Learn run durations from runs that ended before today, and return which jobs had any.
 
-    Jobs that had none by then are learned from what was over when the hour began.
+    Jobs that had none by then are learned from the runs that ended before the current hour.
     """
     day_us = hour_us // DAY_US * DAY_US
     since = day_us - LEARNED_DAYS * DAY_US
@@ -192,14 +195,14 @@ def _learned(
 
 
 def numbers_of(table: pa.Table, jobs: Sequence[JobId]) -> Places:
-    """The job of each row, as its place among some."""
+    """Return, for each row of a table, the index of its job in `jobs`."""
     column = table.column("job_id").combine_chunks()
-    found = pc.index_in(column, value_set=pa.array(jobs, type=column.type))
-    return np.asarray(found.to_numpy(zero_copy_only=False), dtype=np.int64)
+    indexes = pc.index_in(column, value_set=pa.array(jobs, type=column.type))
+    return np.asarray(indexes.to_numpy(zero_copy_only=False), dtype=np.int64)
 
 
 def past_of(table: pa.Table, jobs: Sequence[JobId]) -> Past:
-    """Runs as the planner sees them."""
+    """Convert a table of runs to the arrays that the capacity planner uses."""
     return Past(
         job=numbers_of(table, jobs),
         due_s=table.column("due_us").to_numpy() / SECOND_US,
@@ -211,16 +214,18 @@ def past_of(table: pa.Table, jobs: Sequence[JobId]) -> Past:
 def coming(
     view: View, jobs: Sequence[Job], lasts_s: Floats, since_us: Instant, until_us: Instant
 ) -> tuple[Places, Places]:
-    """Which job will run when, between two moments; those that are off or held will not.
+    """Return the job indexes and fire times of the runs due in a period.
+
+    Disabled and paused jobs are left out.
 
     Args:
-        view: where jobs are.
-        jobs: of which this is asked.
-        lasts_s: how long a run of each takes; one that forbids overlap passes fire times over.
-        since_us: no earlier fire time.
-        until_us: no later one.
+        view: the cluster state.
+        jobs: the jobs to consider.
+        lasts_s: each job's run duration. A job that forbids overlap skips fire times meanwhile.
+        since_us: the start of the period.
+        until_us: the end of the period.
     """
-    # Jobs with one timing share the schedule, and so its fire times.
+    # Jobs with the same timing share a schedule object, and so its fire times.
     fires: dict[int, _Fires] = {}
     is_held = bool(view.pauses() or view.resources("policy"))
     numbers, times = [], []
@@ -229,12 +234,18 @@ def coming(
             continue
         schedule = view.fires(job)
         if id(schedule) not in fires:
-            found = np.array(schedule.between(since_us, until_us), dtype=np.int64)
-            apart_s = float(np.median(np.diff(found))) / SECOND_US if len(found) > 1 else np.inf
-            fires[id(schedule)] = _Fires(schedule, found, apart_s)
+            fire_times = np.array(schedule.between(since_us, until_us), dtype=np.int64)
+            apart_s = (
+                float(np.median(np.diff(fire_times))) / SECOND_US if len(fire_times) > 1 else np.inf
+            )
+            fires[id(schedule)] = _Fires(schedule, fire_times, apart_s)
         _, due, apart_s = fires[id(schedule)]
         if is_held:
-            due = due[[view.held_at(job, int(at)) is None for at in due]] if len(due) else due
+            due = (
+                due[[view.held_at(job, int(fire_us)) is None for fire_us in due]]
+                if len(due)
+                else due
+            )
         if lasts_s[number] > apart_s and job.spec.concurrency is not Concurrency.ALLOW:
             due = due[:: math.ceil(lasts_s[number] / apart_s)]
         numbers.append(np.full(len(due), number, dtype=np.int64))
@@ -244,21 +255,21 @@ def coming(
 
 
 def _by_hour(jobs: Sequence[Job], habits: Habits, number: Places, due_s: Floats) -> dict[int, Hour]:
-    """What begins in each hour."""
+    """Return the number of runs and the busiest jobs for each hour."""
     size = max(1, len(jobs))
     took_min = habits.took_s.mean(axis=1)[habits.of(number, due_s)] / MINUTE_S
     both = (due_s // 3600).astype(np.int64) * size + number
-    keys, place, count = np.unique(both, return_inverse=True, return_counts=True)
-    busy = np.bincount(place, took_min, len(keys))
+    keys, inverse, count = np.unique(both, return_inverse=True, return_counts=True)
+    busy = np.bincount(inverse, took_min, len(keys))
     hours, first = np.unique(keys // size, return_index=True)
-    found = {}
+    loads = {}
     for hour, (low, high) in zip(hours.tolist(), pairwise([*first, len(keys)]), strict=True):
         most = low + np.argsort(-busy[low:high], kind="stable")[:BUSIEST]
-        found[hour] = Hour(
+        loads[hour] = Hour(
             runs=int(count[low:high].sum()),
             busiest=tuple(
-                Begin(jobs[int(keys[one] % size)].id, int(count[one]), float(busy[one]))
-                for one in most
+                Begin(jobs[int(keys[index] % size)].id, int(count[index]), float(busy[index]))
+                for index in most
             ),
         )
-    return found
+    return loads

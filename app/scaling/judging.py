@@ -1,4 +1,4 @@
-"""Plays the past through, in a process beside the node; see `WorkerProcess`."""
+"""Backtests an autoscaling strategy on past runs, in a `WorkerProcess`."""
 
 from __future__ import annotations
 
@@ -18,9 +18,10 @@ JUDGE: Final = "app.scaling.judging:judge"
 
 
 class Question(msgspec.Struct, frozen=True, kw_only=True):
-    """Runs as arrays, and by which rules to play them through.
+    """A request to backtest an autoscaler: past runs as arrays, and the rules to apply.
 
-    `job` and `due_s`, `took_s`, `is_known` are the bytes of arrays of int64, float64 and bool.
+    `job` holds the bytes of an int64 array, `due_s` and `took_s` of float64, and `is_known` of
+    bool.
     """
 
     job: bytes
@@ -34,7 +35,10 @@ class Question(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Answer(msgspec.Struct, frozen=True):
-    """A day, by both rules; the last answer, of day 0, is all days together."""
+    """One day's backtest result for the reactive and the planned strategy.
+
+    The last result, with `begin_s` 0, is the total of all days.
+    """
 
     begin_s: int
     runs: int
@@ -45,7 +49,7 @@ class Answer(msgspec.Struct, frozen=True):
 def question_of(
     past: Past, strategy: Strategy, bounds: Bounds, wait_s: float, days: int
 ) -> Question:
-    """What is asked of the process."""
+    """Build the backtest request that is sent to the subprocess."""
     return Question(
         job=past.job.tobytes(),
         due_s=past.due_s.tobytes(),
@@ -59,7 +63,7 @@ def question_of(
 
 
 def judge(_folder: Path, asked: Question) -> Iterator[Answer]:
-    """Each day, and all together."""
+    """Yield the backtest result for each day, followed by the total."""
     past = Past(
         job=np.frombuffer(asked.job, np.int64),
         due_s=np.frombuffer(asked.due_s, np.float64),
@@ -74,6 +78,7 @@ def judge(_folder: Path, asked: Question) -> Iterator[Answer]:
     if days:
         runs = sum(day.runs for day in days)
         reactive, planned = (
-            summed([(day.runs, day.by[one]) for day in days]) for one in (usual, asked.strategy)
+            summed([(day.runs, day.by[strategy]) for day in days])
+            for strategy in (usual, asked.strategy)
         )
         yield Answer(0, runs, reactive, planned)

@@ -1,7 +1,7 @@
-"""An external scaler for KEDA, which asks by gRPC how many workers there are to be.
+"""A KEDA external scaler: a gRPC server that reports how many workers are needed.
 
-It has a thread and a loop of its own. KEDA has the metric divided by its target, which is one: so
-the metric is the number of workers.
+It has its own thread and event loop. KEDA divides the metric by its target, which is 1, so the
+metric is the number of workers.
 """
 
 from __future__ import annotations
@@ -32,14 +32,17 @@ GRACE_S: Final = 1.0
 CALLS_MAX: Final = 1_000
 MESSAGE_MAX: Final = 64 << 10
 KEYS: Final = ("key", "keyFromEnv")
-"""Where the metadata of a trigger have the API key; KEDA puts a variable's value in the second."""
+"""The KEDA trigger metadata fields that may hold the API key.
+
+KEDA puts the value of an environment variable into the second.
+"""
 
 AccessOf = Callable[[str], Access | None]
-"""What the owner of an API key may do; None where it is nobody's."""
+"""Returns the permissions of an API key, or None if the key is not valid."""
 
 
 class Refusal(ChronosError):
-    """A call cannot be answered, and by which code of gRPC."""
+    """A KEDA call is refused, with the gRPC status code to return."""
 
     def __init__(self, code: grpc.StatusCode, reason: str):
         super().__init__(reason)
@@ -47,15 +50,15 @@ class Refusal(ChronosError):
 
 
 class KedaServer:
-    """See the module.
+    """The gRPC server that KEDA queries for the worker counts of autoscalers.
 
     Args:
-        address: where it listens.
-        view: where the scalers are.
-        decider: says what they ask for.
-        clock: the cluster's time.
-        access_of: who is let in; None where everybody is.
-        files: by which it speaks TLS; None where it does not.
+        address: the address to listen on.
+        view: the cluster state, with the autoscalers.
+        decider: computes their worker counts.
+        clock: the cluster clock.
+        access_of: authenticates API keys, or None if no authentication is required.
+        files: the TLS certificate files, or None to serve without TLS.
     """
 
     def __init__(
@@ -80,11 +83,11 @@ class KedaServer:
         self._thread = critical_thread("keda", self._run)
 
     def start(self) -> None:
-        """Listen; returns at once."""
+        """Start the KEDA server in its own thread, and return immediately."""
         self._thread.start()
 
     def stop(self) -> None:
-        """End what is under way, and close."""
+        """Stop the KEDA server after a short grace period for calls in progress."""
         if self._thread.is_alive():
             self._loop.call_soon_threadsafe(self._ends.set)
             self._thread.join(GRACE_S + 1)
@@ -123,79 +126,83 @@ class KedaServer:
             "GetMetricSpec": self._metric_spec,
             "GetMetrics": self._metrics,
         }
-        found = {}
-        for name, (takes, answers) in METHODS.items():
-            forms = MESSAGES[takes].FromString, MESSAGES[answers].SerializeToString
+        handlers = {}
+        for name, (takes, returns) in METHODS.items():
+            forms = MESSAGES[takes].FromString, MESSAGES[returns].SerializeToString
             if name in acts:
                 act = partial(self._answered, acts[name])
-                found[name] = grpc.unary_unary_rpc_method_handler(act, *forms)
+                handlers[name] = grpc.unary_unary_rpc_method_handler(act, *forms)
             else:
-                found[name] = grpc.unary_stream_rpc_method_handler(self._stream, *forms)
-        return found
+                handlers[name] = grpc.unary_stream_rpc_method_handler(self._stream, *forms)
+        return handlers
 
     async def _answered(
-        self, act: Callable[[Any], Any], asked: Any, context: grpc.aio.ServicerContext[Any, Any]
+        self, act: Callable[[Any], Any], request: Any, context: grpc.aio.ServicerContext[Any, Any]
     ) -> Any:
         try:
-            return await asyncio.to_thread(act, asked)
+            return await asyncio.to_thread(act, request)
         except Refusal as refusal:
             await context.abort(refusal.code, str(refusal))
 
     async def _stream(
-        self, asked: Any, context: grpc.aio.ServicerContext[Any, Any]
+        self, request: Any, context: grpc.aio.ServicerContext[Any, Any]
     ) -> AsyncIterator[Any]:
-        """Say whether workers are needed, each time that this changes."""
-        said: bool | None = None
+        """Stream to KEDA whether any workers are needed, each time that this changes."""
+        last_sent: bool | None = None
         while not self._ends.is_set():
-            now = await self._answered(self._is_active, asked, context)
-            if now.result != said:
-                said = now.result
+            now = await self._answered(self._is_active, request, context)
+            if now.result != last_sent:
+                last_sent = now.result
                 yield now
             await asyncio.sleep(LOOK_S / 2)
-            await self._answered(self._scaler, asked, context)  # ends it if the key was revoked
+            # ends the stream if the key was revoked
+            await self._answered(self._scaler, request, context)
             await asyncio.sleep(LOOK_S / 2)
 
     # ---- in other threads ---------------------------------------------------------------------
 
-    def _is_active(self, asked: Any) -> Any:
-        return MESSAGES["IsActiveResponse"](result=self._workers(asked) > 0)
+    def _is_active(self, request: Any) -> Any:
+        return MESSAGES["IsActiveResponse"](result=self._workers(request) > 0)
 
-    def _metric_spec(self, asked: Any) -> Any:
-        self._scaler(asked)
+    def _metric_spec(self, request: Any) -> Any:
+        self._scaler(request)
         spec = MESSAGES["MetricSpec"](metricName=METRIC, targetSize=1, targetSizeFloat=1.0)
         return MESSAGES["GetMetricSpecResponse"](metricSpecs=[spec])
 
-    def _metrics(self, asked: Any) -> Any:
-        workers = self._workers(asked.scaledObjectRef)
+    def _metrics(self, request: Any) -> Any:
+        workers = self._workers(request.scaledObjectRef)
         value = MESSAGES["MetricValue"](
-            metricName=asked.metricName or METRIC, metricValue=workers, metricValueFloat=workers
+            metricName=request.metricName or METRIC, metricValue=workers, metricValueFloat=workers
         )
         return MESSAGES["GetMetricsResponse"](metricValues=[value])
 
-    def _workers(self, asked: Any) -> int:
-        return self._decider.decide(self._scaler(asked), self._clock.now_us()).workers
+    def _workers(self, request: Any) -> int:
+        return self._decider.decide(self._scaler(request), self._clock.now_us()).workers
 
-    def _scaler(self, asked: Any) -> Resource:
-        """The scaler that a trigger names; who may not see it learns nothing of it."""
-        said = dict(asked.scalerMetadata)
-        name = said.get("scaler", "")
+    def _scaler(self, request: Any) -> Resource:
+        """Return the autoscaler that a KEDA trigger names.
+
+        A caller who may not read it gets the same error as if it did not exist.
+        """
+        metadata = dict(request.scalerMetadata)
+        name = metadata.get("scaler", "")
         if not name:
-            reason = "the trigger's metadata lack `scaler`, such as etl/workers"
+            reason = "the trigger's metadata must include `scaler`, such as etl/workers"
             raise Refusal(grpc.StatusCode.INVALID_ARGUMENT, reason)
-        place, _, short = name.rpartition("/")
-        place = place or "default"
+        namespace, _, short = name.rpartition("/")
+        namespace = namespace or "default"
         access: Access | None = FULL
         if self._access_of is not None:
-            access = self._access_of(next((said[key] for key in KEYS if said.get(key)), ""))
+            access = self._access_of(next((metadata[key] for key in KEYS if metadata.get(key)), ""))
         if access is None:
-            reason = f"the trigger's metadata have no good API key as {' or '.join(KEYS)}"
+            reason = f"the trigger's metadata has no valid API key in {' or '.join(KEYS)}"
             raise Refusal(grpc.StatusCode.UNAUTHENTICATED, reason)
-        found = self._view.resource(key_of(SCALER, place, short))
-        if found is None or not access.permits(Need(f"{SCALER}:read", place)):
-            raise Refusal(grpc.StatusCode.NOT_FOUND, f"there is no scaler {place}/{short}")
-        if reason := self._view.suspension(found.key):
-            raise Refusal(grpc.StatusCode.FAILED_PRECONDITION, f"{place}/{short} is {reason}")
-        return found
+        scaler = self._view.resource(key_of(SCALER, namespace, short))
+        if scaler is None or not access.permits(Need(f"{SCALER}:read", namespace)):
+            raise Refusal(grpc.StatusCode.NOT_FOUND, f"there is no scaler {namespace}/{short}")
+        if reason := self._view.suspension(scaler.key):
+            raise Refusal(grpc.StatusCode.FAILED_PRECONDITION, f"{namespace}/{short} is {reason}")
+        return scaler
 
 
 def _credentials(files: Files) -> grpc.ServerCredentials:

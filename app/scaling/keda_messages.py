@@ -1,6 +1,7 @@
-"""What KEDA and an external scaler say to each other, as protobuf has it.
+"""The protobuf messages of KEDA's external scaler protocol.
 
-Declared here, so that nobody needs `protoc`. KEDA's own description is `externalscaler.proto`.
+They are declared in code so that `protoc` is not needed. KEDA's own definition is
+`externalscaler.proto`.
 """
 
 from __future__ import annotations
@@ -29,14 +30,14 @@ _MESSAGES: Final[dict[str, tuple[tuple[str, int | str], ...]]] = {
     "GetMetricsResponse": (("metricValues", "*MetricValue"),),
     "MetricValue": (("metricName", _TEXT), ("metricValue", _WHOLE), ("metricValueFloat", _FLOAT)),
 }
-"""The fields of each by their numbers, from 1; `*` before a message is a list of them."""
+"""The fields of each message, numbered from 1. `*` before a type marks a repeated field."""
 METHODS: Final = {
     "IsActive": ("ScaledObjectRef", "IsActiveResponse"),
     "StreamIsActive": ("ScaledObjectRef", "IsActiveResponse"),
     "GetMetricSpec": ("ScaledObjectRef", "GetMetricSpecResponse"),
     "GetMetrics": ("GetMetricsRequest", "GetMetricsResponse"),
 }
-"""What each takes and answers; the second one answers again and again."""
+"""The request and response type of each gRPC method. `StreamIsActive` returns a stream."""
 
 
 def _described() -> FileDescriptorProto:
@@ -46,7 +47,7 @@ def _described() -> FileDescriptorProto:
         message = file.message_type.add(name=name)
         for number, (field, kind) in enumerate(fields, 1):
             _add(message, f".{file.package}.", field, number, kind)
-    # A map is a list of pairs, in a message of the one that has it.
+    # Protobuf represents a map as repeated entries of a nested message.
     reference = file.message_type[0]
     pairs = reference.nested_type.add(name="ScalerMetadataEntry")
     pairs.options.map_entry = True
@@ -56,13 +57,15 @@ def _described() -> FileDescriptorProto:
     return file
 
 
-def _add(message: DescriptorProto, place: str, name: str, number: int, kind: int | str) -> None:
+def _add(
+    message: DescriptorProto, type_prefix: str, name: str, number: int, kind: int | str
+) -> None:
     field = message.field.add(name=name, number=number, label=FieldDescriptorProto.LABEL_OPTIONAL)
     if isinstance(kind, int):
         field.type = kind
         return
     field.type = FieldDescriptorProto.TYPE_MESSAGE
-    field.type_name = place + kind.removeprefix("*")
+    field.type_name = type_prefix + kind.removeprefix("*")
     if kind.startswith("*"):
         field.label = FieldDescriptorProto.LABEL_REPEATED
 
@@ -77,4 +80,4 @@ def _classes() -> dict[str, Any]:
 
 
 MESSAGES: Final = _classes()
-"""The class of each message by its name."""
+"""The generated class of each KEDA message, by name."""

@@ -1,4 +1,4 @@
-"""The listener for KEDA, where the settings want one and gRPC is installed."""
+"""Creates the KEDA server if it is configured and gRPC is installed."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ log = structlog.get_logger(__name__)
 def keda_server(
     config: Config, callers: Callers, view: View, decider: Decider, clock: Clock
 ) -> KedaServer | None:
-    """The listener; None where nobody wants one, or it cannot be had."""
+    """Return the KEDA server, or None if it is not configured or gRPC is not installed."""
     address = config.server.keda.address
     if address is None:
         return None
     if (reason := lacks("grpc")) is not None:
-        log.error("KEDA cannot be served", reason=reason)
+        log.error("KEDA server not started", reason=reason)
         return None
     from app.scaling.keda import KedaServer
 

@@ -1,7 +1,7 @@
-"""Has the workers that scalers ask for be there, while this node leads.
+"""Leader task that applies the worker counts that autoscalers request.
 
-A number is sent whole, to Kubernetes or to whoever is named, so that it may arrive twice: a new
-leader sends all anew.
+It sends an absolute count to Kubernetes or to a webhook, so a duplicate is harmless. A new leader
+sends all counts again.
 """
 
 from __future__ import annotations
@@ -29,21 +29,21 @@ log = structlog.get_logger(__name__)
 
 LOOK_S: Final = 15.0
 AGAIN_US: Final = 300 * SECOND_US
-"""So often a number is sent again that has not changed: somebody else may have changed it."""
+"""Interval at which an unchanged count is sent again, in case something else has changed it."""
 TIMEOUT_US: Final = 10 * SECOND_US
 
 
 class Telling:
-    """See the module.
+    """Sends each autoscaler's worker count to its Kubernetes workload or webhook.
 
     Args:
-        view: where the scalers are.
-        decider: says what they ask for.
-        clock: the cluster's time.
-        make_worker: sends as jobs send.
+        view: the cluster state, with the autoscalers.
+        decider: computes their worker counts.
+        clock: the cluster clock.
+        make_worker: creates a dispatch worker like the one that jobs use.
 
     Attributes:
-        told: by scaler, the number that arrived last, when, and why the latest did not.
+        told: for each autoscaler, the last count delivered, its time, and the latest error.
     """
 
     def __init__(self, view: View, decider: Decider, clock: Clock, make_worker: MakeWorker):
@@ -55,7 +55,7 @@ class Telling:
         self._sent: dict[str, tuple[int, int, Instant]] = {}
 
     async def run(self) -> None:
-        """Look until cancelled."""
+        """Apply the autoscalers' worker counts periodically, until cancelled."""
         self.told.clear()
         self._sent.clear()
         try:
@@ -66,12 +66,12 @@ class Telling:
             await self._courier.close()
 
     async def look(self) -> None:
-        """Send the numbers that are new, or were sent long ago."""
+        """Send the worker counts that have changed, or that are due to be sent again."""
         now = self._clock.now_us()
-        found = {one.key: one for one in self._view.resources(SCALER)}
-        for key in self.told.keys() - found.keys():
+        scalers = {resource.key: resource for resource in self._view.resources(SCALER)}
+        for key in self.told.keys() - scalers.keys():
             del self.told[key]
-        for key, scaler in found.items():
+        for key, scaler in scalers.items():
             with contained("autoscaler", key) as outcome:
                 await self._apply(scaler, now)
             if outcome.error is not None:
@@ -83,12 +83,12 @@ class Telling:
             self.told.pop(key, None)
             return
         decision = await asyncio.to_thread(self._decider.decide, scaler, now)
-        version, workers, at = self._sent.get(key, (0, -1, 0))
-        if (version, workers) == (scaler.version, decision.workers) and now < at + AGAIN_US:
+        version, workers, sent_us = self._sent.get(key, (0, -1, 0))
+        if (version, workers) == (scaler.version, decision.workers) and now < sent_us + AGAIN_US:
             return
         self._sent[key] = scaler.version, decision.workers, now
-        heard = partial(self._heard, key, decision)
-        self._courier.send(request_of(scaler, spec, decision, now), heard)
+        on_result = partial(self._heard, key, decision)
+        self._courier.send(request_of(scaler, spec, decision, now), on_result)
 
     def _heard(self, key: str, decision: Decision, result: AttemptResult) -> None:
         if result.outcome is AttemptOutcome.SUCCESS:
@@ -98,18 +98,18 @@ class Telling:
                 "fault": "",
             }
             return
-        fault = result.error or f"HTTP {result.status_code}"
-        log.warning("a number of workers did not arrive", scaler=key, error=fault)
-        self._record_error(key, fault)
+        error = result.error or f"HTTP {result.status_code}"
+        log.warning("worker count not delivered", scaler=key, error=error)
+        self._record_error(key, error)
 
-    def _record_error(self, key: str, fault: str) -> None:
+    def _record_error(self, key: str, error: str) -> None:
         self._sent.pop(key, None)
-        self.told[key] = {"workers": None, "at": None} | self.told.get(key, {}) | {"fault": fault}
+        self.told[key] = {"workers": None, "at": None} | self.told.get(key, {}) | {"fault": error}
 
 
 def request_of(scaler: Resource, spec: ScalerSpec, decision: Decision, now: Instant) -> Request:
-    """What is sent: a new scale to Kubernetes, or the number to whoever is named."""
-    place, name = scaler.namespace, scaler.name
+    """Build the request that scales a Kubernetes workload, or posts the count to a URL."""
+    namespace, name = scaler.namespace, scaler.name
     if spec.workload:
         space, plural, workload = spec.workload.split("/")
         webhook = Webhook(
@@ -117,11 +117,11 @@ def request_of(scaler: Resource, spec: ScalerSpec, decision: Decision, now: Inst
             method="PATCH",
             headers={"Content-Type": "application/merge-patch+json"},
             body=orjson.dumps({"spec": {"replicas": decision.workers}}).decode(),
-            connection=spec.connection_in(place),
+            connection=spec.connection_in(namespace),
         )
     else:
-        said = {
-            "scaler": f"{place}/{name}",
+        payload = {
+            "scaler": f"{namespace}/{name}",
             "workers": decision.workers,
             "planned": decision.planned,
             "needed": decision.needed,
@@ -131,14 +131,14 @@ def request_of(scaler: Resource, spec: ScalerSpec, decision: Decision, now: Inst
             url=spec.url,
             method="POST",
             headers={"Content-Type": "application/json"},
-            body=orjson.dumps(said).decode(),
-            connection=spec.connection_in(place) if spec.connection else "",
+            body=orjson.dumps(payload).decode(),
+            connection=spec.connection_in(namespace) if spec.connection else "",
         )
     job = Job(
         id=scaler.key,
         spec=JobSpec(
             name=name,
-            namespace=place,
+            namespace=namespace,
             schedule="@manually",
             timeout_us=TIMEOUT_US,
             webhook=webhook,
