@@ -1,4 +1,4 @@
-"""Chronos for programs: its REST API as typed calls, and jobs in a service's own code."""
+"""The Chronos SDK: a typed client for the REST API, and jobs defined in a service's code."""
 
 from typing import TYPE_CHECKING
 
@@ -23,13 +23,13 @@ if TYPE_CHECKING:
 else:
 
     def __getattr__(name: str) -> object:
-        """Import what is asked for: who needs a part of it starts sooner."""
-        places = {"Run": "run", "current_run": "run", "Service": "service"}
+        """Import a public name on first use, so that programs that need little start faster."""
+        modules = {"Run": "run", "current_run": "run", "Service": "service"}
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         from importlib import import_module
 
-        return getattr(import_module(f"{__name__}.{places.get(name, 'client')}"), name)
+        return getattr(import_module(f"{__name__}.{modules.get(name, 'client')}"), name)
 
 
 __all__ = [

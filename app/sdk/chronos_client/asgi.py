@@ -1,6 +1,6 @@
-"""Middleware for FastAPI, Starlette and all else that speaks ASGI.
+"""Middleware for FastAPI, Starlette and other ASGI frameworks.
 
-`app.add_middleware(ChronosMiddleware, service=service)`
+Usage: `app.add_middleware(ChronosMiddleware, service=service)`
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ Application = Callable[[Scope, Receive, Send], Awaitable[None]]
 
 
 class ChronosMiddleware:
-    """Answers what Chronos asks a service, and registers its jobs at the start."""
+    """ASGI middleware that registers a service's jobs and handles Chronos's requests to it."""
 
     def __init__(self, app: Application, service: Service):
         self._app = app
@@ -29,7 +29,7 @@ class ChronosMiddleware:
         service.start()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Serve a connection."""
+        """Handle a request from Chronos, or pass any other connection to the application."""
         service = self._service
         if scope["type"] != "http" or not service.takes(scope["path"]):
             await self._app(scope, receive, send)
@@ -54,39 +54,39 @@ class ChronosMiddleware:
         await _answer(send, met.answer())
 
     async def _pass(self, run: Run, scope: Scope, body: bytes, send: Send) -> None:
-        """Have a route of the application do a run."""
-        asked: list[Message] = [{"type": "http.request", "body": body, "more_body": False}]
-        status, kind, said = 500, "", b""
+        """Execute a run through one of the application's own routes, and record its response."""
+        pending: list[Message] = [{"type": "http.request", "body": body, "more_body": False}]
+        status, kind, response_body = 500, "", b""
 
         async def receive() -> Message:
-            if asked:
-                return asked.pop()
-            await asyncio.Event().wait()  # nobody hangs up before the answer
+            if pending:
+                return pending.pop()
+            await asyncio.Event().wait()  # never report a disconnect before the response
             raise AssertionError
 
         async def heard(message: Message) -> None:
-            nonlocal status, kind, said
+            nonlocal status, kind, response_body
             if message["type"] == "http.response.start":
                 status = message["status"]
-                found = {name.lower(): text for name, text in message.get("headers", ())}
-                kind = found.get(b"content-type", b"").decode("latin-1")
-            elif len(said) < SAID_MAX:
-                said += message.get("body", b"")
+                headers = {name.lower(): text for name, text in message.get("headers", ())}
+                kind = headers.get(b"content-type", b"").decode("latin-1")
+            elif len(response_body) < SAID_MAX:
+                response_body += message.get("body", b"")
             await send(message)
 
         try:
             with run.current():
                 await self._app(scope, receive, heard)
         finally:
-            await asyncio.to_thread(self._service.passed, run, status, said, kind)
+            await asyncio.to_thread(self._service.passed, run, status, response_body, kind)
 
 
 async def _body(receive: Receive) -> bytes | None:
-    body, more = b"", True
-    while more:
+    body, has_more = b"", True
+    while has_more:
         message = await receive()
         body += message.get("body", b"")
-        more = message.get("more_body", False)
+        has_more = message.get("more_body", False)
         if len(body) > BODY_MAX:
             return None
     return body

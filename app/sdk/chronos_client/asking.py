@@ -1,4 +1,4 @@
-"""What the groups of calls are made of."""
+"""Base classes for the SDK's groups of API methods."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any, Protocol
 
 
 class Asks(Protocol):
-    """Sends a call, and returns the `data` of its answer."""
+    """A function that sends an API request and returns the `data` of its response."""
 
     def __call__(
         self,
@@ -19,11 +19,11 @@ class Asks(Protocol):
         key: str | None = None,
         if_match: int | str | None = None,
     ) -> Any:
-        """Return it, or raise what the server says."""
+        """Send an API request, and return its response data or raise the server's error."""
 
 
 class AsyncAsks(Protocol):
-    """The same, awaited."""
+    """An async function that sends an API request and returns the `data` of its response."""
 
     def __call__(
         self,
@@ -35,18 +35,18 @@ class AsyncAsks(Protocol):
         key: str | None = None,
         if_match: int | str | None = None,
     ) -> Awaitable[Any]:
-        """Return it, or raise what the server says."""
+        """Send an API request, and return its response data or raise the server's error."""
 
 
 class Asking:
-    """A group of calls."""
+    """Base class for a group of synchronous API methods."""
 
     def __init__(self, asks: Asks):
         self._asks = asks
 
 
 class AsyncAsking:
-    """A group of calls that are awaited."""
+    """Base class for a group of asynchronous API methods."""
 
     def __init__(self, asks: AsyncAsks):
         self._asks = asks

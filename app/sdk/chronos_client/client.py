@@ -1,4 +1,4 @@
-"""A cluster as calls: for programs that block, and for those that await."""
+"""The synchronous and asynchronous clients for a Chronos cluster's REST API."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ if TYPE_CHECKING:
 URL: Final = "http://127.0.0.1:8080"
 TIMEOUT_S: Final = 30.0
 RETRIES: Final = 5
-"""With the waits between, some six seconds: longer than an election."""
+"""Default number of retries. They span about six seconds, longer than a leader election."""
 HERE: Final = re.compile(r"localhost$|.*\.localhost$|127\.|::1$")
 UNITS: Final = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0}
 _log = logging.getLogger("chronos_client")
 
 
 class _Asked:
-    """What both clients know of a cluster, and how they write a call."""
+    """The connection settings and request building that both clients share."""
 
     def __init__(
         self,
@@ -44,9 +44,9 @@ class _Asked:
         retries: int,
         is_confirmed: bool,
     ):
-        told = url or os.environ.get("CHRONOS_URL", "").split(",")
-        urls = [told] if isinstance(told, str) else told
-        self.nodes = Nodes([one.strip() for one in urls if one.strip()] or [URL])
+        configured = url or os.environ.get("CHRONOS_URL", "").split(",")
+        urls = [configured] if isinstance(configured, str) else configured
+        self.nodes = Nodes([address.strip() for address in urls if address.strip()] or [URL])
         self.timeout_s = timeout_s
         self.patience = Patience(retries)
         self.headers = {"User-Agent": "chronos-client"}
@@ -55,7 +55,7 @@ class _Asked:
         self.consistency = {"consistency": "linearizable"} if is_confirmed else {}
 
     def way(self) -> dict[str, Any]:
-        """How httpx reaches the nodes: this machine without a proxy, others as is usual."""
+        """Return the httpx client options. Proxies are ignored if all nodes are on this machine."""
         hosts = [urlsplit(url).hostname or "" for url in self.nodes.urls]
         return {"trust_env": not all(map(HERE.match, hosts)), "verify": _trusted()}
 
@@ -68,47 +68,51 @@ class _Asked:
         key: str | None,
         if_match: int | str | None,
     ) -> dict[str, Any]:
-        """The arguments for httpx, but for the address."""
-        given = {name: _text(one) for name, one in (params or {}).items() if one is not None}
+        """Return the httpx arguments for an API request, except for the URL."""
+        query = {name: _text(value) for name, value in (params or {}).items() if value is not None}
         headers = dict(self.headers)
         if method != "GET":
             headers["Idempotency-Key"] = key or new_key()
         else:
-            given = self.consistency | given
+            query = self.consistency | query
         if if_match is not None:
             headers["If-Match"] = f'"{if_match}"' if isinstance(if_match, int) else if_match
-        how: dict[str, Any] = {"params": given, "headers": headers}
+        arguments: dict[str, Any] = {"params": query, "headers": headers}
         if document is not None:
-            how["json"] = document
-        return how | {"timeout": self.timeout_s + _seconds(str(given.get("wait", "")))}
+            arguments["json"] = document
+        return arguments | {"timeout": self.timeout_s + _seconds(str(query.get("wait", "")))}
 
     def place(self, after: str | None, **filters: object) -> Place:
-        """Where a reader of events begins."""
-        given = {name: one for name, one in filters.items() if one is not None}
-        return Place(self.nodes, given, after)
+        """Return a cursor that starts reading the event stream after the given event ID."""
+        query = {name: value for name, value in filters.items() if value is not None}
+        return Place(self.nodes, query, after)
 
     def opened(self, answer: httpx.Response) -> Any:
-        """What an answer holds; policies may warn beside it."""
+        """Return the data of an API response, and log any policy warnings that came with it."""
         data = data_of(answer)
         if warnings := answer.headers.get("X-Chronos-Warnings"):
-            for one in json.loads(warnings):
-                _log.warning("%s (policy %s)", one.get("message"), one.get("policy"))
+            for warning in json.loads(warnings):
+                _log.warning("%s (policy %s)", warning.get("message"), warning.get("policy"))
         return data
 
 
 class Client(Calls):
-    """A cluster, by the addresses of its nodes.
+    """A synchronous client for a Chronos cluster.
 
-    Reads, and writes by their idempotency keys, are repeated on the next node until one answers.
-    Each call raises an `ApiError` where the cluster refuses, and `Unreachable` where none answers.
+    Failed requests are retried on the next node until one responds. Idempotency keys make this safe
+    for writes. Each method raises an `ApiError` if the cluster refuses the request, and
+    `Unreachable` if no node responds.
 
     Args:
-        url: of a node, or of several; else `CHRONOS_URL`, with commas between; else this machine.
-        api_key: of a program; else `CHRONOS_API_KEY`, or what the file `CHRONOS_API_KEY_FILE` has.
-        timeout_s: seconds that one try may take, besides what a call says by `wait`.
-        retries: how often a call is repeated.
-        is_confirmed: whether reads see all that was acknowledged before, on any node.
-        http: to use instead of an own one, such as with other certificates.
+        url: the URL of one or more nodes. Defaults to `CHRONOS_URL` (comma-separated), and then to
+            this machine.
+        api_key: the API key. Defaults to `CHRONOS_API_KEY`, and then to the content of the file
+            that `CHRONOS_API_KEY_FILE` names.
+        timeout_s: the timeout of each try in seconds, in addition to a request's own `wait`.
+        retries: how many times a request is retried.
+        is_confirmed: make reads linearizable, so that they see every write acknowledged by any
+            node.
+        http: an httpx client to use instead of the default, for example with other certificates.
     """
 
     def __init__(
@@ -133,11 +137,11 @@ class Client(Calls):
 
     @property
     def nodes(self) -> Sequence[str]:
-        """The addresses of the nodes."""
+        """The URLs of the cluster's nodes."""
         return self._asked.nodes.urls
 
     def close(self) -> None:
-        """Close the connections."""
+        """Close the client's HTTP connections."""
         self.http.close()
 
     def follow_events(
@@ -148,16 +152,16 @@ class Client(Calls):
         namespace: str | None = None,
         q: str | None = None,
     ) -> Iterator[types.EventDocument]:
-        """Follow what happens, for ever; a broken connection goes on where it broke.
+        """Yield the cluster's events indefinitely, resuming after a broken connection.
 
         Args:
-            after: the id of an event: from behind it on, else from now.
-            kind: only such events.
-            namespace: only of its jobs.
-            q: found in the job's name or in the text.
+            after: start after the event with this ID. By default, start now.
+            kind: only events of these kinds.
+            namespace: only events of jobs in this namespace.
+            q: only events with this text in the job's name or the event's text.
         """
-        place = self._asked.place(after, kind=kind, namespace=namespace, q=q)
-        events: Any = follow(self.http, place, self._asked.headers)
+        cursor = self._asked.place(after, kind=kind, namespace=namespace, q=q)
+        events: Any = follow(self.http, cursor, self._asked.headers)
         return events  # type: ignore[no-any-return]
 
     def request(
@@ -170,14 +174,17 @@ class Client(Calls):
         key: str | None = None,
         if_match: int | str | None = None,
     ) -> Any:
-        """Send any call, also one that this release has no method for; the `data` of its answer."""
-        how = self._asked.request(method, path, params, document, key, if_match)
-        answer = send(self.http, self._asked.nodes, self._asked.patience, method, path, how)
-        return self._asked.opened(answer)
+        """Send any API request, and return the `data` of its response.
+
+        Use this for endpoints that this release of the SDK has no method for.
+        """
+        arguments = self._asked.request(method, path, params, document, key, if_match)
+        response = send(self.http, self._asked.nodes, self._asked.patience, method, path, arguments)
+        return self._asked.opened(response)
 
 
 class AsyncClient(AsyncCalls):
-    """The same as `Client`, awaited."""
+    """An asynchronous client for a Chronos cluster, with the same arguments as `Client`."""
 
     def __init__(
         self,
@@ -200,7 +207,7 @@ class AsyncClient(AsyncCalls):
         await self.close()
 
     async def close(self) -> None:
-        """Close the connections."""
+        """Close the client's HTTP connections."""
         await self._http.aclose()
 
     def follow_events(
@@ -211,9 +218,9 @@ class AsyncClient(AsyncCalls):
         namespace: str | None = None,
         q: str | None = None,
     ) -> AsyncIterator[types.EventDocument]:
-        """Follow what happens, for ever, as `Client.follow_events` does."""
-        place = self._asked.place(after, kind=kind, namespace=namespace, q=q)
-        events: Any = follow_async(self._http, place, self._asked.headers)
+        """Yield the cluster's events indefinitely, as `Client.follow_events` does."""
+        cursor = self._asked.place(after, kind=kind, namespace=namespace, q=q)
+        events: Any = follow_async(self._http, cursor, self._asked.headers)
         return events  # type: ignore[no-any-return]
 
     async def request(
@@ -226,20 +233,25 @@ class AsyncClient(AsyncCalls):
         key: str | None = None,
         if_match: int | str | None = None,
     ) -> Any:
-        """Send any call, also one that this release has no method for; the `data` of its answer."""
-        how = self._asked.request(method, path, params, document, key, if_match)
-        asked = self._asked
-        answer = await send_async(self._http, asked.nodes, asked.patience, method, path, how)
-        return self._asked.opened(answer)
+        """Send any API request, and return the `data` of its response.
+
+        Use this for endpoints that this release of the SDK has no method for.
+        """
+        arguments = self._asked.request(method, path, params, document, key, if_match)
+        settings = self._asked
+        response = await send_async(
+            self._http, settings.nodes, settings.patience, method, path, arguments
+        )
+        return self._asked.opened(response)
 
 
 def _text(value: Any) -> Any:
-    """A parameter as the API reads it."""
+    """Format a query parameter for the API, which expects lowercase booleans."""
     return str(value).lower() if isinstance(value, bool) else value
 
 
 def _seconds(duration: str) -> float:
-    """A duration such as `1m30s`.
+    """Convert a duration such as `1m30s` to seconds.
 
     >>> _seconds("1m30s"), _seconds("500ms"), _seconds("")
     (90.0, 0.5, 0)
@@ -255,7 +267,7 @@ def _key_of_environment() -> str | None:
 
 
 def _trusted() -> ssl.SSLContext:
-    """Certificates by the variables that `chronosctl` reads, too."""
+    """Build a TLS context from the environment variables that `chronosctl` also reads."""
     authority, certificate = (
         os.environ.get(name) for name in ("CHRONOS_CA_FILE", "CHRONOS_CLIENT_CERT")
     )

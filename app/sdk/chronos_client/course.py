@@ -1,7 +1,7 @@
-"""The course of one call: which node is asked, when again, and what its answer means.
+"""The SDK's retry and failover logic, and the parsing of API responses.
 
-Nothing here does I/O: `course` says what to do next and is told what came of it, so that callers
-that block and callers that await go the same way.
+It does no I/O: `course` yields the next step and receives its outcome, so that the synchronous and
+asynchronous clients behave the same.
 """
 
 from __future__ import annotations
@@ -18,19 +18,19 @@ from .errors import Unreachable, refusal
 FIRST_WAIT_S: Final = 0.2
 LONGEST_WAIT_S: Final = 5.0
 ASKED_WAIT_S_MAX: Final = 60.0
-"""Longer than this nobody wants to wait unasked, whatever `Retry-After` says."""
+"""Longest `Retry-After`, in seconds, that the client waits for before it gives up instead."""
 PASSING: Final = frozenset({429, 502, 503, 504})
-"""Statuses after which the same call may do better."""
+"""HTTP statuses after which retrying the same request may succeed."""
 
 
 class Ask(NamedTuple):
-    """Send the call to this node."""
+    """A step of the retry loop: send the request to this node."""
 
     node: str
 
 
 class Wait(NamedTuple):
-    """Do nothing for so long."""
+    """A step of the retry loop: wait for this many seconds."""
 
     seconds: float
 
@@ -40,7 +40,10 @@ Outcome = httpx.Response | httpx.HTTPError | None
 
 
 class Nodes:
-    """The addresses of a cluster: any node answers any call, so one is kept while it does."""
+    """The URLs of a cluster's nodes. The client stays with one for as long as it responds.
+
+    Any node can handle any request.
+    """
 
     def __init__(self, urls: Sequence[str]):
         self.urls = [_full(url) for url in urls]
@@ -48,11 +51,11 @@ class Nodes:
 
     @property
     def current(self) -> str:
-        """The one to ask."""
+        """The URL of the node to send the next request to."""
         return self.urls[self._place]
 
     def leave(self, url: str) -> None:
-        """Ask the next from now on, unless another call did so already."""
+        """Switch to the next node, unless another request has already switched away from `url`."""
         if url == self.current:
             self._place = (self._place + 1) % len(self.urls)
 
@@ -63,7 +66,7 @@ def _full(url: str) -> str:
 
 @dataclass(frozen=True)
 class Patience:
-    """How often a call is repeated, and whether also after an answer that says "later"."""
+    """A retry policy: the number of retries, and whether to retry responses such as 503."""
 
     retries: int
     after_answers: bool = True
@@ -72,15 +75,15 @@ class Patience:
 def course(
     nodes: Nodes, patience: Patience, *, is_repeatable: bool
 ) -> Generator[Step, Outcome, httpx.Response]:
-    """What to do for a call, until it has an answer.
+    """Yield the steps of one API request, with retries and failover, and return the response.
 
     Args:
-        nodes: may be asked.
-        patience: is how often.
-        is_repeatable: whether it does no harm to send it twice: it reads, or has a key.
+        nodes: the nodes to try.
+        patience: the retry policy.
+        is_repeatable: whether it is safe to send twice: it is a read, or has an idempotency key.
 
     Raises:
-        Unreachable: no node answered.
+        Unreachable: no node responded.
     """
     failures = 0
     while True:
@@ -98,14 +101,15 @@ def course(
             if not is_repeatable or failures > patience.retries:
                 raise Unreachable(node, str(outcome) or type(outcome).__name__) from outcome
         nodes.leave(node)
-        if asked_s or failures >= len(nodes.urls):  # the others were asked already
+        if asked_s or failures >= len(nodes.urls):  # every node has been tried
             rounds = failures - len(nodes.urls)
             wait_s = min(FIRST_WAIT_S * 2.0 ** max(rounds, 0), LONGEST_WAIT_S)
-            yield Wait(max(asked_s, wait_s * random.uniform(0.5, 1.0)))  # noqa: S311  # no secret
+            # not security-sensitive
+            yield Wait(max(asked_s, wait_s * random.uniform(0.5, 1.0)))  # noqa: S311
 
 
 def asked_wait_s(answer: httpx.Response) -> float:
-    """How long an answer asks to wait; 0 where it does not say so in seconds."""
+    """Return a response's `Retry-After` in seconds, or 0 if it is absent or not a number."""
     try:
         return max(0.0, float(answer.headers.get("Retry-After", 0)))
     except ValueError:
@@ -113,11 +117,11 @@ def asked_wait_s(answer: httpx.Response) -> float:
 
 
 def data_of(answer: httpx.Response) -> Any:
-    """What an answer holds.
+    """Return the `data` of an API response.
 
     Raises:
-        ApiError: it is a refusal.
-        Unreachable: another program is at the address; some say 200 to everything.
+        ApiError: the response is an error.
+        Unreachable: the response is not from Chronos. Some servers return 200 for everything.
     """
     if not answer.is_success:
         raise refused(answer)
@@ -128,7 +132,7 @@ def data_of(answer: httpx.Response) -> Any:
 
 
 def refused(answer: httpx.Response) -> Exception:
-    """The exception for an answer that is no success."""
+    """Return the exception to raise for an unsuccessful API response."""
     try:
         return refusal(answer.json()["error"], answer.status_code)
     except (ValueError, KeyError, TypeError):
@@ -137,5 +141,5 @@ def refused(answer: httpx.Response) -> Exception:
 
 def _foreign(answer: httpx.Response) -> Unreachable:
     url = answer.request.url
-    where = f"{url.scheme}://{url.netloc.decode()}"
-    return Unreachable(where, f"HTTP {answer.status_code} is not an answer of Chronos")
+    origin = f"{url.scheme}://{url.netloc.decode()}"
+    return Unreachable(origin, f"the HTTP {answer.status_code} response is not from Chronos")

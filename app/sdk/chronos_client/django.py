@@ -1,7 +1,7 @@
 """Middleware for Django.
 
-In the settings, `MIDDLEWARE` gets `chronos_client.django.ChronosMiddleware` as its first, and
-`CHRONOS_SERVICE = "shop.jobs.service"` says where the service is.
+In the settings, put `chronos_client.django.ChronosMiddleware` first in `MIDDLEWARE`, and set
+`CHRONOS_SERVICE` to the import path of the service, such as `"shop.jobs.service"`.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from .service import PATIENCE_S, Service
 
 
 class ChronosMiddleware:
-    """Answers what Chronos asks a service, and registers its jobs at the start."""
+    """Django middleware that registers a service's jobs and handles Chronos's requests to it."""
 
     def __init__(self, get_response: Callable[[Any], Any]):
         self._get_response = get_response
@@ -31,7 +31,7 @@ class ChronosMiddleware:
         self._service.start()
 
     def __call__(self, request: Any) -> Any:
-        """Serve a request."""
+        """Handle a request from Chronos, or pass any other request on to Django."""
         path: str = request.path_info
         if not self._service.takes(path):
             return self._get_response(request)
@@ -45,22 +45,22 @@ class ChronosMiddleware:
         return _response(met)
 
     def _pass(self, run: Run, request: Any) -> Any:
-        """Have a view do a run."""
-        request.csrf_processing_done = True  # its signature says more than a token would
-        status, kind, said = 500, "", b""
+        """Execute a run through one of the application's own views, and record its response."""
+        request.csrf_processing_done = True  # the request's signature is stronger than a CSRF token
+        status, kind, response_body = 500, "", b""
         try:
             with run.current():
                 response = self._get_response(request)
             status, kind = response.status_code, response.headers.get("Content-Type", "")
-            said = b"" if response.streaming else response.content
+            response_body = b"" if response.streaming else response.content
         finally:
-            self._service.passed(run, status, said, kind)
+            self._service.passed(run, status, response_body, kind)
         return response
 
 
 @contextmanager
 def _connected() -> Iterator[None]:
-    """A thread's connections to the database end as those of a request do."""
+    """Close a job thread's stale database connections, as Django does around a request."""
     close_old_connections()
     try:
         yield

@@ -1,4 +1,4 @@
-"""What can go wrong between a program and Chronos, in the words of the server."""
+"""The exceptions that the Chronos SDK raises, which carry the server's error messages."""
 
 from __future__ import annotations
 
@@ -6,16 +6,16 @@ from typing import Any, Final
 
 
 class ChronosError(Exception):
-    """Whatever this library raises."""
+    """Base class of all exceptions that the Chronos SDK raises."""
 
 
 class ApiError(ChronosError):
-    """The node answered with an error of the contract.
+    """The Chronos API returned an error response.
 
     Attributes:
-        code: e.g. VALIDATION_ERROR, NOT_FOUND, CONFLICT.
-        message: what is wrong, in a sentence.
-        details: one object a fault: field, reason, hint.
+        code: the error code, such as VALIDATION_ERROR, NOT_FOUND or CONFLICT.
+        message: a sentence that says what is wrong.
+        details: one object per problem, with its field, reason and hint.
         status: the HTTP status.
     """
 
@@ -31,52 +31,55 @@ class ApiError(ChronosError):
 
     @property
     def is_forbidden(self) -> bool:
-        """Whether a permission was missing: the message names it, and `remedy` whom to ask."""
-        return self.code == "FORBIDDEN" and [one.get("field") for one in self.details] == [
+        """Whether a permission was missing. The message names it, and `remedy` says whom to ask."""
+        return self.code == "FORBIDDEN" and [detail.get("field") for detail in self.details] == [
             "permission"
         ]
 
     @property
     def is_of_stranger(self) -> bool:
-        """Whether the node does not know who asks: nobody logged in, or that is over."""
+        """Whether the caller is not authenticated: not logged in, or the session has expired."""
         return self.status == 401
 
     @property
     def remedy(self) -> str:
-        """What would help, as the first fault says."""
+        """The hint of the error's first problem, or "" if there is none."""
         return str(self.details[0].get("hint") or "") if self.details else ""
 
 
 class Invalid(ApiError):
-    """The request is at fault; `details` names each field."""
+    """The API request is invalid. `details` names each invalid field."""
 
 
 class Unauthenticated(ApiError):
-    """The node does not know who asks."""
+    """The API request has no valid credentials."""
 
 
 class Forbidden(ApiError):
-    """The caller may not do this; `remedy` says who can grant it."""
+    """The caller lacks a permission for the request. `remedy` says who can grant it."""
 
 
 class PolicyViolation(Forbidden):
-    """A policy denies it."""
+    """A policy denies the API request."""
 
 
 class NotFound(ApiError):
-    """There is no such thing, or the caller may not see it."""
+    """The requested resource does not exist, or the caller may not see it."""
 
 
 class Conflict(ApiError):
-    """The state of the thing forbids it: a name is taken, a version is stale, a run is over."""
+    """The request conflicts with the resource's state.
+
+    For example, a name is taken, a version is outdated, or a run has already finished.
+    """
 
 
 class TooMany(ApiError):
-    """There were too many calls, or a quota leaves no room."""
+    """A rate limit or a quota was exceeded."""
 
 
 class NoLeader(ApiError):
-    """The cluster had no leader for as long as it was asked again."""
+    """The cluster had no leader throughout all retries of the request."""
 
 
 _KINDS: Final[dict[str, type[ApiError]]] = {
@@ -96,17 +99,17 @@ _KINDS: Final[dict[str, type[ApiError]]] = {
 
 
 def refusal(error: dict[str, Any], status: int) -> ApiError:
-    """The exception for an `error` of the envelope.
+    """Return the exception for the `error` object of an API response.
 
     Raises:
-        KeyError: it is none.
+        KeyError: the object is not a Chronos error.
     """
     kind = _KINDS.get(error["code"], ApiError)
     return kind(error["code"], error["message"], error.get("details") or [], status)
 
 
 class Unreachable(ChronosError):
-    """Nothing answers at the URL; start a node or name another with CHRONOS_URL."""
+    """No Chronos node responds at the URL. Start one, or set CHRONOS_URL to another."""
 
     def __init__(self, url: str, reason: str):
         self.url = url

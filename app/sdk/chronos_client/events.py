@@ -1,4 +1,4 @@
-"""The stream of events: what its lines say, and how often a broken one is taken up again."""
+"""Reads the cluster's server-sent event stream, and reconnects when it breaks."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from .course import Nodes, refused
 from .errors import Unreachable
 
 SILENCE_S: Final = 30.0
-"""A stream that is silent for so long is broken: the node sends a sign of life."""
+"""Seconds of silence after which a stream counts as broken. Nodes send keep-alives."""
 RECONNECT_S: Final = 1.0
 RECONNECTS: Final = 30
 
 
 class EventReader:
-    """Reads server-sent events line by line.
+    """Parses a stream of server-sent events line by line.
 
     >>> reader = EventReader()
     >>> lines = ["id: 7-0", 'data: {"kind": "ended"}', "", ": nothing new", "id: 9-0", ""]
@@ -32,7 +32,10 @@ class EventReader:
         self._name = self._place = self._data = ""
 
     def take(self, line: str) -> tuple[str, dict[str, Any] | None] | None:
-        """Its id and its document where a line ends an event; no document where it has none."""
+        """Process a line, and return the event's ID and document if the line completes one.
+
+        The document is None if the event has no data.
+        """
         field, _, value = line.partition(":")
         value = value.removeprefix(" ")
         if field == "id":
@@ -42,15 +45,15 @@ class EventReader:
         elif field == "data":
             self._data += value
         elif not line and (self._place or self._data):
-            name, place, data = self._name, self._place, self._data
+            name, event_id, data = self._name, self._place, self._data
             self._name = self._place = self._data = ""
             document = json.loads(data) if data else None
-            return place, {"kind": name, **document} if document and name else document
+            return event_id, {"kind": name, **document} if document and name else document
         return None
 
 
 class Place:
-    """Where a reader of the stream is, and how often it broke since the last event."""
+    """A reader's position in the event stream, and its failures since the last event."""
 
     def __init__(self, nodes: Nodes, params: Mapping[str, Any], after: str | None):
         self._nodes = nodes
@@ -60,7 +63,7 @@ class Place:
         self._failures = 0
 
     def request(self, headers: Mapping[str, str]) -> dict[str, Any]:
-        """What httpx is told to go on from here."""
+        """Return the httpx arguments that resume the event stream from this position."""
         self._reader = EventReader()
         return {
             "method": "GET",
@@ -71,19 +74,19 @@ class Place:
         }
 
     def take(self, line: str) -> dict[str, Any] | None:
-        """The event that a line ends."""
-        found = self._reader.take(line)
-        if found is None:
+        """Process a line of the stream, and return the event that it completes, if any."""
+        parsed = self._reader.take(line)
+        if parsed is None:
             return None
         self._failures = 0
-        self._after = found[0] or self._after
-        return found[1]
+        self._after = parsed[0] or self._after
+        return parsed[1]
 
     def broke(self, error: httpx.HTTPError) -> None:
-        """The connection did.
+        """Record that the stream's connection broke, and switch to the next node.
 
         Raises:
-            Unreachable: it did so too often.
+            Unreachable: the connection broke too many times in a row.
         """
         node = self._nodes.current
         self._nodes.leave(node)
@@ -93,21 +96,21 @@ class Place:
 
 
 def is_stream(answer: httpx.Response) -> bool:
-    """Whether an answer has events; another program may say 200 to everything."""
+    """Return whether a response is an event stream, rather than another server's 200."""
     return answer.is_success and "event-stream" in answer.headers.get("Content-Type", "")
 
 
 def follow(
     http: httpx.Client, place: Place, headers: Mapping[str, str] | None = None
 ) -> Iterator[dict[str, Any]]:
-    """Events as they happen, for ever; a broken connection goes on where it broke."""
+    """Yield the cluster's events indefinitely, resuming after a broken connection."""
     while True:
         try:
-            with http.stream(**place.request(headers or {})) as answer:
-                if not is_stream(answer):
-                    answer.read()
-                    raise refused(answer)
-                for line in answer.iter_lines():
+            with http.stream(**place.request(headers or {})) as response:
+                if not is_stream(response):
+                    response.read()
+                    raise refused(response)
+                for line in response.iter_lines():
                     if event := place.take(line):
                         yield event
         except httpx.HTTPError as error:
@@ -118,14 +121,14 @@ def follow(
 async def follow_async(
     http: httpx.AsyncClient, place: Place, headers: Mapping[str, str]
 ) -> AsyncIterator[dict[str, Any]]:
-    """The same, awaited."""
+    """Yield the cluster's events asynchronously, resuming after a broken connection."""
     while True:
         try:
-            async with http.stream(**place.request(headers)) as answer:
-                if not is_stream(answer):
-                    await answer.aread()
-                    raise refused(answer)
-                async for line in answer.aiter_lines():
+            async with http.stream(**place.request(headers)) as response:
+                if not is_stream(response):
+                    await response.aread()
+                    raise refused(response)
+                async for line in response.aiter_lines():
                     if event := place.take(line):
                         yield event
         except httpx.HTTPError as error:
