@@ -1,4 +1,4 @@
-"""Whether a node can serve, and what of it needs a look: one sentence for each."""
+"""Node health: whether the node can serve requests, and the alarms that it reports."""
 
 from __future__ import annotations
 
@@ -23,19 +23,22 @@ from engine.state.view import View
 from engine.state.workers import runs_by_worker
 
 SILENT_S: Final = 5.0
-"""A tick comes every 20 ms; so long without one is no busy machine, but a disk that hangs."""
+"""Seconds without progress after which a node counts as stalled.
+
+Raft ticks every 20 ms, so a gap this long indicates a hung disk rather than a busy machine.
+"""
 
 PROBE_S: Final = 2.0
 PROBE_BYTES: Final = 4 << 20
 PROBES: Final = 3
-"""So often in a row the disk must take a file before a node that it refused trusts it again."""
+"""Consecutive test writes that must succeed before a node trusts a failed disk again."""
 WAIT_ALARMS_MAX: Final = 20
 WORKER_ALARMS_MAX: Final = 20
 
 
 @dataclass(frozen=True, slots=True)
 class Ailment:
-    """Why a node cannot serve: the error's code, the reason, and what to do."""
+    """The reason why a node cannot serve requests, with an error code and a hint."""
 
     code: str
     reason: str
@@ -43,57 +46,76 @@ class Ailment:
 
 
 def ailment(raft: RaftNode, node_id: str) -> Ailment | None:
-    """What keeps a node from serving, the gravest first; None where it serves."""
+    """Return the most serious problem that stops a node from serving, or None if healthy."""
     status = raft.status()
     if raft.disk_failed:
-        reason = f"{node_id} writes nothing: {raft.fault}"
-        cure = "make room or mend the disk"
+        reason = f"{node_id} cannot write to its disk: {raft.fault}"
+        cure = "free up space or repair the disk"
         if NO_DESCRIPTOR in raft.fault:
-            cure = "raise its limit of open files, or end who keeps them open"
-        hint = f"{cure}; the node begins anew by itself once it takes writes"
+            cure = "raise the node's open file limit, or stop whatever holds the files open"
+        hint = f"{cure}; the node restarts by itself once writes succeed again"
         return Ailment("STORE_ERROR", reason, hint)
     if raft.fault:
-        return Ailment("STORE_ERROR", f"{node_id} stops: {raft.fault}", "see its log; restart it")
+        return Ailment(
+            "STORE_ERROR", f"{node_id} stops: {raft.fault}", "check the node's log, then restart it"
+        )
     if raft.flushing_s() > SILENT_S:
-        reason = f"the disk of {node_id} has not answered a flush for {raft.flushing_s():.0f} s"
-        return Ailment("STORE_ERROR", reason, "look at the disk; the node goes on once it answers")
+        reason = f"the disk of {node_id} has not completed a flush for {raft.flushing_s():.0f} s"
+        return Ailment(
+            "STORE_ERROR", reason, "check the disk; the node resumes once the disk responds"
+        )
     if raft.silent_s() > SILENT_S:
-        reason = f"{node_id} has not followed the log for {raft.silent_s():.0f} s"
-        return Ailment("STORE_ERROR", reason, "look at the load of its machine")
+        reason = f"{node_id} has not processed the Raft log for {raft.silent_s():.0f} s"
+        return Ailment("STORE_ERROR", reason, "check the load on the node's machine")
     if status.slow_disk:
         reason = f"the disk of {node_id} is slow: the last flush took {status.flush_s:.1f} s"
-        return Ailment("STORE_ERROR", reason, "look at what else writes to it")
+        return Ailment("STORE_ERROR", reason, "check which other processes write to the disk")
     if status.unheard:
-        reason = f"{node_id} lost its past and waits to hear of {', '.join(status.unheard)}"
-        return Ailment("NO_LEADER", reason, "start them: it takes part once all others were heard")
+        reason = (
+            f"{node_id} lost its Raft data and is waiting for a response from "
+            f"{', '.join(status.unheard)}"
+        )
+        return Ailment(
+            "NO_LEADER",
+            reason,
+            "start those nodes: this node rejoins once all others have responded",
+        )
     if status.rejoining:
-        reason = f"{node_id} lost its past and fetches it from the leader"
-        return Ailment("NO_LEADER", reason, "wait until it has caught up; it does not vote before")
+        reason = f"{node_id} lost its Raft data and is fetching it from the leader"
+        return Ailment(
+            "NO_LEADER", reason, "wait for the node to catch up; it does not vote until then"
+        )
     if status.leader is None:
-        hint = "ask another node, or wait until a majority of the nodes is up"
+        hint = "try another node, or wait until a majority of the nodes is up"
         return Ailment("NO_LEADER", f"{node_id} knows no leader", hint)
     return None
 
 
 def alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterator[str]:
-    """What somebody should look at, also where the node serves.
+    """Yield the problems of this node that need attention, even if it can still serve.
 
-    `lost` tells the entries whose rows nobody can bring back.
+    `lost` describes the log entries whose history rows no node can recover.
     """
-    found = ailment(raft, node_id)
-    if found is not None:
-        yield f"{found.reason}: {found.hint}"
+    problem = ailment(raft, node_id)
+    if problem is not None:
+        yield f"{problem.reason}: {problem.hint}"
     if raft.status().snapshot_fault:
-        yield f"no snapshot can be written, so the log grows: {raft.status().snapshot_fault}"
+        yield (
+            "snapshots cannot be written, so the Raft log keeps growing: "
+            f"{raft.status().snapshot_fault}"
+        )
     for stranger in raft.status().strangers:
         yield (
-            f"{stranger} takes this node for a member of its group and is none of its peers here: "
-            "bring cluster.raft.peers of all nodes into line"
+            f"{stranger} treats this node as a member of its cluster, but is not one of "
+            "this node's peers: make cluster.raft.peers consistent on all nodes"
         )
     for path in (*raft.set_aside, *history.set_aside):
-        yield f"damaged, set aside, and fetched anew from the other nodes: {path}"
+        yield (
+            "a damaged file was quarantined, and its data fetched again from the other "
+            f"nodes: {path}"
+        )
     if history.over:
-        yield f"the history answers nothing until this node starts again: {history.over}"
+        yield f"run history is unavailable until this node is restarted: {history.over}"
     elif history.keeps_failing:
         # The text identifies the incident, so it omits the error, which may vary between retries.
         yield (
@@ -106,39 +128,47 @@ def alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterato
             "see that node's log for the reason"
         )
     if lost:
-        yield f"the history lacks the entries {lost}, and no other node has them: restore a backup"
+        yield (
+            f"run history is missing log entries {lost}, and no other node has them: restore "
+            "a backup"
+        )
 
 
 def clock_alarms(nodes: Iterable[Mapping[str, Any]]) -> Iterator[str]:
-    """The clocks that are off the cluster's time, of the nodes as the cluster's status has them."""
+    """Yield an alarm for each node in the cluster status whose clock is out of sync."""
     for node in nodes:
         if node["clock_agrees"] is False:
             offset = f"{node['clock_offset_us'] / 1e6:+.3f} s"
             yield (
-                f"the clock of {node['node_id']} is {offset} off the cluster's time: it goes by "
-                "that time all the same, and may not lead until its clock is set right"
+                f"the clock of {node['node_id']} is {offset} off the cluster's time: the "
+                "node still uses the cluster's time, but cannot become leader until its "
+                "clock is corrected"
             )
 
 
 def time_alarm(now_us: Instant, reached_us: Instant) -> Iterator[str]:
-    """That the log's time is ahead of the cluster's, and what becomes of it."""
+    """Yield an alarm if the latest time in the Raft log is ahead of the cluster's time."""
     if reached_us - now_us > BEHIND_US:
         yield (
-            f"a clock was ahead, so schedules wait until {rfc3339(reached_us)}: the leader sets "
-            "them right within a minute; at once: chronosctl cluster set-time-back"
+            f"a clock was ahead, so schedules wait until {rfc3339(reached_us)}: the "
+            "leader corrects them within a minute; to do so now, run chronosctl cluster "
+            "set-time-back"
         )
 
 
 def missing_workers(view: View, now_us: Instant) -> Iterator[str]:
-    """That runs wait for workers that are not there; which, is for who may see the jobs."""
-    runs = sum(one.runs for one in view.missed_workers(now_us))
+    """Yield an alarm if runs are waiting for workers that are not connected.
+
+    The alarm names no runs, because only callers who can read their jobs may see them.
+    """
+    runs = sum(missing.runs for missing in view.missed_workers(now_us))
     if runs:
-        words = "1 run waits" if runs == 1 else f"{runs:,} runs wait"
-        yield f"{words} for a worker that is not there: see chronosctl worker list"
+        subject = "1 run waits" if runs == 1 else f"{runs:,} runs wait"
+        yield f"{subject} for a worker that is not connected: see chronosctl worker list"
 
 
 def silent_worker_alarms(view: View) -> Iterator[str]:
-    """An alarm for each silent worker with runs that no other worker can take over."""
+    """Yield an alarm for each unresponsive worker with runs that no other can take over."""
     silent = [worker.name for worker in view.workers() if worker.is_lost]
     runs = runs_by_worker(view.open_executions() if silent else ())
     for name in [name for name in silent if runs[name]][:WORKER_ALARMS_MAX]:
@@ -152,7 +182,7 @@ def silent_worker_alarms(view: View) -> Iterator[str]:
 def wait_alarms(
     view: View, now_us: Instant, limit_us: int, namespaces: Places = EVERYWHERE
 ) -> Iterator[str]:
-    """An alarm for each semaphore, quota or job that runs have waited for unusually long."""
+    """Yield an alarm for each semaphore, quota or job that runs wait too long for."""
     waits = view.long_waits(now_us, limit_us, namespaces) if limit_us else {}
     for subject in sorted(waits)[:WAIT_ALARMS_MAX]:
         yield (
@@ -162,13 +192,16 @@ def wait_alarms(
 
 
 def suspension_alarms(view: View) -> Iterator[str]:
-    """An alarm while jobs or resources are suspended. It names none, as anyone may read it."""
+    """Yield an alarm if any jobs or resources are suspended.
+
+    The alarm does not name them, because anyone may read it.
+    """
     if count := len(view.suspensions()):
         yield f"{SUSPENSION_ALARM}: {count} affected; see chronosctl owner list --suspended"
 
 
 async def disk_works(folder: Path) -> None:
-    """Return once the disk takes files again."""
+    """Wait until several consecutive test writes to `folder` have succeeded."""
     well = 0
     while well < PROBES:
         await asyncio.sleep(PROBE_S)
@@ -176,7 +209,7 @@ async def disk_works(folder: Path) -> None:
 
 
 def _takes_a_file(probe: Path) -> bool:
-    """Whether the disk takes some megabytes, and says that it holds them."""
+    """Return whether a test file of a few megabytes can be written and flushed to disk."""
     try:
         with probe.open("wb") as file:
             file.write(bytes(PROBE_BYTES))

@@ -1,7 +1,8 @@
-"""The keys by which a cluster seals its secrets: in a file on every node, and never in the log.
+"""The keys that encrypt a cluster's secrets, stored in a file on every node.
 
-So a copy of the log, or a backup, is no copy of the secrets. A key is with a majority of the nodes
-before the first secret is sealed by it; whoever was away asks the others when it meets it.
+Keys are never written to the Raft log, so a copy of the log or a backup does not reveal the
+secrets. A key reaches a majority of the nodes before it encrypts its first secret. A node that was
+down fetches the key from its peers when it first encounters it.
 """
 
 from __future__ import annotations
@@ -34,25 +35,25 @@ LOOK_S: Final = 2.0
 PATH: Final = "/internal/keys"
 REMEDY: Final = f"copy {KEYS} from another node or from its backup into the data directory"
 _USUAL: Final = str.maketrans("-_", "+/")
-"""From the letters of `urlsafe_b64encode` to those of `b64encode`."""
+"""Translation table from the URL-safe Base64 alphabet to the standard one."""
 
 
 class Locked(ChronosError):
-    """A secret cannot be opened here; the message says what is missing."""
+    """A value cannot be encrypted or decrypted on this node. The message says why."""
 
 
 class Keyring:
-    """See the module.
+    """Encrypts and decrypts secrets, and shares the keys with the other nodes.
 
     Attributes:
-        on_open: hears the label of each text that is opened, in any thread.
+        on_open: called with the label of each decrypted value, from any thread.
 
     Args:
-        path: the file; made with the first secret.
-        peers: base URLs of the other nodes' REST APIs, as far as they are known.
-        others: how many other members the cluster has.
-        secrets: what the members share, the newest first: keys travel under it.
-        tokens: what members show each other, one of them.
+        path: the key file, created with the first secret.
+        peers: returns the known base URLs of the other nodes' REST APIs.
+        others: the number of other nodes in the cluster.
+        secrets: the cluster's shared secrets, newest first, which encrypt keys in transit.
+        tokens: the tokens to try when authenticating to a peer.
     """
 
     def __init__(
@@ -74,68 +75,71 @@ class Keyring:
         self._undecryptable = 0
         self.on_open: Callable[[str], None] = lambda _: None
 
-    # ---- sealing -----------------------------------------------------------------------------
+    # ---- encryption ----
 
     def seal(self, text: str, label: str, *, for_urls: bool = False) -> str:
-        """A text that only who has the key can read, and only as what `label` says that it is.
+        """Encrypt text, bound to `label` so that it can only be decrypted with that label.
 
-        Call `ready` first. Those `for_urls` fit cookies, too; the others are as all releases write
-        them into the log.
+        Call `ready` first. With `for_urls`, the result is safe in URLs and cookies. Otherwise it
+        has the format that all releases write to the Raft log.
 
         Raises:
-            Locked: there is no key here.
+            Locked: this node has no key.
         """
         if not self._keys:
-            raise Locked(f"no key for {label} is on this node: {REMEDY}")
+            raise Locked(f"this node has no key to encrypt {label}: {REMEDY}")
         name, key = next(iter(self._keys.items()))
         nonce = os.urandom(NONCE_BYTES)
         data = nonce + AESGCM(key).encrypt(nonce, text.encode(), label.encode())
         return f"{name}.{(urlsafe_b64encode if for_urls else b64encode)(data).decode()}"
 
     def open(self, sealed: str, label: str) -> str:
-        """What was sealed.
+        """Decrypt a value that `seal` encrypted.
 
         Raises:
-            Locked: its key is not here, or it was sealed as something else.
+            Locked: this node lacks the key, or the value was encrypted with another label.
         """
         name, _, text = sealed.partition(".")
         key = self._keys.get(name)
         if key is None:
-            raise Locked(f"the key of {label} is not on this node: {REMEDY}")
+            raise Locked(f"the encryption key for {label} is not on this node: {REMEDY}")
         data = b64decode(text.translate(_USUAL))
         try:
             opened = AESGCM(key).decrypt(data[:NONCE_BYTES], data[NONCE_BYTES:], label.encode())
         except InvalidTag:
-            raise Locked(f"{label} was not sealed as such") from None
+            raise Locked(
+                f"{label} cannot be decrypted: the value is corrupt or was encrypted for "
+                "another purpose"
+            ) from None
         self.on_open(label)
         return opened.decode()
 
     def sign(self, message: bytes) -> tuple[bytes, bytes]:
-        """The cluster's public key, and its Ed25519 signature of a message.
+        """Sign a message with Ed25519, and return the cluster's public key and the signature.
 
-        The private key follows from that of the secrets, and is wherever that is. Call `ready`
-        first.
+        The private key is derived from the encryption key, so it exists wherever that does. Call
+        `ready` first.
 
         Raises:
-            Locked: there is no key here.
+            Locked: this node has no key.
         """
         if not self._keys:
-            raise Locked(f"no key to sign with is on this node: {REMEDY}")
+            raise Locked(f"this node has no signing key: {REMEDY}")
         seed = hmac.new(next(iter(self._keys.values())), b"chronos audit", hashlib.sha256).digest()
         private = Ed25519PrivateKey.from_private_bytes(seed)
         return private.public_key().public_bytes_raw(), private.sign(message)
 
     def lacks(self, sealed: Iterable[str]) -> bool:
-        """Whether any of these was sealed by a key that is not here."""
+        """Return whether any of these values was encrypted with a key that this node lacks."""
         return any(text.partition(".")[0] not in self._keys for text in sealed)
 
-    # ---- between nodes -----------------------------------------------------------------------
+    # ---- key exchange between nodes ----
 
     async def ready(self) -> None:
-        """Have a key, and a majority of the nodes have it too.
+        """Make sure that an encryption key exists and that a majority of the nodes have it.
 
         Raises:
-            NotReady: too few of them answer.
+            NotReady: too few nodes respond.
         """
         if self._is_shared:
             return
@@ -154,29 +158,29 @@ class Keyring:
         self._is_shared = took >= self._others
 
     async def fetch(self) -> None:
-        """Load the keys that an operator has put into the file, and those of the peers."""
+        """Load encryption keys that an operator added to the key file, and those of the peers."""
         self._reload()
         for url in self._peers():
-            answer = await self._call("GET", url)
-            if answer is not None and answer.content:
-                self.learn(answer.content)
+            response = await self._call("GET", url)
+            if response is not None and response.content:
+                self.learn(response.content)
 
     async def keep_up(
         self, stored: Callable[[], Sequence[str]], presented: Callable[[], Sequence[str]]
     ) -> None:
-        """Look for missing keys until cancelled.
+        """Periodically fetch missing encryption keys, until cancelled.
 
         Args:
             stored: returns the encrypted secrets and passwords of the cluster.
-            presented: returns session tokens with an unknown key. Any client can make one up, so
-                they raise no alarm.
+            presented: returns session tokens with an unknown key. Any client can forge one, so they
+                raise no alarm.
         """
         while True:
             await self.find_missing(stored(), presented())
             await asyncio.sleep(LOOK_S)
 
     async def find_missing(self, stored: Sequence[str], presented: Sequence[str] = ()) -> None:
-        """Fetch the keys of these values, and count the stored values that still have none."""
+        """Fetch missing keys for these values, and count the stored values still without one."""
         if self.lacks([*stored, *presented]):
             await self.fetch()
         count = sum(self.lacks([text]) for text in stored)
@@ -185,7 +189,7 @@ class Keyring:
         self._undecryptable = count
 
     def alarms(self, node: str) -> Iterator[str]:
-        """The alarm for stored values that this node cannot decrypt."""
+        """Yield an alarm if this node cannot decrypt some stored values."""
         if self._undecryptable:
             yield (
                 f"{node} cannot decrypt some secrets and passwords: logins, jobs and channels "
@@ -193,17 +197,17 @@ class Keyring:
             )
 
     def wrapped(self) -> bytes:
-        """All keys as they travel; empty where there are none."""
+        """Return all keys encrypted for transfer to a peer, or empty bytes if there are none."""
         if not self._keys:
             return b""
         nonce = os.urandom(NONCE_BYTES)
         return nonce + self._wraps[0].encrypt(nonce, _text(self._keys).encode(), None)
 
     def learn(self, data: bytes) -> None:
-        """Take what another node wrapped.
+        """Decrypt and store the keys that a peer sent.
 
         Raises:
-            Locked: it does not share our secret.
+            Locked: the peer does not have this cluster's shared secret.
         """
         for wrap in self._wraps:
             try:
@@ -212,7 +216,9 @@ class Keyring:
                 continue
             self._learn(_parsed(text.decode()))
             return
-        raise Locked("keys came from a node that does not share the secret of this cluster")
+        raise Locked(
+            "received encryption keys from a node that does not share the secret of this cluster"
+        )
 
     async def _told(self, url: str, data: bytes) -> bool:
         return await self._call("POST", url, data) is not None
@@ -222,13 +228,15 @@ class Keyring:
             for token in self._tokens:
                 headers = {"X-Chronos-Peer": token}
                 try:
-                    answer = await client.request(method, url + PATH, content=data, headers=headers)
+                    response = await client.request(
+                        method, url + PATH, content=data, headers=headers
+                    )
                 except httpx.HTTPError as error:
-                    log.warning("a node was not asked for keys", url=url, error=str(error))
+                    log.warning("key exchange with peer failed", url=url, error=str(error))
                     return None
-                if answer.is_success:
-                    return answer
-        log.warning("a node refused to speak of keys", url=url, status=answer.status_code)
+                if response.is_success:
+                    return response
+        log.warning("peer refused key exchange", url=url, status=response.status_code)
         return None
 
     def _learn(self, keys: dict[str, bytes]) -> None:
@@ -244,7 +252,7 @@ class Keyring:
             log.warning("cannot read the key file", error=str(error))
             return
         if not stored.keys() <= self._keys.keys():
-            # The first key signs the audit log, so a restored key goes before one made meanwhile.
+            # The first key signs the audit log, so a restored key goes before any newer one.
             self._keys = stored | self._keys
             self._is_shared = False
             self._write()
@@ -277,4 +285,4 @@ def _read(path: Path) -> dict[str, bytes]:
     except FileNotFoundError:
         return {}
     except (OSError, ValueError, AttributeError, TypeError) as error:
-        raise CorruptData(f"{path} does not hold the keys that were written: {error}") from error
+        raise CorruptData(f"the key file {path} is unreadable or corrupt: {error}") from error

@@ -1,11 +1,11 @@
-"""Events as they happen: the newest facts of this node's log, for readers who follow them.
+"""Live event stream: the latest events of this node's Raft log, for subscribed readers.
 
-An event is named by its place in the log, `index-position`, which is the same on every node: a
-reader that lost its node goes on at another. The ring is everyone's queue. A reader holds a place
-in it and nothing else, so that a slow one costs no memory: it falls off the ring and is told so.
+An event's ID is its position in the log, `index-position`. It is the same on every node, so a
+reader can resume on another node. All readers share one ring buffer and hold only a position in it.
+A slow reader therefore costs no memory: it falls off the ring and is notified.
 
-`take` runs in the tick thread and only appends; a thread of the hub's own puts facts into words
-while somebody reads along. What nobody reads stays as it is, and is worded for the first who asks.
+`take` runs in the Raft tick thread and only appends. The hub's own thread renders events as JSON
+while there are readers. Otherwise, events are rendered when the first reader requests them.
 """
 
 from __future__ import annotations
@@ -34,16 +34,16 @@ log = structlog.get_logger(__name__)
 RING: Final = 2_000
 ENTRIES_WAITING_MAX: Final = 4_000
 _END: Final = 10**9
-"""A position behind all facts of an entry."""
+"""A position that sorts after all events of a log entry."""
 KINDS: Final = tuple(sorted({kind for event in EVENTS.values() for kind in event.KINDS}))
-"""What an event may be: of executions, of jobs, of the cluster."""
+"""All kinds of live event, for runs, jobs and the cluster."""
 
 Document = dict[str, Any]
 FindJob = Callable[[JobId], Job | None]
 
 
 class Place(NamedTuple):
-    """Where in the log a fact stands."""
+    """The position of an event in the Raft log: the entry's index and the offset within it."""
 
     entry: int
     position: int
@@ -53,10 +53,10 @@ class Place(NamedTuple):
 
     @classmethod
     def parse(cls, text: str) -> Place:
-        """The place that an event's id names.
+        """Parse an event ID of the form `index-position`.
 
         Raises:
-            ValueError: it is not such an id.
+            ValueError: the text is not a valid event ID.
         """
         entry, _, position = text.partition("-")
         return cls(int(entry), int(position))
@@ -64,7 +64,7 @@ class Place(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Happening:
-    """One fact in words; `json` is the document as it is sent."""
+    """One rendered live event. `json` is the serialized document as it is sent."""
 
     place: Place
     document: Document
@@ -72,7 +72,7 @@ class Happening:
 
 
 class Follower:
-    """One reader's wake-up call; its place in the ring is the reader's own business."""
+    """Wakes one reader when there are new events. The reader tracks its own position."""
 
     def __init__(self, caller: str = "") -> None:
         self.caller = caller
@@ -80,14 +80,14 @@ class Follower:
         self._news = asyncio.Event()
 
     def wake(self) -> None:
-        """Tell that something happened; from any thread."""
+        """Signal the reader that there are new events. Thread-safe."""
         try:
             self._loop.call_soon_threadsafe(self._news.set)
         except RuntimeError:
-            log.debug("a follower's loop is closed")
+            log.debug("event reader's loop is closed")
 
     async def wait(self, seconds: float) -> bool:
-        """Whether something happened within so long."""
+        """Wait up to `seconds` to be woken, and return whether that happened."""
         try:
             async with asyncio.timeout(seconds):
                 await self._news.wait()
@@ -98,11 +98,11 @@ class Follower:
 
 
 class LiveHub:
-    """See the module.
+    """Buffers the latest events in a ring, and wakes the readers that follow them.
 
     Args:
-        find_job: the job of an id, as it is now; names what only has an id in its fact.
-        ring: how many events are kept.
+        find_job: returns the current job for an ID, to name jobs in events that only have the ID.
+        ring: the number of events to keep.
     """
 
     def __init__(self, find_job: FindJob, *, ring: int = RING):
@@ -110,7 +110,7 @@ class LiveHub:
         self._ring_max = ring
         self._ring: deque[Happening] = deque(maxlen=ring)
         self._waiting: deque[tuple[int, Committed]] = deque(maxlen=ENTRIES_WAITING_MAX)
-        """Entries that nobody has asked for, each with the events up to its end."""
+        """Log entries not yet rendered, each with the running total of events up to its end."""
         self._taken = 0
         self._telling = threading.Lock()
         self._lock = threading.Lock()
@@ -124,11 +124,11 @@ class LiveHub:
     # ---- writing -----------------------------------------------------------------------------
 
     def start(self) -> None:
-        """Begin to put facts into words."""
+        """Start the thread that renders events."""
         self._thread.start()
 
     def stop(self) -> None:
-        """End every stream and the thread."""
+        """End all event streams and stop the rendering thread."""
         self._stopped = True
         self._news.set()
         self._wake_all()
@@ -137,20 +137,20 @@ class LiveHub:
 
     @property
     def stopped(self) -> bool:
-        """Whether no event will come any more."""
+        """Whether the hub has stopped, so that no more events will arrive."""
         return self._stopped
 
     def take(self, committed: Committed) -> None:
-        """Hear one entry; in the tick thread, so nothing is done here."""
+        """Queue a committed log entry. This runs in the tick thread, so it does no other work."""
         if committed.events:
             if len(self._waiting) == ENTRIES_WAITING_MAX:
-                self._overflown = True  # the oldest makes room, unsaid
+                self._overflown = True  # the oldest entry is dropped without being rendered
             self._taken += len(committed.events)
             self._waiting.append((self._taken, committed))
             self._news.set()
 
     def restored(self, index: int) -> None:
-        """A snapshot stands for the entries up to `index`: what came of them is not known here."""
+        """Record that a snapshot replaced the entries up to `index`, whose events are unknown."""
         with self._lock:
             self._horizon = max(self._horizon, Place(index, _END))
 
@@ -165,15 +165,15 @@ class LiveHub:
                 self._trim()
 
     def _tell_all(self) -> bool:
-        """Put what waits into words; whether there was something."""
-        told = False
+        """Render all queued log entries, and return whether they produced any events."""
+        has_events = False
         with self._telling:
             while self._waiting:
-                told |= self._tell(self._waiting.popleft()[1])
-        return told
+                has_events |= self._tell(self._waiting.popleft()[1])
+        return has_events
 
     def _trim(self) -> None:
-        """Nobody reads along: keep what fills the ring, unworded, for whoever comes."""
+        """Drop the queued entries that would not fit in the ring, while there are no readers."""
         with self._telling:
             while self._waiting and self._taken - self._waiting[0][0] >= self._ring_max:
                 index = self._waiting.popleft()[1].index
@@ -185,8 +185,8 @@ class LiveHub:
         try:
             happenings = list(describe(committed, self._find_job, surplus))
         except Exception:
-            # A fact that cannot be put into words must not silence the ones that follow.
-            log.exception("an event was left out", index=committed.index)
+            # An event that cannot be rendered must not block the events after it.
+            log.exception("live event could not be rendered", index=committed.index)
             return False
         with self._lock:
             if self._overflown:
@@ -210,37 +210,37 @@ class LiveHub:
 
     @property
     def newest(self) -> Place:
-        """The place of the latest event, or where events are known from."""
+        """The position of the latest event, or the horizon if that is later."""
         self._tell_all()
         with self._lock:
             return max(self._ring[-1].place, self._horizon) if self._ring else self._horizon
 
     @property
     def horizon(self) -> Place:
-        """What is known here follows this place."""
+        """The position after which this node still has all events."""
         self._tell_all()
         with self._lock:
             return self._horizon
 
     def after(self, place: Place) -> tuple[list[Happening], bool]:
-        """The events that follow a place, oldest first, and whether some of them are gone.
+        """Return the events after a position, oldest first, and whether some were dropped.
 
-        Once told that some are gone, go on from the last of these, or from `horizon`.
+        If some were dropped, continue from the last returned event, or from `horizon`.
         """
         self._tell_all()
-        found: list[Happening] = []
+        events: list[Happening] = []
         with self._lock:
             for happening in reversed(self._ring):
                 if happening.place <= place:
                     break
-                found.append(happening)
+                events.append(happening)
             missed = place < self._horizon
-        found.reverse()
-        return found, missed
+        events.reverse()
+        return events, missed
 
     @contextmanager
     def follower(self, caller: str = "") -> Iterator[Follower]:
-        """A wake-up call for somebody, while the block runs."""
+        """Register a reader for wake-ups for the duration of the `with` block."""
         follower = Follower(caller)
         with self._lock:
             self._followers.add(follower)
@@ -252,31 +252,32 @@ class LiveHub:
 
     @property
     def followers(self) -> int:
-        """How many readers wait for events."""
+        """The number of readers that are waiting for events."""
         with self._lock:
             return len(self._followers)
 
     def followers_of(self, caller: str) -> int:
-        """How many of them are this caller's."""
+        """Return how many of the event readers belong to a caller."""
         with self._lock:
-            return sum(one.caller == caller for one in self._followers)
+            return sum(follower.caller == caller for follower in self._followers)
 
 
 def describe(committed: Committed, find_job: FindJob, first: int = 0) -> Iterator[Happening]:
-    """The facts of one entry in words, from position `first` on.
+    """Render the events of one log entry, starting at position `first`.
 
-    An attempt's end is no event of its own: it stands in what came of it.
+    The end of an attempt is not a separate event. Its result is included in the event that it
+    caused.
     """
-    at = rfc3339(committed.at)
+    timestamp = rfc3339(committed.at)
     reading = Reading(committed.at, committed.actor, find_job)
     for position, event in enumerate(committed.events):
         if isinstance(event, AttemptEnded):
             reading = reading._replace(ended=event.result)
         if position < first or not event.KINDS:
             continue
-        place = Place(committed.index, position)
-        document = {"id": str(place), "at": at, **_BLANK, **event.shown(reading)}
-        yield Happening(place, document, orjson.dumps(document, default=str))
+        event_position = Place(committed.index, position)
+        document = {"id": str(event_position), "at": timestamp, **_BLANK, **event.shown(reading)}
+        yield Happening(event_position, document, orjson.dumps(document, default=str))
 
 
 _BLANK: Final[Document] = {

@@ -1,6 +1,6 @@
-"""Secrets of the node itself: `${env:NAME}` and `${file:/path}`, as far as its settings let jobs.
+"""Resolves node-local secrets, `${env:NAME}` and `${file:/path}`, if the settings allow.
 
-They are read when a run is sent, so that a changed file counts from the next run on.
+They are read each time that a run is sent, so a changed file takes effect with the next run.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ LENGTH_MAX: Final = 16 * 1024
 
 
 class LocalSecrets:
-    """What jobs may read here.
+    """The environment variables and files that jobs may read on this node.
 
     Args:
-        names: of environment variables.
-        folders: files in them, however deep.
+        names: the allowed environment variables.
+        folders: the directories whose files are allowed, at any depth.
     """
 
     def __init__(self, names: Collection[str], folders: Sequence[Path]):
@@ -29,32 +29,35 @@ class LocalSecrets:
         self._folders = [Path(os.path.realpath(folder)) for folder in folders]
 
     def open(self, name: str) -> str:
-        """The value of `env:NAME` or `file:/path`.
+        """Return the value of the local secret `env:NAME` or `file:/path`.
 
         Raises:
-            ChronosError: it may not be read, or there is none.
+            ChronosError: jobs may not read it, or it does not exist.
         """
-        kind, _, place = name.partition(":")
-        return self._variable(place) if kind == "env" else self._file(Path(place))
+        kind, _, location = name.partition(":")
+        return self._variable(location) if kind == "env" else self._file(Path(location))
 
     def _variable(self, name: str) -> str:
         if name not in self._names:
             raise ChronosError(f"dispatcher.secrets.env of this node does not list {name}")
         value = os.environ.get(name, "")
         if not value:
-            raise ChronosError(f"the variable {name} is not set on this node")
+            raise ChronosError(f"the environment variable {name} is not set on this node")
         return value
 
     def _file(self, path: Path) -> str:
         try:
-            found = path.resolve()  # a link may lead elsewhere
+            resolved = path.resolve()  # a symlink may point outside the allowed directories
         except (RuntimeError, ValueError) as error:
             reason = "its path contains a symlink loop or a NUL character"
             raise ChronosError(f"{str(path)!r} cannot be read: {reason}") from error
-        if not any(found.is_relative_to(folder) for folder in self._folders):
-            raise ChronosError(f"dispatcher.secrets.files of this node has no folder of {path}")
+        if not any(resolved.is_relative_to(folder) for folder in self._folders):
+            raise ChronosError(
+                "dispatcher.secrets.files of this node does not list a directory that "
+                f"contains {path}"
+            )
         try:
-            with found.open("rb") as file:
+            with resolved.open("rb") as file:
                 data = file.read(LENGTH_MAX + 1)
             text = decode(data, str(path)).rstrip("\r\n")
         except (OSError, InvalidDocument) as error:

@@ -1,7 +1,7 @@
-"""How this process keeps memory that it no longer needs: it does not.
+"""Configures the allocator to return freed memory to the operating system.
 
-The C library keeps large blocks in its heaps, one for each of a node's dozen threads, where a small
-one that lives on holds them. A node with many jobs then stays as large as its largest moment.
+By default, glibc keeps large blocks in its heaps, one for each of a node's dozen threads, where a
+single small live allocation pins them. A node with many jobs would then stay at its peak size.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ LARGE_BYTES: Final = 1 << 20
 
 
 def give_back_what_is_free() -> None:
-    """Have blocks from a mebibyte on returned when they are freed; for glibc, else it is no-op."""
+    """Make glibc release blocks of 1 MiB or more when freed. No-op with other C libraries."""
     pa.set_memory_pool(pa.system_memory_pool())
     mallopt = getattr(ctypes.CDLL(None), "mallopt", None)
     if mallopt is not None:

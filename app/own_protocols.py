@@ -1,4 +1,4 @@
-"""Protocols that need more of this node than the registry gives them."""
+"""Dispatcher factories for the protocols that need this node's settings or services."""
 
 from __future__ import annotations
 
@@ -32,15 +32,15 @@ def own_protocols(
     alone: bool,
     leases: CommandLeases,
 ) -> Mapping[str, MakeDispatcher]:
-    """What makes their dispatchers, by name.
+    """Return the dispatcher factories that depend on this node, by protocol name.
 
     Args:
-        config: of this node.
-        outputs: take what commands say while they run.
+        config: this node's settings.
+        outputs: receives the output of running commands.
         sender: sends notifications.
-        reporter: writes reports.
+        reporter: generates reports.
         alone: whether the node has no peers.
-        leases: of the commands that run here.
+        leases: the leases of the commands that run on this node.
     """
     http, on_live = http_settings(config), outputs.put
     return {

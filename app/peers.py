@@ -1,7 +1,8 @@
-"""The REST APIs of the other nodes: where each is, and by which certificate it is known.
+"""Locates the REST APIs of the other nodes, and pins each node's TLS certificate.
 
-A node that speaks HTTPS says in the address book which certificate it shows. So nodes go on asking
-each other while one after the other changes to HTTPS, and need no authority for it.
+A node that serves HTTPS publishes its certificate in the cluster's address book. Nodes can
+therefore keep calling each other while they switch to HTTPS one at a time, and need no certificate
+authority.
 """
 
 from __future__ import annotations
@@ -14,18 +15,18 @@ from engine.core.certificates import Files, knowing, shows_to_others
 from engine.state.messages.cluster import NodeRegistered
 
 _NOBODY: Final = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-"""Trusts no certificate; for plain HTTP, where none is shown."""
+"""A TLS context that trusts no certificate, for plain HTTP where none is presented."""
 
 
 class NodeUrl(str):
-    """The base URL of a node's REST API, with the TLS by which that node is known."""
+    """The base URL of a node's REST API, with the TLS context that verifies that node."""
 
     __slots__ = ("tls",)
     tls: ssl.SSLContext
 
 
 def asking(url: str) -> dict[str, Any]:
-    """What httpx is told besides the URL of a node: no proxy, and whom to trust."""
+    """Return the httpx options for calling a node: no proxy, and its pinned certificate."""
     return {"trust_env": False, "verify": url.tls if isinstance(url, NodeUrl) else _NOBODY}
 
 
@@ -33,12 +34,13 @@ class Peers:
     """The other members of the cluster, and how to reach their REST APIs.
 
     The address book also lists nodes that were removed, or that belonged to the cluster from whose
-    backup this one was restored. Only the configuration says who is a member now.
+    backup this one was restored. Only the configuration determines who is a member now.
 
     Args:
-        nodes: the address book.
+        nodes: returns the address book.
         addresses: the Raft addresses of the other members, `cluster.raft.peers`.
-        files: of this node's listener, whose certificate it shows to nodes that want one.
+        files: the TLS files of this node's listener, used as a client certificate if a peer wants
+            one.
     """
 
     def __init__(
@@ -53,16 +55,16 @@ class Peers:
         self._known: dict[str, ssl.SSLContext] = {}
 
     def members(self) -> list[tuple[NodeRegistered, str]]:
-        """The other members that have registered, each with the base URL of its API."""
+        """Return the other members that have registered, each with the base URL of its API."""
         nodes = (node for node in self._nodes() if node.raft_address in self._addresses)
         return [(node, self.url(node)) for node in nodes]
 
     def urls(self) -> list[str]:
-        """The base URLs of the other members that have registered."""
+        """Return the API base URLs of the other members that have registered."""
         return [url for _, url in self.members()]
 
     def url(self, node: NodeRegistered) -> str:
-        """The base URL of a node."""
+        """Return the base URL of a node's REST API."""
         if not node.certificate:
             return f"http://{node.http_address}"
         url = NodeUrl(f"https://{node.http_address}")
@@ -71,5 +73,5 @@ class Peers:
         return url
 
     def renew(self) -> None:
-        """Show the certificate that is in the files by now."""
+        """Drop the cached TLS contexts, so that this node presents its current certificate."""
         self._known = {}

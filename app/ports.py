@@ -1,4 +1,4 @@
-"""Where a node can listen: asked before it begins, and looked for where nobody chose."""
+"""Checks a node's ports before it starts, and finds free ones if none were chosen."""
 
 from __future__ import annotations
 
@@ -13,43 +13,48 @@ from engine.core.errors import ChronosError
 
 TRIED_MAX: Final = 200
 PATIENCE_S: Final = 2.0
-"""So long a port may still be held by a node that is ending."""
+"""Seconds to wait for a port that a stopping node may still hold."""
 
 
 class PortRefused(ChronosError):
-    """Nobody can listen there; free the port, or name another."""
+    """A node cannot listen on an address. Free the port, or configure another."""
 
 
 def check_ports(config: Config) -> None:
-    """Try both listeners of a node.
+    """Check that a node can listen on both its HTTP and its Raft address.
 
     Raises:
-        PortRefused: one cannot be had; it names the port and its setting.
+        PortRefused: an address is unavailable. The message names the port and its setting.
     """
-    wanted = {
+    listeners = {
         "server.http.address": (config.server.http.address, "--http"),
         "cluster.raft.address": (config.cluster.raft.address, "--raft"),
     }
-    for setting, (address, flag) in wanted.items():
+    for setting, (address, flag) in listeners.items():
         end = time.monotonic() + PATIENCE_S
         while (refusal := refused(address)) == errno.EADDRINUSE and time.monotonic() < end:
             time.sleep(0.1)
         if refusal:
-            taken = refusal == errno.EADDRINUSE
-            reason = "another program listens there" if taken else os.strerror(refusal).lower()
+            is_in_use = refusal == errno.EADDRINUSE
+            reason = (
+                "another program is listening on it" if is_in_use else os.strerror(refusal).lower()
+            )
             raise PortRefused(
-                f"cannot listen on {address}: {reason}; name another address by {flag} or {setting}"
+                f"cannot listen on {address}: {reason}; choose another address with "
+                f"{flag} or {setting}"
             )
 
 
 def refused(address: str) -> int:
-    """The system's error for who wants to listen on `host:port`; 0 if there is none."""
+    """Try to listen on `host:port`, and return the errno, or 0 on success."""
     host, port = split_address(address)
     try:
-        family, kind, _, _, where = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)[0]
+        family, kind, _, _, socket_address = socket.getaddrinfo(
+            host, port, type=socket.SOCK_STREAM
+        )[0]
         with socket.socket(family, kind) as listener:
             listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            listener.bind(where)
+            listener.bind(socket_address)
             listener.listen(1)
     except socket.gaierror:
         return errno.EADDRNOTAVAIL
@@ -59,15 +64,17 @@ def refused(address: str) -> int:
 
 
 def free_ports(first: str, count: int = 1) -> list[str]:
-    """Addresses on neighbouring ports where one can listen: from `first` on, or the next free ones.
+    """Return `count` addresses on consecutive free ports, searching upwards from `first`.
 
-    Where none are free, those from `first` on, so that a node says what is wrong with them.
+    If there are none, return those starting at `first`, so that a node reports what is wrong.
     """
     host, port = split_address(first)
-    shown = f"[{host}]" if ":" in host else host
-    wanted = [f"{shown}:{port + place}" for place in range(min(TRIED_MAX, 1 + 0xFFFF - port))]
-    free = [not refused(address) for address in wanted]
-    for place in range(len(wanted) - count + 1):
-        if all(free[place : place + count]):
-            return wanted[place : place + count]
-    return wanted[:count]
+    url_host = f"[{host}]" if ":" in host else host
+    candidates = [
+        f"{url_host}:{port + offset}" for offset in range(min(TRIED_MAX, 1 + 0xFFFF - port))
+    ]
+    free = [not refused(address) for address in candidates]
+    for start in range(len(candidates) - count + 1):
+        if all(free[start : start + count]):
+            return candidates[start : start + count]
+    return candidates[:count]

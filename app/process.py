@@ -1,4 +1,4 @@
-"""A node as a process: how Python runs it, who holds its files, what ends it or begins it anew."""
+"""Runs a node as a process: interpreter tuning, data directory lock, signals, restarts."""
 
 from __future__ import annotations
 
@@ -27,26 +27,29 @@ from engine.dispatch.commands.orphans import wait_for_orphans
 log = structlog.get_logger(__name__)
 
 AGAIN: Final = -1
-"""Instead of an exit code: begin anew from the files, in a process that remembers nothing."""
+"""Returned instead of an exit code to restart the node from its files in a fresh process."""
 
 COLLECT_AFTER: Final = (50_000, 20, 100)
-"""Allocations before a collection of the young, and those before one of the older. What a fire
-allocates is freed by counting; a collection finds nothing and looks at every job to say so."""
+"""Garbage collector thresholds for the three generations, set high to collect rarely.
+
+Reference counting frees what a run allocates, so a collection would visit every job and find
+nothing.
+"""
 
 SWITCH_INTERVAL_S: Final = 0.0005
-"""A tick or a due moment waits at most so long for a thread that computes."""
+"""Longest time that a Raft tick or a due run waits for the GIL held by a busy thread."""
 
 
 def serve(config: Config) -> int:
-    """Run one node until it is told to stop; blocks. Returns the exit code.
+    """Run one node until it is stopped, and return the exit code. Blocks.
 
-    A node that its disk refused begins anew in the place of this process once the disk is well:
-    what memory holds, and what the kernel says that the files hold, may differ from the disk.
+    After a disk failure, the node restarts in place once the disk works again, because memory and
+    the kernel's page cache may then differ from the disk.
 
     Raises:
         DataDirBusy: another process holds the data directory.
-        PortRefused: another program listens where the node should.
-        ChronosError: it cannot start from what it finds there.
+        PortRefused: another program is listening on one of the node's addresses.
+        ChronosError: the node cannot start from the contents of its data directory.
     """
     keep_private()
     _add_installed()
@@ -54,7 +57,8 @@ def serve(config: Config) -> int:
     gc.set_threshold(*COLLECT_AFTER)
     give_back_what_is_free()
     http = config.server.http
-    reached = http.url() if http.tls.files else http.address  # as a console of the release reads it
+    # the form that this release's console reads
+    reached = http.url() if http.tls.files else http.address
     with held(config.cluster.data_dir, reached):
         check_restore_finished(config.cluster.data_dir)
         check_ports(config)
@@ -65,18 +69,18 @@ def serve(config: Config) -> int:
 
 
 def _add_installed() -> None:
-    """Have what other packages add, and say what of it cannot be used."""
+    """Load the extensions of installed Python packages, and log those that cannot be used."""
     add_installed()
-    for one in installed():
-        added = one._asdict()
-        if one.problem:
-            log.warning("what a package adds is left out", **added)
+    for extension in installed():
+        added = extension._asdict()
+        if extension.problem:
+            log.warning("extension not loaded", **added)
         else:
-            log.info("a package adds to Chronos", **added)
+            log.info("extension loaded", **added)
 
 
 async def _run(config: Config) -> int:
-    """Serve until a signal or a fatal error; the exit code, or `AGAIN`."""
+    """Serve until a signal or a fatal error, and return the exit code or `AGAIN`."""
     await wait_for_orphans(config.cluster.data_dir)
     node = Node(config, SystemClock())
     loop, stop = asyncio.get_running_loop(), asyncio.Event()
@@ -87,18 +91,18 @@ async def _run(config: Config) -> int:
 
     loop.add_signal_handler(signal.SIGTERM, stop.set)
     loop.add_signal_handler(signal.SIGINT, interrupt)
-    # Of a terminal it says that it was closed; else it is logrotate's.
+    # At a terminal, SIGHUP means that it was closed. Otherwise it comes from logrotate.
     at_terminal = sys.stdin is not None and sys.stdin.isatty()
     loop.add_signal_handler(signal.SIGHUP, stop.set if at_terminal else reopen_logs)
     async with node.running():
         await _first_of(stop.wait(), node.failed.wait())
         if node.raft.fault:
-            node.end_tasks()  # what they would propose is refused until the node begins anew
-        again = node.raft.disk_failed or (node.history.over and not node.raft.fault)
-        if again:
+            node.end_tasks()  # their commands would be refused until the node restarts
+        should_restart = node.raft.disk_failed or (node.history.over and not node.raft.fault)
+        if should_restart:
             await _first_of(stop.wait(), disk_works(config.cluster.data_dir))
-    if again and not stop.is_set():
-        log.warning("the disk takes writes: the node begins anew from its files", node=node.id)
+    if should_restart and not stop.is_set():
+        log.warning("disk is writable; restarting node from its files", node=node.id)
         return AGAIN
     return 1 if node.failed.is_set() else 0
 

@@ -1,4 +1,4 @@
-"""The configuration in the words of each room."""
+"""Converts the node's configuration into the settings objects of each component."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from engine.state.messages.cluster import RegisterNode
 
 
 def raft_config(config: Config) -> RaftConfig:
-    """What Raft is told."""
+    """Return the settings for this node's Raft instance."""
     raft = config.cluster.raft
     return RaftConfig(
         address=raft.address,
@@ -36,7 +36,7 @@ def raft_config(config: Config) -> RaftConfig:
 
 
 def retention(config: Config) -> Retention:
-    """How long the history keeps runs."""
+    """Return the retention policy for run history and incidents."""
     settings = config.history.retention
     return Retention(
         days=settings.keep_days,
@@ -50,7 +50,7 @@ def retention(config: Config) -> Retention:
 
 
 def worker_limits(config: Config, connections_max: int) -> WorkerLimits:
-    """What the worker may have at targets, over `connections_max` connections."""
+    """Return the dispatch worker's limits, given at most `connections_max` connections."""
     concurrency, http = config.dispatcher.concurrency, config.dispatcher.http
     return WorkerLimits(
         in_flight_max=min(concurrency.max_concurrent_jobs, connections_max),
@@ -65,7 +65,7 @@ def worker_limits(config: Config, connections_max: int) -> WorkerLimits:
 
 
 def http_settings(config: Config) -> HttpSettings:
-    """What holds for all HTTP targets."""
+    """Return the proxy, TLS and identity settings that apply to all HTTP targets."""
     http = config.dispatcher.http
     return HttpSettings(
         proxy=http.proxy,
@@ -80,9 +80,9 @@ def http_settings(config: Config) -> HttpSettings:
 
 
 def command_settings(config: Config) -> CommandSettings:
-    """Which commands this machine runs, and what none of them in a sandbox may see."""
+    """Return which commands this node may run, and the files that sandboxes must hide."""
     http, raft, auth, traces = config.server.http, config.cluster.raft, config.auth, config.traces
-    own = [
+    private_paths = [
         config.cluster.data_dir,
         *(config.file, raft.secret_file, raft.previous_secret_file, http.tls.key_file),
         *(auth.oidc.client_secret_file, *(key.key_file for key in auth.keys)),
@@ -93,13 +93,13 @@ def command_settings(config: Config) -> CommandSettings:
     return CommandSettings(
         modes=allowed.modes,
         users=allowed.users,
-        own=tuple(str(path.absolute()) for path in own if path is not None),
+        own=tuple(str(path.absolute()) for path in private_paths if path is not None),
         lock_file=lock_file_in(config.cluster.data_dir),
     )
 
 
 def job_defaults(config: Config) -> Defaults:
-    """What a job gets where its document says nothing."""
+    """Return the default values for fields that a job definition leaves out."""
     scheduler, policy = config.scheduler, config.scheduler.default_retry_policy
     return Defaults(
         timeout_us=scheduler.execution_timeout_us,
@@ -115,7 +115,7 @@ def job_defaults(config: Config) -> Defaults:
 
 
 def registration(config: Config) -> RegisterNode:
-    """How the node is reached, and what it understands."""
+    """Return this node's registration: its addresses, version and log format level."""
     return RegisterNode(
         node=config.cluster.node_id,
         raft_address=config.cluster.raft.address,
@@ -126,7 +126,10 @@ def registration(config: Config) -> RegisterNode:
 
 
 def peer_tokens(config: Config) -> tuple[str, ...]:
-    """What nodes of this cluster show each other, the newest first; none without peers."""
+    """Return the tokens that authenticate nodes to each other, newest first.
+
+    A node without peers has none.
+    """
     raft = config.cluster.raft
     if not raft.peers:
         return ()
