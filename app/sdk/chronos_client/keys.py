@@ -1,4 +1,4 @@
-"""Idempotency keys: each names one intention, however often it is sent."""
+"""Idempotency keys, which make a request take effect once even if it is retried."""
 
 from __future__ import annotations
 
@@ -6,5 +6,5 @@ import secrets
 
 
 def new_key() -> str:
-    """A key that nobody else has."""
+    """Return a new random idempotency key."""
     return secrets.token_urlsafe(18)

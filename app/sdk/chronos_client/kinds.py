@@ -1,4 +1,4 @@
-"""What people define besides jobs, such as secrets and channels: the same calls for each kind."""
+"""Client methods shared by all resource kinds, such as secrets and channels."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ Found = TypeVar("Found")
 
 
 class Kind(Asking, Generic[Written, Patch, Found]):
-    """The things of a kind; a `ref` is a name, or `namespace/name`."""
+    """Client for the resources of one kind. A `ref` is a name or `namespace/name`."""
 
     def __init__(self, asks: Asks, plural: str):
         super().__init__(asks)
@@ -23,24 +23,26 @@ class Kind(Asking, Generic[Written, Patch, Found]):
         self._path = f"/api/v1/{plural}"
 
     def list(self, *, namespace: str | None = None) -> list[Found]:
-        """List them, without their secrets."""
-        found: list[Found] = self._asks("GET", self._path, {"namespace": namespace})[self._plural]
-        return found
+        """List the resources of this kind, without their secret values."""
+        resources: list[Found] = self._asks("GET", self._path, {"namespace": namespace})[
+            self._plural
+        ]
+        return resources
 
     def create(
         self, document: Written, *, comment: str | None = None, idempotency_key: str | None = None
     ) -> Found:
-        """Create one; refused where there is one of that name."""
+        """Create a resource. The request is refused if the name is already in use."""
         params = {"comment": comment}
-        found: Found = self._asks(
+        resource: Found = self._asks(
             "POST", self._path, params, document=document, key=idempotency_key
         )
-        return found
+        return resource
 
     def read(self, ref: str) -> Found:
-        """Read one, without its secrets."""
-        found: Found = self._asks("GET", f"{self._path}/{ref}")
-        return found
+        """Return a resource, without its secret values."""
+        resource: Found = self._asks("GET", f"{self._path}/{ref}")
+        return resource
 
     def update(
         self,
@@ -51,8 +53,8 @@ class Kind(Asking, Generic[Written, Patch, Found]):
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> Found:
-        """Replace one: what is left out returns to its default."""
-        found: Found = self._asks(
+        """Replace a resource. Omitted fields are reset to their defaults."""
+        resource: Found = self._asks(
             "PUT",
             f"{self._path}/{ref}",
             {"comment": comment},
@@ -60,7 +62,7 @@ class Kind(Asking, Generic[Written, Patch, Found]):
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return resource
 
     def patch(
         self,
@@ -71,8 +73,8 @@ class Kind(Asking, Generic[Written, Patch, Found]):
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> Found:
-        """Change some fields of one; null resets a field."""
-        found: Found = self._asks(
+        """Change some fields of a resource. A null value resets a field."""
+        resource: Found = self._asks(
             "PATCH",
             f"{self._path}/{ref}",
             {"comment": comment},
@@ -80,32 +82,32 @@ class Kind(Asking, Generic[Written, Patch, Found]):
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return resource
 
     def delete(
         self, ref: str, *, comment: str | None = None, idempotency_key: str | None = None
     ) -> Found:
-        """Delete one that nothing names."""
+        """Delete a resource, provided that nothing refers to it."""
         params = {"comment": comment}
-        found: Found = self._asks("DELETE", f"{self._path}/{ref}", params, key=idempotency_key)
-        return found
+        resource: Found = self._asks("DELETE", f"{self._path}/{ref}", params, key=idempotency_key)
+        return resource
 
     def versions(self, ref: str) -> types.ResourceVersions:
-        """List what one was, the newest first, also of one that is gone."""
-        found: types.ResourceVersions = self._asks("GET", f"{self._path}/{ref}/-/versions")
-        return found
+        """List a resource's versions, newest first, even if it has been deleted."""
+        versions: types.ResourceVersions = self._asks("GET", f"{self._path}/{ref}/-/versions")
+        return versions
 
     def roll_back(
         self, ref: str, number: int, *, idempotency_key: str | None = None
     ) -> types.RolledBackResource:
-        """Make an earlier version the newest."""
+        """Roll back a resource by saving an earlier version as the newest one."""
         path = f"{self._path}/{ref}/-/rollback/{number}"
-        found: types.RolledBackResource = self._asks("POST", path, key=idempotency_key)
-        return found
+        result: types.RolledBackResource = self._asks("POST", path, key=idempotency_key)
+        return result
 
 
 class AsyncKind(AsyncAsking, Generic[Written, Patch, Found]):
-    """The same, awaited."""
+    """Async client for the resources of one kind. A `ref` is a name or `namespace/name`."""
 
     def __init__(self, asks: AsyncAsks, plural: str):
         super().__init__(asks)
@@ -113,25 +115,25 @@ class AsyncKind(AsyncAsking, Generic[Written, Patch, Found]):
         self._path = f"/api/v1/{plural}"
 
     async def list(self, *, namespace: str | None = None) -> list[Found]:
-        """List them, without their secrets."""
+        """List the resources of this kind, without their secret values."""
         page = await self._asks("GET", self._path, {"namespace": namespace})
-        found: list[Found] = page[self._plural]
-        return found
+        resources: list[Found] = page[self._plural]
+        return resources
 
     async def create(
         self, document: Written, *, comment: str | None = None, idempotency_key: str | None = None
     ) -> Found:
-        """Create one; refused where there is one of that name."""
+        """Create a resource. The request is refused if the name is already in use."""
         params = {"comment": comment}
-        found: Found = await self._asks(
+        resource: Found = await self._asks(
             "POST", self._path, params, document=document, key=idempotency_key
         )
-        return found
+        return resource
 
     async def read(self, ref: str) -> Found:
-        """Read one, without its secrets."""
-        found: Found = await self._asks("GET", f"{self._path}/{ref}")
-        return found
+        """Return a resource, without its secret values."""
+        resource: Found = await self._asks("GET", f"{self._path}/{ref}")
+        return resource
 
     async def update(
         self,
@@ -142,8 +144,8 @@ class AsyncKind(AsyncAsking, Generic[Written, Patch, Found]):
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> Found:
-        """Replace one: what is left out returns to its default."""
-        found: Found = await self._asks(
+        """Replace a resource. Omitted fields are reset to their defaults."""
+        resource: Found = await self._asks(
             "PUT",
             f"{self._path}/{ref}",
             {"comment": comment},
@@ -151,7 +153,7 @@ class AsyncKind(AsyncAsking, Generic[Written, Patch, Found]):
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return resource
 
     async def patch(
         self,
@@ -162,8 +164,8 @@ class AsyncKind(AsyncAsking, Generic[Written, Patch, Found]):
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> Found:
-        """Change some fields of one; null resets a field."""
-        found: Found = await self._asks(
+        """Change some fields of a resource. A null value resets a field."""
+        resource: Found = await self._asks(
             "PATCH",
             f"{self._path}/{ref}",
             {"comment": comment},
@@ -171,27 +173,27 @@ class AsyncKind(AsyncAsking, Generic[Written, Patch, Found]):
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return resource
 
     async def delete(
         self, ref: str, *, comment: str | None = None, idempotency_key: str | None = None
     ) -> Found:
-        """Delete one that nothing names."""
+        """Delete a resource, provided that nothing refers to it."""
         params = {"comment": comment}
-        found: Found = await self._asks(
+        resource: Found = await self._asks(
             "DELETE", f"{self._path}/{ref}", params, key=idempotency_key
         )
-        return found
+        return resource
 
     async def versions(self, ref: str) -> types.ResourceVersions:
-        """List what one was, the newest first, also of one that is gone."""
-        found: types.ResourceVersions = await self._asks("GET", f"{self._path}/{ref}/-/versions")
-        return found
+        """List a resource's versions, newest first, even if it has been deleted."""
+        versions: types.ResourceVersions = await self._asks("GET", f"{self._path}/{ref}/-/versions")
+        return versions
 
     async def roll_back(
         self, ref: str, number: int, *, idempotency_key: str | None = None
     ) -> types.RolledBackResource:
-        """Make an earlier version the newest."""
+        """Roll back a resource by saving an earlier version as the newest one."""
         path = f"{self._path}/{ref}/-/rollback/{number}"
-        found: types.RolledBackResource = await self._asks("POST", path, key=idempotency_key)
-        return found
+        result: types.RolledBackResource = await self._asks("POST", path, key=idempotency_key)
+        return result

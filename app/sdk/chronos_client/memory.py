@@ -1,4 +1,4 @@
-"""What a service remembers of runs, so that none has its effect twice."""
+"""Deduplication of the runs that a service receives, so that none takes effect twice."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from typing import Final, NamedTuple
 from .stores import Store
 
 KEPT_S: Final = 86_400
-"""Longer than the retries of a run last."""
+"""How long a finished run's response is stored. It must outlast the run's retries."""
 HELD_S: Final = 120
-"""So long a run is taken for under way without a word of the process that has it."""
+"""How long a run counts as in progress unless its process renews the claim."""
 SAID_MAX: Final = 64 * 1024
 
 
 class Answer(NamedTuple):
-    """What a caller is answered: text, or JSON."""
+    """An HTTP response from the service to Chronos, with a text or JSON body."""
 
     status: int
     body: str = ""
@@ -24,45 +24,45 @@ class Answer(NamedTuple):
 
     @property
     def headers(self) -> list[tuple[str, str]]:
-        """The headers that it has."""
-        found = [("Content-Type", self.kind), ("Content-Length", str(len(self.body.encode())))]
+        """The HTTP headers of the response."""
+        headers = [("Content-Type", self.kind), ("Content-Length", str(len(self.body.encode())))]
         if self.retry_after_s:
-            found.append(("Retry-After", str(self.retry_after_s)))
-        return found
+            headers.append(("Retry-After", str(self.retry_after_s)))
+        return headers
 
 
 class Memory:
-    """Runs by their ids: under way, or done with an answer."""
+    """Record, by run ID, of the runs in progress and the responses of finished runs."""
 
     def __init__(self, store: Store):
         self._store = store
 
     def claim(self, run: str) -> bool:
-        """Whether the caller is the first to have it, and is to do it."""
+        """Claim a run, and return whether the caller is the first and should execute it."""
         return bool(self._store.add(_key(run), json.dumps(None), HELD_S))
 
     def renew(self, run: str) -> None:
-        """It is still under way."""
+        """Extend the claim on a run that is still in progress."""
         self._store.set(_key(run), json.dumps(None), HELD_S)
 
     def keep(self, run: str, answer: Answer) -> None:
-        """It is done, and whoever sends it again gets the same answer."""
-        kept = answer._replace(body=answer.body[-SAID_MAX:])
-        self._store.set(_key(run), json.dumps(kept), KEPT_S)
+        """Store a finished run's response, so that a repeated request gets the same one."""
+        truncated = answer._replace(body=answer.body[-SAID_MAX:])
+        self._store.set(_key(run), json.dumps(truncated), KEPT_S)
 
     def forget(self, run: str) -> None:
-        """It failed, and may be tried again."""
+        """Remove the record of a failed run, so that the run can be retried."""
         self._store.delete(_key(run))
 
     def is_known(self, run: str) -> bool:
-        """Whether it is under way or done."""
+        """Return whether a run is in progress or has finished successfully."""
         return self._store.get(_key(run)) is not None
 
     def answer(self, run: str) -> Answer | None:
-        """The answer of one that is done."""
+        """Return the stored response of a finished run, or None if there is none."""
         text = self._store.get(_key(run))
-        found = json.loads(text) if text else None
-        return Answer(*found) if found else None
+        fields = json.loads(text) if text else None
+        return Answer(*fields) if fields else None
 
 
 def _key(run: str) -> str:

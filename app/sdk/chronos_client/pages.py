@@ -1,4 +1,4 @@
-"""Lists that come in pages, read as one."""
+"""Iterators over paginated API lists."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ Page = TypeVar("Page")
 
 
 class Pages(Generic[Row, Page]):
-    """The rows of a list, fetched page by page while they are read.
+    """Iterator over the rows of a paginated list, which fetches pages as needed.
 
-    `limit` of the call is the size of a page; `pages()` gives each as it came, with its `total`.
+    The call's `limit` is the page size. `pages()` yields whole pages, including their `total`.
     """
 
     def __init__(self, asks: Asks, path: str, params: Mapping[str, Any], rows: str):
@@ -28,11 +28,11 @@ class Pages(Generic[Row, Page]):
             yield from page[self._rows]
 
     def pages(self) -> Iterator[Page]:
-        """Each page."""
+        """Iterate over whole pages instead of rows."""
         return self._each()
 
     def first(self) -> Page:
-        """The first page."""
+        """Fetch only the first page of the list."""
         page: Page = next(self._each())
         return page
 
@@ -46,7 +46,7 @@ class Pages(Generic[Row, Page]):
 
 
 class AsyncPages(Generic[Row, Page]):
-    """The same for `async for`."""
+    """Async iterator over the rows of a paginated list, for use with `async for`."""
 
     def __init__(self, asks: AsyncAsks, path: str, params: Mapping[str, Any], rows: str):
         self._asks = asks
@@ -60,11 +60,11 @@ class AsyncPages(Generic[Row, Page]):
                 yield row
 
     def pages(self) -> AsyncIterator[Page]:
-        """Each page."""
+        """Iterate over whole pages instead of rows."""
         return self._each()
 
     async def first(self) -> Page:
-        """The first page."""
+        """Fetch only the first page of the list."""
         page: Page = await anext(self._each())
         return page
 

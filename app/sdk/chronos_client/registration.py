@@ -1,4 +1,4 @@
-"""The jobs of a service in Chronos: created, brought up to date, and switched off when they go."""
+"""Registration of a service's jobs: create them, update them, and disable removed ones."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ if TYPE_CHECKING:
 SERVICE: Final = "service"
 BUILD: Final = "build"
 GONE: Final = "gone"
-"""Tags: whose job it is, of which build, and whether that has no function for it any more."""
+"""Job tags: the owning service, its build, and the build that removed the function."""
 TRIES: Final = 10
-"""So often another replica may be faster."""
+"""Maximum attempts to save a job when other replicas change it at the same time."""
 
 
 def register(
@@ -28,14 +28,14 @@ def register(
     namespace: str,
     build: int,
 ) -> None:
-    """Have Chronos know these jobs; all replicas may do so at once.
+    """Create or update a service's jobs in Chronos. Replicas may call this concurrently.
 
-    With a build, jobs of later builds are left alone, and those of earlier ones whose function is
-    gone are disabled.
+    If a build number is given, jobs from later builds are left unchanged, and jobs from earlier
+    builds whose function no longer exists are disabled.
 
     Raises:
-        ChronosError: Chronos refuses a job, one of that name is of somebody else, or no node
-            answers.
+        ChronosError: Chronos rejects a job, a job of the same name does not belong to this service,
+            or no node responds.
     """
     for document in documents:
         _save(client, service, build, document)
@@ -57,12 +57,14 @@ def _save(client: Client, service: str, build: int, document: types.JobDocument)
                 return
             tags = present.get("tags") or {}
             if tags.get(SERVICE) != service:
-                hint = f"give it the tag {SERVICE}:{service}, or the function another name"
-                raise ChronosError(f"the job {ref} is not of the service {service}: {hint}")
+                hint = f"add the tag {SERVICE}:{service} to it, or rename the function"
+                raise ChronosError(
+                    f"the job {ref} does not belong to the service {service}: {hint}"
+                )
             if not build or _build(tags) <= build:
-                wanted = document | {"enabled": True} if GONE in tags else document
-                client.jobs.update(ref, wanted, if_match=present["version"])
-        except Conflict:  # another replica was faster
+                desired = document | {"enabled": True} if GONE in tags else document
+                client.jobs.update(ref, desired, if_match=present["version"])
+        except Conflict:  # another replica saved the job first
             if tries == TRIES - 1:
                 raise
         else:
@@ -70,20 +72,20 @@ def _save(client: Client, service: str, build: int, document: types.JobDocument)
 
 
 def _present(client: Client, ref: str) -> types.Job | None:
-    """A job as it is now, whichever node answers."""
+    """Fetch a job with a linearizable read, or return None if it does not exist."""
     try:
-        found: types.Job = client.request(
+        job: types.Job = client.request(
             "GET", f"/api/v1/jobs/{ref}", {"consistency": "linearizable"}
         )
     except NotFound:
         return None
-    return found
+    return job
 
 
 def _retire(client: Client, job: str, build: int) -> None:
-    says = f"build {build} has no function for it"
+    comment = f"build {build} no longer has a function for this job"
     tags: dict[str, str | None] = {BUILD: str(build), GONE: str(build)}
-    client.jobs.patch(job, {"enabled": False, "tags": tags}, comment=says)
+    client.jobs.patch(job, {"enabled": False, "tags": tags}, comment=comment)
 
 
 def _build(tags: Mapping[str, Any]) -> int:
@@ -92,11 +94,11 @@ def _build(tags: Mapping[str, Any]) -> int:
 
 
 def keep_key(client: Client, namespace: str, name: str, key: str) -> None:
-    """Have Chronos sign by a key, unless it has one of that name."""
+    """Store a signing key as a secret in Chronos, unless that secret already exists."""
     try:
         client.secrets.read(f"{namespace}/{name}")
     except NotFound:
-        with suppress(Conflict):  # another replica was faster
+        with suppress(Conflict):  # another replica created the secret first
             client.secrets.create({"namespace": namespace, "name": name, "value": key})
     except Forbidden:
-        pass  # people keep it, and the job says so if there is none
+        pass  # an operator manages the secret; the job reports an error if it is missing

@@ -1,7 +1,7 @@
-"""Reports of runs that go on after their answer: one thread tells Chronos of all of them.
+"""Background thread that reports to Chronos on runs that outlast their HTTP request.
 
-Each that is alive is heard of every half minute; what it says is sent within a second. What could
-not be sent is sent again, to the next node.
+Each active run sends a heartbeat every 30 seconds, and its log lines are sent within a second. A
+report that cannot be delivered is retried on the next node.
 """
 
 from __future__ import annotations
@@ -25,27 +25,31 @@ TICK_S: Final = 1.0
 BEAT_S: Final = 30.0
 TIMEOUT_S: Final = 10.0
 FAREWELL_S: Final = 10.0
-"""So long the end of a process waits for its last reports."""
+"""How long an exiting process waits for its last reports to be sent."""
 _log = logging.getLogger("chronos_client")
 
 
 class Reports:
-    """Tells of runs; `client` reaches the cluster where the address that a run names does not."""
+    """Sends the heartbeats, log lines and results of runs to Chronos.
+
+    If a run's callback address is unreachable, the nodes of `client` are tried instead.
+    """
 
     def __init__(self, client: Client, memory: Memory):
         self._client = client
         self._memory = memory
         self._runs: dict[Run, float] = {}
-        """Each with when it was last heard of."""
+        """The tracked runs, each with the monotonic time of its last report."""
         self._lock = threading.Lock()
         self._word = threading.Event()
         self._thread: threading.Thread | None = None
 
     def follow(self, run: Run) -> None:
-        """Tell of a run until it is over."""
+        """Keep reporting on a run until it ends."""
         with self._lock:
             self._runs[run] = time.monotonic()
-            if self._thread is None or not self._thread.is_alive():  # as after a fork
+            # the thread does not survive a fork
+            if self._thread is None or not self._thread.is_alive():
                 self._thread = threading.Thread(
                     target=self._tell, name="chronos-reports", daemon=True
                 )
@@ -54,11 +58,11 @@ class Reports:
         self._word.set()
 
     def wake(self) -> None:
-        """A run ended."""
+        """Wake the reporting thread because a run has ended."""
         self._word.set()
 
     def close(self) -> None:
-        """Wait until all that has ended is reported, but not for long."""
+        """Wait up to `FAREWELL_S` seconds for all finished runs to be reported."""
         end = time.monotonic() + FAREWELL_S
         while any(run.outcome for run in list(self._runs)) and time.monotonic() < end:
             self._word.set()
@@ -68,12 +72,12 @@ class Reports:
         while True:
             self._word.wait(TICK_S if self._runs else None)
             self._word.clear()
-            for run, heard in list(self._runs.items()):
+            for run, reported_at in list(self._runs.items()):
                 try:
-                    self._tell_of(run, heard)
-                except Exception:  # one run must not silence the others
-                    _log.exception("a report of run %s failed", run.id)
-            time.sleep(0.1)  # gathers what is said at once
+                    self._tell_of(run, reported_at)
+                except Exception:  # an error in one run must not block the reports of the others
+                    _log.exception("failed to report run %s", run.id)
+            time.sleep(0.1)  # batch log lines that are written close together
 
     def _tell_of(self, run: Run, heard: float) -> None:
         is_due = time.monotonic() - heard > BEAT_S
@@ -82,14 +86,14 @@ class Reports:
         elif is_due and run.outcome is None:
             self._memory.renew(run.id)
         outcome = run.outcome
-        if run.is_over:  # its function may go on, and is not to be begun beside itself
+        if run.is_over:  # keep the claim while the function runs, so it is not started twice
             if outcome is not None:
                 self._runs.pop(run, None)
             elif is_due:
                 self._runs[run] = time.monotonic()
             return
-        said = run.take()
-        text = "\n".join(said)[-SAID_MAX:]
+        lines = run.take()
+        text = "\n".join(lines)[-SAID_MAX:]
         document: dict[str, Any] = {}
         if outcome is not None:
             verb = "complete"
@@ -97,7 +101,7 @@ class Reports:
             document["output"] = "\n".join(filter(None, (text, outcome.output)))[-SAID_MAX:]
             if outcome.error:
                 document["error"] = outcome.error
-        elif said:
+        elif lines:
             verb, document = "log", {"text": text}
         elif is_due:
             verb = "heartbeat"
@@ -106,12 +110,12 @@ class Reports:
         try:
             self._send(run, verb, document)
         except Unreachable as error:
-            run.put_back(said)
-            _log.warning("run %s is reported later: %s", run.id, error)
+            run.put_back(lines)
+            _log.warning("cannot report run %s, will retry: %s", run.id, error)
             return
         except ApiError as error:
             if error.status >= 500 or isinstance(error, TooMany):
-                run.put_back(said)
+                run.put_back(lines)
                 return
             run.is_over = True
             _log.warning("run %s: %s", run.id, error)
@@ -121,19 +125,21 @@ class Reports:
             self._runs[run] = time.monotonic()
 
     def _send(self, run: Run, verb: str, document: dict[str, Any]) -> None:
-        """Send a report, to each node once.
+        """Send a report about a run, trying each node at most once.
 
         Raises:
-            ApiError: Chronos refuses it.
-            Unreachable: no node answers.
+            ApiError: Chronos rejects the report.
+            Unreachable: no node responds.
         """
         url = httpx.URL(run.call.callback)
-        own = f"{url.scheme}://{url.netloc.decode()}"
-        nodes = Nodes([own, *(one for one in self._client.nodes if one != own)])
-        how: dict[str, Any] = {
+        callback_node = f"{url.scheme}://{url.netloc.decode()}"
+        nodes = Nodes(
+            [callback_node, *(node for node in self._client.nodes if node != callback_node)]
+        )
+        options: dict[str, Any] = {
             "headers": {"X-Chronos-Token": run.call.token},
             "timeout": TIMEOUT_S,
             "json": document,
         }
-        patience = Patience(len(nodes.urls) - 1, after_answers=False)
-        data_of(send(self._client.http, nodes, patience, "POST", f"{url.path}/{verb}", how))
+        retry_policy = Patience(len(nodes.urls) - 1, after_answers=False)
+        data_of(send(self._client.http, nodes, retry_policy, "POST", f"{url.path}/{verb}", options))

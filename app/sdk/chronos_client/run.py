@@ -1,4 +1,4 @@
-"""A run as the service that does it sees it: it logs, tells how far it is, and ends it."""
+"""The `Run` object, with which a job's function logs, reports progress and finishes."""
 
 from __future__ import annotations
 
@@ -22,20 +22,20 @@ _CURRENT: Final[ContextVar[Run | None]] = ContextVar("chronos_run", default=None
 
 
 def current_run() -> Run:
-    """The run that the caller is part of.
+    """Return the run that the calling code is executing in.
 
     Raises:
-        LookupError: it is part of none.
+        LookupError: the code is not executing inside a run.
     """
     run = _CURRENT.get()
     if run is None:
-        raise LookupError("nothing here was called by Chronos")
+        raise LookupError("there is no current run: this code was not called by Chronos")
     return run
 
 
 @dataclass(frozen=True)
 class Call:
-    """What Chronos says of a run beside its body."""
+    """Metadata that Chronos sends about a run in the request headers."""
 
     id: str
     job: str
@@ -46,7 +46,7 @@ class Call:
 
     @classmethod
     def of(cls, identity: str, headers: dict[str, str]) -> Call:
-        """The call that a request is."""
+        """Build a run's metadata from the signed request ID and the request headers."""
         attempt = headers.get("x-chronos-attempt", "")
         return cls(
             id=identity,
@@ -59,7 +59,7 @@ class Call:
 
 
 class Outcome(NamedTuple):
-    """How a run ended."""
+    """The result of a run: success or failure, with its output or error."""
 
     is_success: bool
     output: str = ""
@@ -69,15 +69,19 @@ class Outcome(NamedTuple):
 class Run:
     """One run of a job.
 
-    `with run:` keeps it alive, and ends it with the block: as failed if that raises.
+    `with run:` keeps the run alive and finishes it when the block exits. If the block raises an
+    exception, the run fails.
 
     Attributes:
-        id: equal for all attempts, so that an effect can be stored once, with it.
-        job: the job's id.
-        attempt: from 1.
-        body: of the request.
-        is_over: whether Chronos waits for it no more, since it was cancelled or took too long.
-        is_elsewhere: whether an earlier request has it in hand, of which this one only reports.
+        id: the run ID. It is the same for all attempts, so it can be used to deduplicate side
+            effects.
+        job: the job ID.
+        attempt: the attempt number, starting at 1.
+        body: the request body.
+        is_over: whether Chronos has stopped waiting for the run because it was cancelled or timed
+            out.
+        is_elsewhere: whether an earlier request is executing the run, so that this object only
+            reports its result.
     """
 
     def __init__(self, call: Call, memory: Memory, reports: Reports, body: bytes = b""):
@@ -96,27 +100,27 @@ class Run:
 
     @property
     def scheduled_at(self) -> datetime:
-        """The fire time, which a repetition has, too."""
+        """The run's scheduled fire time, which stays the same when the run is retried."""
         return datetime.fromisoformat(self.call.scheduled)
 
     @property
     def ticket(self) -> str:
-        """A text by which another process goes on with it: `service.resume(ticket)`."""
+        """A string that lets another process continue the run: `service.resume(ticket)`."""
         return json.dumps(asdict(self.call))
 
     def json(self) -> Any:
-        """The body as JSON."""
+        """Parse the request body as JSON."""
         return json.loads(self.body)
 
-    # ---- what it says ---------------------------------------------------------------------------
+    # ---- logging and results --------------------------------------------------------------------
 
     def log(self, text: str) -> None:
-        """Add a line to what the run shows."""
+        """Append a line to the run's output."""
         with self._lock:
             self._said.append((text, False))
 
     def progress(self, done: float, total: float = 0, note: str = "") -> None:
-        """Say how far it is; of many such words within a second, the last is sent."""
+        """Report the run's progress. Of several updates within a second, the last is sent."""
         text = f"{done:g} of {total:g} ({done / total:.0%})" if total else f"{done:g}"
         with self._lock:
             if self._said and self._said[-1][1]:
@@ -124,12 +128,12 @@ class Run:
             self._said.append((f"{text}: {note}" if note else text, True))
 
     def finish(self, output: object = None) -> None:
-        """It is done; `output` is kept with the run, as text or as JSON."""
+        """Mark the run as successful, and store `output` with it as text or JSON."""
         text = output if isinstance(output, str) else json.dumps(output, default=str)
         self._end(Outcome(is_success=True, output="" if output is None else text))
 
     def fail(self, error: str) -> None:
-        """It failed, and is tried again as its job says."""
+        """Mark the run as failed. Chronos retries it according to the job's retry policy."""
         self._end(Outcome(is_success=False, error=error))
 
     def _end(self, outcome: Outcome) -> None:
@@ -142,38 +146,44 @@ class Run:
         self.outcome = outcome
         self._reports.wake()
 
-    # ---- how that reaches Chronos ---------------------------------------------------------------
+    # ---- delivery to Chronos --------------------------------------------------------------------
 
     def answer(self) -> Answer:
-        """What its caller is answered: how it ended, or that it goes on and will be reported."""
+        """Return the HTTP response for Chronos: the run's result, or 202 if it is running.
+
+        After a 202 response, the result is reported in the background.
+        """
         outcome = self.outcome
         if outcome is None:
-            self._reports.follow(self)  # also if it ended just now
+            self._reports.follow(self)  # safe even if the run has just ended
             return Answer(202)
-        said = [*self.take(), outcome.error or outcome.output]
-        return Answer(200 if outcome.is_success else 500, "\n".join(filter(None, said)))
+        lines = [*self.take(), outcome.error or outcome.output]
+        return Answer(200 if outcome.is_success else 500, "\n".join(filter(None, lines)))
 
     def look(self) -> None:
-        """Learn what became of it elsewhere."""
-        if answer := self._memory.answer(self.id):
-            self.outcome = Outcome(is_success=True, output=answer.body)
+        """Check the shared store for the result of a run that another request is executing."""
+        if response := self._memory.answer(self.id):
+            self.outcome = Outcome(is_success=True, output=response.body)
         elif not self._memory.is_known(self.id):
-            self.outcome = Outcome(is_success=False, error="it failed, or its process is gone")
+            self.outcome = Outcome(
+                is_success=False,
+                error=("the run failed, or the process that was executing it has exited"),
+            )
 
     def take(self) -> tuple[str, ...]:
-        """What it said since the last time."""
+        """Remove and return the log lines that have not been sent yet."""
         with self._lock:
-            said, self._said = self._said, []
-        return tuple(text for text, _ in said)
+            entries, self._said = self._said, []
+        return tuple(text for text, _ in entries)
 
     def put_back(self, said: tuple[str, ...]) -> None:
-        """What could not be sent is to be sent first."""
+        """Put log lines that could not be sent back at the front of the queue."""
         with self._lock:
             self._said = [*((text, False) for text in said), *self._said]
 
     @contextmanager
     def current(self) -> Iterator[None]:
-        """Be the `current_run()` of the block."""
+        """Make `current_run()` return this run inside the `with` block."""
         token = _CURRENT.set(self)
         try:
             yield

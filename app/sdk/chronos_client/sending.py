@@ -1,4 +1,4 @@
-"""Calls on their way: what `course` says is done here, by blocking or by awaiting."""
+"""Blocking and async HTTP transports that follow the retry steps from `course`."""
 
 from __future__ import annotations
 
@@ -23,10 +23,12 @@ def send(
     *,
     is_repeatable: bool = True,
 ) -> httpx.Response:
-    """Send a call until it has an answer; `how` is what httpx is told besides.
+    """Send a request, with retries, until a node responds.
+
+    `how` holds extra keyword arguments for httpx.
 
     Raises:
-        Unreachable: no node answered.
+        Unreachable: no node responded.
     """
     steps = course(nodes, patience, is_repeatable=is_repeatable)
     outcome: Outcome = None
@@ -34,8 +36,8 @@ def send(
         try:
             step = steps.send(outcome)
         except StopIteration as end:
-            answer: httpx.Response = end.value
-            return answer
+            response: httpx.Response = end.value
+            return response
         if isinstance(step, Wait):
             time.sleep(step.seconds)
             outcome = None
@@ -54,15 +56,15 @@ async def send_async(
     path: str,
     how: Mapping[str, Any],
 ) -> httpx.Response:
-    """The same as `send`, for a call that can be repeated."""
+    """Send an idempotent request asynchronously, with retries, until a node responds."""
     steps = course(nodes, patience, is_repeatable=True)
     outcome: Outcome = None
     while True:
         try:
             step = steps.send(outcome)
         except StopIteration as end:
-            answer: httpx.Response = end.value
-            return answer
+            response: httpx.Response = end.value
+            return response
         if isinstance(step, Wait):
             await asyncio.sleep(step.seconds)
             outcome = None

@@ -1,4 +1,4 @@
-"""Jobs in a service's own code: Chronos knows their schedules, and calls the service."""
+"""Jobs defined as Python functions in a service, which Chronos calls on schedule."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ if TYPE_CHECKING:
     from . import types
 
 PATIENCE_S: Final = 5.0
-"""So long a caller waits for the end of a run, before it is told that it will be reported."""
+"""How long a request waits for its run to end before the service responds with 202."""
 SILENCE: Final = "2m"
 BODY_MAX: Final = 1 << 20
 REGISTER_S: Final = (1.0, 300.0)
-"""The first wait until registration is tried again, and the longest."""
+"""Initial and maximum delay, in seconds, before job registration is retried."""
 _log = logging.getLogger("chronos_client")
 
 Work = TypeVar("Work", bound=Callable[..., object])
@@ -38,35 +38,39 @@ Work = TypeVar("Work", bound=Callable[..., object])
 
 @dataclass(frozen=True)
 class Function:
-    """A function that is a job."""
+    """A Python function and the definition of the job that calls it."""
 
     work: Callable[..., object]
     document: types.JobDocument
 
     def call(self, run: Run) -> object:
-        """Call it; with the run, if it takes one."""
+        """Call the job's function, passing the run if the function takes a parameter."""
         return self.work(run) if inspect.signature(self.work).parameters else self.work()
 
 
 class Service:
-    """A service whose functions are jobs.
+    """A service whose functions are scheduled as Chronos jobs.
 
-    Raises `ValueError` where a key is none.
+    Raises `ValueError` if a signing key is missing or malformed.
 
     Args:
-        name: of the service; its jobs have the tag `service`.
-        key: by which Chronos signs its requests: `whsec_...`, or `whpk_...` where it signs by the
-            private half. Several while it is changed.
-        url: where Chronos reaches the service. Without it nothing is registered, as in tests.
-        client: of the cluster; else one by `CHRONOS_URL` and `CHRONOS_API_KEY`.
-        store: remembers runs, for all processes of the service; else this one alone.
-        namespace: of its jobs.
-        build: grows with each deployment: the jobs follow the latest, whichever replica starts
-            last, and those without a function any more are disabled.
-        path: below which the functions are.
-        guards: paths of the service's own routes that only Chronos may call; they run as a part of
-            `current_run()`.
-        threads: so many functions run at once that are not coroutines.
+        name: the service name. Its jobs carry it in the `service` tag.
+        key: the key that verifies requests from Chronos: a shared `whsec_...` secret, or a
+            `whpk_...` public key if Chronos signs with the private key. Pass several keys during a
+            rotation.
+        url: the URL at which Chronos reaches the service. If empty, no jobs are registered, which
+            suits tests.
+        client: the Chronos client. Defaults to one configured by `CHRONOS_URL` and
+            `CHRONOS_API_KEY`.
+        store: storage that deduplicates runs across all processes of the service. Defaults to this
+            process's memory.
+        namespace: the namespace of the service's jobs.
+        build: a number that increases with each deployment. Jobs follow the highest build,
+            whichever replica starts last, and jobs whose function was removed are disabled.
+        path: the URL path prefix under which the functions are served.
+        guards: paths of the service's own routes that only Chronos may call. `current_run()` is
+            available in these routes.
+        threads: the maximum number of non-async functions that run concurrently.
     """
 
     def __init__(
@@ -88,13 +92,13 @@ class Service:
         self.client = client or Client()
         self._has_own_client = client is None
         self.around: Callable[[], AbstractContextManager[object]] = nullcontext
-        """What a function that is no coroutine runs in, such as the context of its application."""
+        """Factory for the context in which non-async functions run, such as an app context."""
         self.functions: dict[str, Function] = {}
         self._keys = [key] if isinstance(key, str) else list(key)
         if not self._keys:
-            raise ValueError("a service needs the key by which Chronos signs its requests")
-        for one in self._keys:
-            key_bytes(one)
+            raise ValueError("a service needs the key that Chronos signs its requests with")
+        for signing_key in self._keys:
+            key_bytes(signing_key)
         self._namespace = namespace
         self._build = build
         self._path = path.rstrip("/") + "/"
@@ -104,7 +108,7 @@ class Service:
         self._threads = ThreadPoolExecutor(threads, thread_name_prefix=f"chronos-{name}")
         self._starting: threading.Thread | None = None
 
-    # ---- what it has ----------------------------------------------------------------------------
+    # ---- defining and registering jobs ----------------------------------------------------------
 
     def job(
         self,
@@ -116,24 +120,27 @@ class Service:
         tags: Mapping[str, str] | None = None,
         **options: Unpack[types.JobOptions],
     ) -> Callable[[Work], Work]:
-        """Have Chronos call a function by a schedule.
+        """Return a decorator that makes Chronos call a function on a schedule.
 
         Args:
-            schedule: as in any job: cron, `@daily`, `@every 90s`.
-            name: of the job; else that of the function, with hyphens.
-            timeout: so long the function may take.
-            body: what it gets as `run.body`, with `${{ inputs.NAME }}` for inputs of a run.
-            tags: of the job.
-            options: all else that a job's document may say.
+            schedule: any job schedule, such as a cron expression, `@daily` or `@every 90s`.
+            name: the job name. Defaults to the function's name, with hyphens for underscores.
+            timeout: how long the function may run.
+            body: the text that the function receives as `run.body`. Use `${{ inputs.NAME }}` for
+                the inputs of a run.
+            tags: the job's tags.
+            options: any other fields of the job definition.
         """
 
         def declared(work: Work) -> Work:
-            own = name or str(getattr(work, "__name__", "")).replace("_", "-")
-            if own in self.functions:
-                raise ValueError(f"two functions of {self.name} are the job {own}")
+            job_name = name or str(getattr(work, "__name__", "")).replace("_", "-")
+            if job_name in self.functions:
+                raise ValueError(
+                    f"two functions of the service {self.name} have the same job name {job_name}"
+                )
             marks = {SERVICE: self.name} | ({BUILD: str(self._build)} if self._build else {})
             webhook: types.Webhook = {
-                "url": f"{self.url}{self._path}{own}",
+                "url": f"{self.url}{self._path}{job_name}",
                 "method": "POST",
                 "signing_keys": [f"${{secret:{self._secret}}}"],
                 "accepted": {"timeout": timeout, "silence": SILENCE},
@@ -142,38 +149,38 @@ class Service:
                 webhook["body"] = body
             document: types.JobDocument = {
                 "description": (inspect.getdoc(work) or "").partition("\n")[0],
-                **options,  # type: ignore[typeddict-item]  # JobOptions is a part of JobDocument
-                "name": own,
+                **options,  # type: ignore[typeddict-item]  # JobOptions is a subset of JobDocument
+                "name": job_name,
                 "namespace": self._namespace,
                 "schedule": schedule,
                 "webhook": webhook,
                 "tags": {**(tags or {}), **marks},
             }
-            self.functions[own] = Function(work, document)
+            self.functions[job_name] = Function(work, document)
             return work
 
         return declared
 
     @property
     def _secret(self) -> str:
-        """What the signing key is called in Chronos."""
+        """The name of the Chronos secret that holds the signing key."""
         return f"{self.name}-signing-key"
 
     def register(self) -> None:
-        """Have Chronos know the jobs now; a middleware does so at the start of the service.
+        """Register the service's jobs with Chronos now. The middleware does this at startup.
 
         Raises:
-            ChronosError: Chronos refuses a job, one of that name is of somebody else, or no node
-                answers.
+            ChronosError: Chronos rejects a job, a job of the same name does not belong to this
+                service, or no node responds.
         """
         if not self._keys[0].startswith(PUBLIC_KEY):
             keep_key(self.client, self._namespace, self._secret, self._keys[0])
         documents = [function.document for function in self.functions.values()]
-        how: dict[str, Any] = {"namespace": self._namespace, "build": self._build}
-        register(self.client, self.name, documents, **how)
+        options: dict[str, Any] = {"namespace": self._namespace, "build": self._build}
+        register(self.client, self.name, documents, **options)
 
     def start(self) -> None:
-        """Register beside the start of the service, and again until it succeeds."""
+        """Register the service's jobs in a background thread, retrying until it succeeds."""
         if self.url and self._starting is None:
             self._starting = threading.Thread(
                 target=self._register, name="chronos-registration", daemon=True
@@ -187,49 +194,51 @@ class Service:
             try:
                 self.register()
             except ChronosError as error:
-                _log.warning("the jobs of %s are not registered yet: %s", self.name, error)
+                _log.warning("cannot register the jobs of %s, will retry: %s", self.name, error)
                 pause.wait(wait_s)
                 wait_s = min(2 * wait_s, longest_s)
             else:
-                _log.info("the %d jobs of %s are registered", len(self.functions), self.name)
+                _log.info("registered %d jobs of %s", len(self.functions), self.name)
                 return
 
     def close(self) -> None:
-        """Wait for the runs under way and their reports; the end of the process does so, too."""
+        """Wait for active runs to finish and be reported. This also happens at process exit."""
         self._threads.shutdown()
         self._reports.close()
         if self._has_own_client:
             self.client.close()
 
-    # ---- what it is asked -----------------------------------------------------------------------
+    # ---- handling requests ----------------------------------------------------------------------
 
     def takes(self, path: str) -> bool:
-        """Whether a request to this path is for Chronos alone."""
+        """Return whether only Chronos may send requests to this path."""
         return path.startswith((self._path, *self._guards))
 
     def receive(self, path: str, headers: Mapping[str, str], body: bytes) -> Run | Answer:
-        """The run that a request begins; or its answer, where there is nothing to do.
+        """Verify a request and return the run that it starts.
+
+        If there is nothing to run, return the HTTP response instead.
 
         Args:
-            path: that was asked for.
-            headers: by their names in any letters.
-            body: as it came.
+            path: the request path.
+            headers: the request headers. Names may be in any letter case.
+            body: the raw request body.
         """
-        known = {name.lower(): value for name, value in headers.items()}
+        lowercase_headers = {name.lower(): value for name, value in headers.items()}
         try:
-            identity = check(self._keys, known, body)
+            identity = check(self._keys, lowercase_headers, body)
         except NotSigned as error:
             return Answer(401, str(error))
         if path.startswith(self._path) and self._function(path) is None:
-            # While a service is deployed, another replica may have it.
+            # During a rolling deployment, another replica may have the function.
             return Answer(503, f"{self.name} has no function {path.removeprefix(self._path)}", 10)
-        run = Run(Call.of(identity, known), self._memory, self._reports, body)
+        run = Run(Call.of(identity, lowercase_headers), self._memory, self._reports, body)
         if self._memory.claim(identity):
             return run
-        if answer := self._memory.answer(identity):
-            return answer
+        if response := self._memory.answer(identity):
+            return response
         if not run.call.callback:
-            return Answer(409, "an earlier request has it in hand", 10)
+            return Answer(409, "an earlier request is already executing this run", 10)
         run.is_elsewhere = True
         return run.answer()
 
@@ -239,9 +248,9 @@ class Service:
     def begin(
         self, path: str, run: Run, loop: asyncio.AbstractEventLoop | None = None
     ) -> Future[None] | None:
-        """Do a run; None where a route of the service's own does it.
+        """Start the function for a run, or return None if an application route handles it.
 
-        Coroutines run in the loop, if there is one, and all else in threads.
+        Coroutines run in `loop`, if it is given. Everything else runs in a thread.
         """
         function = self._function(path) if path.startswith(self._path) else None
         return self.do(function, run, loop) if function else None
@@ -249,7 +258,7 @@ class Service:
     def do(
         self, function: Function, run: Run, loop: asyncio.AbstractEventLoop | None = None
     ) -> Future[None]:
-        """Do a run by a function."""
+        """Execute a function for a run in the background, and return its future."""
         if not inspect.iscoroutinefunction(function.work):
             return self._threads.submit(self._do, function, run)
         if loop is None:
@@ -261,15 +270,15 @@ class Service:
             run.finish(function.call(run))
 
     def resume(self, ticket: str) -> Run:
-        """The run of a `ticket`, for whatever process goes on with it: `with` it."""
+        """Return the run for a `ticket`, to continue it in any process in a `with` block."""
         run = Run(Call(**json.loads(ticket)), self._memory, self._reports)
         self._reports.follow(run)
         return run
 
     def passed(self, run: Run, status: int, body: bytes, kind: str) -> None:
-        """A route of the service's own has answered a run: a repetition gets the same."""
+        """Record an application route's response to a run, so that a retry gets the same."""
         if status == 202:
-            return  # whoever has the ticket ends it
+            return  # the process that holds the ticket finishes the run
         if 200 <= status < 300:
             self._memory.keep(run.id, Answer(status, body.decode(errors="replace"), 0, kind))
         else:
@@ -279,14 +288,14 @@ class Service:
 async def _await(function: Function, run: Run) -> None:
     with _told(run):
         async with run:
-            found: Any = function.call(run)
-            output = await found
+            coroutine: Any = function.call(run)
+            output = await coroutine
             await asyncio.to_thread(run.finish, output)
 
 
 @contextmanager
 def _told(run: Run) -> Iterator[None]:
-    """Log what a function raises; its run says it, too."""
+    """Log and suppress a function's exception, which the run has already recorded."""
     try:
         yield
     except Exception:

@@ -1,4 +1,4 @@
-"""Whether Chronos sent a request: signatures as Standard Webhooks has them."""
+"""Verification of the Standard Webhooks signatures on requests from Chronos."""
 
 from __future__ import annotations
 
@@ -9,36 +9,39 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 AGE_S_MAX: Final = 300
-SECRET: Final = "whsec_"  # noqa: S105  # how such secrets begin
+SECRET: Final = "whsec_"  # noqa: S105  # a prefix, not a secret
 PUBLIC_KEY: Final = "whpk_"
 
 
 class NotSigned(Exception):
-    """Nobody who has the key sent it just now."""
+    """The request's signature is missing, expired or made with an unknown key."""
 
 
 def check(keys: Sequence[str], headers: Mapping[str, str], body: bytes) -> str:
-    """The id that a request was signed with.
+    """Verify a request's signature and return its `webhook-id`.
 
     Args:
-        keys: `whsec_...` that the sender has, too, or `whpk_...`, the public half of its `whsk_`.
-        headers: by their names in small letters.
-        body: as it came.
+        keys: the accepted keys: `whsec_...` secrets shared with the sender, or `whpk_...` public
+            keys that match the sender's `whsk_` private key.
+        headers: the request headers, with lower-case names.
+        body: the raw request body.
 
     Raises:
-        NotSigned: no signature is of these keys, or it is older than five minutes.
+        NotSigned: no signature matches these keys, or the signature is more than five minutes old.
     """
-    identity, at, signatures = (
+    identity, timestamp, signatures = (
         headers.get(f"webhook-{name}", "") for name in ("id", "timestamp", "signature")
     )
-    if not identity or not at.isdecimal():
+    if not identity or not timestamp.isdecimal():
         raise NotSigned("the request has no signature")
-    if abs(time.time() - int(at)) > AGE_S_MAX:
-        raise NotSigned("the signature is too old, or the clocks differ")
-    said = f"{identity}.{at}.".encode() + body
-    given = signatures.split()
-    if not any(_is_signed(key, said, given) for key in keys):
-        raise NotSigned("the signature is by another key")
+    if abs(time.time() - int(timestamp)) > AGE_S_MAX:
+        raise NotSigned(
+            "the signature is too old, or the sender's clock differs from this machine's"
+        )
+    payload = f"{identity}.{timestamp}.".encode() + body
+    candidates = signatures.split()
+    if not any(_is_signed(key, payload, candidates) for key in keys):
+        raise NotSigned("the request was signed with another key than the configured ones")
     return identity
 
 
@@ -46,20 +49,20 @@ def _is_signed(key: str, said: bytes, signatures: Sequence[str]) -> bool:
     if key.startswith(PUBLIC_KEY):
         return _is_signed_by_owner(key_bytes(key), said, signatures)
     digest = hmac.digest(key_bytes(key), said, "sha256")
-    wanted = f"v1,{b64encode(digest).decode()}".encode()
-    return any(hmac.compare_digest(wanted, one.encode()) for one in signatures)
+    expected = f"v1,{b64encode(digest).decode()}".encode()
+    return any(hmac.compare_digest(expected, signature.encode()) for signature in signatures)
 
 
 def _is_signed_by_owner(key: bytes, said: bytes, signatures: Sequence[str]) -> bool:
     from cryptography.exceptions import InvalidSignature
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
-    owner = Ed25519PublicKey.from_public_bytes(key)
-    for one in signatures:
-        version, _, text = one.partition(",")
+    public_key = Ed25519PublicKey.from_public_bytes(key)
+    for signature in signatures:
+        version, _, text = signature.partition(",")
         if version == "v1a":
             try:
-                owner.verify(b64decode(text), said)
+                public_key.verify(b64decode(text), said)
             except (InvalidSignature, ValueError):
                 continue
             return True
@@ -67,16 +70,16 @@ def _is_signed_by_owner(key: bytes, said: bytes, signatures: Sequence[str]) -> b
 
 
 def key_bytes(key: str) -> bytes:
-    """What a key holds.
+    """Decode a signing key to its raw bytes.
 
     Raises:
-        ValueError: it is none.
+        ValueError: the text is not a valid signing key.
     """
     text = key.strip().removeprefix(SECRET).removeprefix(PUBLIC_KEY)
     try:
-        found = b64decode(text + "=" * (-len(text) % 4), validate=True)
+        decoded = b64decode(text + "=" * (-len(text) % 4), validate=True)
     except ValueError:
-        found = b""
-    if not found:
-        raise ValueError("a signing key is whsec_ or whpk_ with a key in base64 after it")
-    return found
+        decoded = b""
+    if not decoded:
+        raise ValueError("a signing key must be whsec_ or whpk_ followed by the key in base64")
+    return decoded

@@ -1,7 +1,7 @@
-"""Where a service remembers which runs it has had.
+"""Stores in which a service records the runs that it has already received.
 
-A `Store` has the four methods that the caches of Django and of cachelib have, so that any of these
-is one: by Redis, memcached, a database or files.
+A `Store` has four methods that Django and cachelib caches also have, so any of those caches (Redis,
+memcached, a database or files) can be used as a store.
 """
 
 from __future__ import annotations
@@ -15,33 +15,35 @@ from typing import Any, Protocol
 
 
 class Store(Protocol):
-    """Keeps texts by their keys for some seconds; shared by all processes of a service."""
+    """Key-value store with expiry in seconds, shared by all processes of a service."""
 
     def add(self, key: str, value: str, timeout: int, /) -> Any:
-        """Keep a text, if there is none of that key; whether that was so."""
+        """Store a value only if the key does not exist, and return whether it was stored."""
 
     def get(self, key: str, /) -> Any:
-        """The text of a key; None where there is none."""
+        """Return the value of a key, or None if the key does not exist."""
 
     def set(self, key: str, value: str, timeout: int, /) -> Any:
-        """Keep a text, also in the place of another."""
+        """Store a value, replacing any existing value of the key."""
 
     def delete(self, key: str, /) -> Any:
-        """Forget a key."""
+        """Delete a key and its value."""
 
 
 class MemoryStore:
-    """For a service of one process; what it had is forgotten with its end."""
+    """In-memory store for a single-process service. Its contents are lost on exit."""
 
     def __init__(self) -> None:
         self._held: dict[str, tuple[str, float]] = {}
         self._lock = threading.Lock()
 
     def add(self, key: str, value: str, timeout: int, /) -> bool:
-        """As in `Store`."""
+        """Store a value only if the key does not exist, and return whether it was stored."""
         with self._lock:
             now = time.monotonic()
-            for old in [one for one, (_, until) in self._held.items() if until <= now]:
+            for old in [
+                stored_key for stored_key, (_, until) in self._held.items() if until <= now
+            ]:
                 del self._held[old]
             if key in self._held:
                 return False
@@ -49,23 +51,23 @@ class MemoryStore:
             return True
 
     def get(self, key: str, /) -> str | None:
-        """As in `Store`."""
+        """Return the value of a key, or None if the key is missing or has expired."""
         value, until = self._held.get(key, (None, 0.0))
         return value if until > time.monotonic() else None
 
     def set(self, key: str, value: str, timeout: int, /) -> None:
-        """As in `Store`."""
+        """Store a value for `timeout` seconds, replacing any existing value of the key."""
         with self._lock:
             self._held[key] = value, time.monotonic() + timeout
 
     def delete(self, key: str, /) -> None:
-        """As in `Store`."""
+        """Delete a key and its value."""
         with self._lock:
             self._held.pop(key, None)
 
 
 class FileStore:
-    """For the processes of one machine: a file of SQLite, which outlives them."""
+    """SQLite-backed store that the processes on one machine share. It survives restarts."""
 
     def __init__(self, path: str | Path):
         self._path = path
@@ -73,11 +75,11 @@ class FileStore:
             base.execute("CREATE TABLE IF NOT EXISTS runs (key TEXT PRIMARY KEY, value, until)")
 
     def _open(self) -> closing[sqlite3.Connection]:
-        """A connection for a statement or two: any thread may ask, also after a fork."""
+        """Open a short-lived connection, which is safe in any thread and after a fork."""
         return closing(sqlite3.connect(self._path, timeout=30, isolation_level=None))
 
     def add(self, key: str, value: str, timeout: int, /) -> bool:
-        """As in `Store`."""
+        """Store a value only if the key does not exist, and return whether it was stored."""
         now = time.time()
         with self._open() as base:
             base.execute("DELETE FROM runs WHERE until <= ?", (now,))
@@ -85,19 +87,19 @@ class FileStore:
             return base.execute("INSERT OR IGNORE INTO runs VALUES (?, ?, ?)", row).rowcount == 1
 
     def get(self, key: str, /) -> str | None:
-        """As in `Store`."""
+        """Return the value of a key, or None if the key is missing or has expired."""
         with self._open() as base:
-            asked = "SELECT value FROM runs WHERE key = ? AND until > ?"
-            found = base.execute(asked, (key, time.time())).fetchone()
-        return found[0] if found else None
+            query = "SELECT value FROM runs WHERE key = ? AND until > ?"
+            row = base.execute(query, (key, time.time())).fetchone()
+        return row[0] if row else None
 
     def set(self, key: str, value: str, timeout: int, /) -> None:
-        """As in `Store`."""
+        """Store a value for `timeout` seconds, replacing any existing value of the key."""
         with self._open() as base:
             row = key, value, time.time() + timeout
             base.execute("INSERT OR REPLACE INTO runs VALUES (?, ?, ?)", row)
 
     def delete(self, key: str, /) -> None:
-        """As in `Store`."""
+        """Delete a key and its value."""
         with self._open() as base:
             base.execute("DELETE FROM runs WHERE key = ?", (key,))

@@ -1,7 +1,7 @@
-"""A clock for tests: three days later, what ran?
+"""A simulated clock for tests: advance time and check which jobs ran.
 
-Fire times, retries and dependencies are those of Chronos itself, in a process beside the test:
-`chronos-cron` has to be installed there, and no node has to run.
+Fire times, retries and dependencies are computed by the real Chronos scheduler in a subprocess.
+`chronos-cron` must be installed, but no node needs to be running.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ PROGRAM: Final = (sys.executable, "-m", "chronos_cron.rehearsal")
 
 
 class Ran(NamedTuple):
-    """An attempt that was made."""
+    """The record of one attempt that was made while the test clock advanced."""
 
     job: str
     at: datetime
@@ -35,16 +35,17 @@ class Ran(NamedTuple):
 
 
 class Clock:
-    """The time of a service under test; its functions are really called, and take no time.
+    """Simulated clock for testing a service's jobs.
 
-    `with` it, or `close` it in the end.
+    The job functions are really called, but take no simulated time. Use the clock as a context
+    manager, or call `close` when done.
 
     Args:
-        service: whose jobs fire.
-        start: the moment at which they begin to; UTC, unless it says otherwise.
+        service: the service whose jobs are scheduled.
+        start: the initial time. UTC is assumed unless it has a time zone.
 
     Raises:
-        ValueError: a job is at fault, or `chronos-cron` is not installed.
+        ValueError: a job is invalid, or `chronos-cron` is not installed.
     """
 
     def __init__(self, service: Service, start: str | datetime = "2026-01-01"):
@@ -55,20 +56,25 @@ class Clock:
             PROGRAM, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
         )
         jobs = [self._document(function) for function in service.functions.values()]
-        answer = self._ask({"start": self.now.isoformat(), "jobs": jobs})
-        if "error" in answer:
+        response = self._ask({"start": self.now.isoformat(), "jobs": jobs})
+        if "error" in response:
             self.close()
-            raise ValueError(answer["error"])
+            raise ValueError(response["error"])
 
     def _document(self, function: Function) -> dict[str, Any]:
-        """A job without what it may name of its cluster, which is not there."""
-        found = {name: one for name, one in function.document.items() if name not in LEFT_OUT}
-        waits: Any = found.get("dependencies") or {}
+        """Return a job's definition without references to resources of a real cluster."""
+        document = {
+            name: value for name, value in function.document.items() if name not in LEFT_OUT
+        }
+        waits: Any = document.get("dependencies") or {}
         named = waits["depends_on"] if isinstance(waits, dict) and waits else waits
-        if not {one.rpartition("/")[2] for one in named} <= self._service.functions.keys():
-            del found["dependencies"]
+        if (
+            not {dependency.rpartition("/")[2] for dependency in named}
+            <= self._service.functions.keys()
+        ):
+            del document["dependencies"]
         webhook = {"url": "http://localhost/", "method": "POST"}
-        return found | {"webhook": webhook, "enabled": True}
+        return document | {"webhook": webhook, "enabled": True}
 
     def __enter__(self) -> Clock:
         return self
@@ -77,11 +83,11 @@ class Clock:
         self.close()
 
     def close(self) -> None:
-        """End the process beside the test."""
+        """Stop the scheduler subprocess."""
         self._process.communicate()
 
     def advance(self, **span: float) -> list[Ran]:
-        """Let so much time pass, such as `days=3`; what ran meanwhile, in order."""
+        """Advance the clock, such as by `days=3`, and return the attempts made, in order."""
         self.now += timedelta(**span)
         return list(self._until_now())
 
@@ -102,8 +108,10 @@ class Clock:
         run = Run(call, memory, Reports(self._service.client, memory), body.encode())
         self._service.do(function, run).result()
         assert run.outcome is not None
-        at = datetime.fromisoformat(due["at"])
-        return Ran(name, at, call.attempt, run.outcome.output, run.outcome.error, run.take())
+        started_at = datetime.fromisoformat(due["at"])
+        return Ran(
+            name, started_at, call.attempt, run.outcome.output, run.outcome.error, run.take()
+        )
 
     def _ask(self, question: dict[str, Any]) -> dict[str, Any]:
         process = self._process
@@ -113,9 +121,12 @@ class Clock:
             process.stdin.write(json.dumps(question) + "\n")
             process.stdin.flush()
         except BrokenPipeError:
-            pass  # its end says why
+            pass  # the subprocess has exited, which is reported below
         line = process.stdout.readline()
         if not line:
-            raise ValueError("the clock needs chronos-cron: install it beside chronos-client")
-        answer: dict[str, Any] = json.loads(line)
-        return answer
+            raise ValueError(
+                "the test clock needs chronos-cron: install it in the same environment as "
+                "chronos-client"
+            )
+        response: dict[str, Any] = json.loads(line)
+        return response

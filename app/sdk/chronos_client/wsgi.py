@@ -1,4 +1,4 @@
-"""Middleware for Flask and all else that speaks WSGI.
+"""Middleware for Flask and other WSGI applications.
 
 `app.wsgi_app = ChronosMiddleware(app.wsgi_app, service, around=app.app_context)`
 """
@@ -21,9 +21,9 @@ Application = Callable[[Environment, Any], Iterable[bytes]]
 
 
 class ChronosMiddleware:
-    """Answers what Chronos asks a service, and registers its jobs at the start.
+    """WSGI middleware that handles requests from Chronos and registers jobs at startup.
 
-    `around` makes the context that functions need, such as that of a Flask application.
+    `around` creates the context that job functions need, such as a Flask application context.
     """
 
     def __init__(
@@ -38,13 +38,13 @@ class ChronosMiddleware:
         service.start()
 
     def __call__(self, environ: Environment, start_response: Any) -> Iterable[bytes]:
-        """Serve a request."""
+        """Handle a request from Chronos, or pass any other request to the application."""
         path = environ.get("PATH_INFO", "").encode("latin-1").decode(errors="replace")
         if not self._service.takes(path):
             return self._app(environ, start_response)
         length = environ.get("CONTENT_LENGTH") or "0"
         if not length.isdecimal() or int(length) > BODY_MAX:
-            return _answered(Answer(413, "the body is too long"), start_response)
+            return _answered(Answer(413, "the request body is too large"), start_response)
         body = environ["wsgi.input"].read(int(length))
         headers = {
             name.removeprefix("HTTP_").replace("_", "-"): text
@@ -61,8 +61,8 @@ class ChronosMiddleware:
         return _answered(met, start_response)
 
     def _pass(self, run: Run, environ: Environment, start_response: Any) -> Iterable[bytes]:
-        """Have a route of the application do a run."""
-        status, kind, said = 500, "", b""
+        """Pass a run to one of the application's own routes, and record the response."""
+        status, kind, body = 500, "", b""
 
         def started(line: str, headers: list[tuple[str, str]], *rest: Any) -> Any:
             nonlocal status, kind
@@ -74,12 +74,12 @@ class ChronosMiddleware:
             with run.current():
                 parts = self._app(environ, started)
                 try:
-                    said = b"".join(parts)
+                    body = b"".join(parts)
                 finally:
                     getattr(parts, "close", lambda: None)()
         finally:
-            self._service.passed(run, status, said, kind)
-        return [said]
+            self._service.passed(run, status, body, kind)
+        return [body]
 
 
 def _answered(answer: Answer, start_response: Any) -> Iterable[bytes]:
