@@ -1,4 +1,4 @@
-"""The REST API in a thread with a loop of its own: a slow request never delays a fire."""
+"""REST API server with its own thread and event loop, so requests never delay jobs."""
 
 from __future__ import annotations
 
@@ -23,20 +23,20 @@ from engine.core.supervisor import critical_thread
 log = structlog.get_logger(__name__)
 
 GRACE_S: Final = 3
-"""So long a stop waits for requests that are under way."""
+"""How long shutdown waits for requests in progress, in seconds."""
 
 
 class ApiServer:
-    """See the module.
+    """Runs the REST API with uvicorn in a dedicated thread.
 
     Args:
-        services: what it serves.
-        config: where.
-        on_over: called in its thread if it ends though nobody stopped it.
-        callers_max: so many connections it may have.
+        services: the services that the API exposes.
+        config: the node's settings, including the listen address.
+        on_over: called in the server's thread if the server exits without being stopped.
+        callers_max: the maximum number of client connections.
 
     Attributes:
-        tls: by which it speaks HTTPS; None where it does not.
+        tls: the TLS context, or None if the server uses plain HTTP.
     """
 
     def __init__(
@@ -76,26 +76,26 @@ class ApiServer:
         return asyncio.SelectorEventLoop(self._selector)
 
     def _is_crowded(self) -> bool:
-        """Whether callers use up descriptors that calls to targets need."""
+        """Return whether API clients are using file descriptors that target calls need."""
         return len(self._selector.get_map()) > self._callers_max + secured.GREETED_MAX
 
     def _run(self) -> None:
-        # Signals belong to the main thread; uvicorn must not ask for them here.
+        # Only the main thread may handle signals, so uvicorn must not install handlers here.
         try:
             with asyncio.Runner(loop_factory=self._loop) as runner:
                 runner.run(self._server.serve())
         except SystemExit:
-            log.critical("the API cannot listen", address=self._address)
+            log.critical("API server cannot listen on its address", address=self._address)
         finally:
             if not self._server.should_exit:
                 self._on_over()
 
     def start(self) -> None:
-        """Listen; returns at once."""
+        """Start the server thread without waiting for it to listen."""
         self._thread.start()
 
     def stop(self) -> None:
-        """Finish what is under way, then close."""
+        """Finish the requests in progress, then shut the server down."""
         if self._thread.ident is None:
             return
         self._server.should_exit = True

@@ -1,4 +1,4 @@
-"""A node and its peers in the words of `GET /api/v1/cluster/status`."""
+"""Builds the response of `GET /api/v1/cluster/status` for a node and its peers."""
 
 from __future__ import annotations
 
@@ -27,10 +27,11 @@ def describe(
     is_leader: bool,
     backfilling: bool,
 ) -> dict[str, Any]:
-    """What this node knows of the log, of its peers and of its own history.
+    """Return this node's view of the Raft log, its peers and its own history.
 
-    `own_address` is this node's Raft address, by which it stands in the address book; `is_leader`
-    says whether it owns scheduling, `backfilling` whether it waits for rows of a peer.
+    `own_address` is this node's Raft address, which identifies it among the registered nodes.
+    `is_leader` is whether it owns scheduling. `backfilling` is whether it is waiting for history
+    rows from a peer.
     """
     return {
         "node_id": node_id,
@@ -60,7 +61,7 @@ def describe(
 def describe_dispatch(
     worker: Worker, outbox: Outbox, *, in_flight_max: int, now_us: Instant
 ) -> dict[str, Any]:
-    """The attempts in the hands of this node, and whether they wait for a place."""
+    """Return counts of this node's running and queued attempts, and the longest wait."""
     since_us = worker.waiting_since_us
     waits_us = 0 if since_us is None else max(0, now_us - since_us)
     return {
@@ -73,15 +74,15 @@ def describe_dispatch(
 
 
 def leader_of(raft: RaftStatus, view: View) -> str | None:
-    """The node id of the owner of scheduling, if there is one."""
+    """Return the ID of the node that owns scheduling, or None if there is no leader."""
     return (view.leader_node or None) if raft.leader is not None else None
 
 
 def _nodes(raft: RaftStatus, view: View, own_address: str, node_id: str) -> list[dict[str, Any]]:
-    """This node first, then its peers."""
+    """Return the status of each cluster member, with this node first."""
     book = {node.raft_address: node for node in view.nodes()}
     last = raft.last_log_index
-    own = _row(
+    this_node = _row(
         book.get(own_address),
         own_address,
         raft,
@@ -101,12 +102,12 @@ def _nodes(raft: RaftStatus, view: View, own_address: str, node_id: str) -> list
         for peer in raft.peers
     ]
     # Just after an upgrade, the log still holds the version that this node ran before.
-    own |= {"node_id": node_id, "version": VERSION, "applied_index": raft.applied_index}
-    return [own, *peers]
+    this_node |= {"node_id": node_id, "version": VERSION, "applied_index": raft.applied_index}
+    return [this_node, *peers]
 
 
 def _row(
-    known: NodeRegistered | None,
+    registration: NodeRegistered | None,
     address: str,
     raft: RaftStatus,
     *,
@@ -116,10 +117,10 @@ def _row(
 ) -> dict[str, Any]:
     role = "follower" if connected else "unreachable"
     return {
-        "node_id": known.node if known else address,
+        "node_id": registration.node if registration else address,
         "address": address,
-        "http_address": known.http_address if known else None,
-        "version": known.version if known else None,
+        "http_address": registration.http_address if registration else None,
+        "version": registration.version if registration else None,
         "role": "leader" if address == raft.leader else role,
         "connected": connected,
         "match_index": match_index,

@@ -1,4 +1,4 @@
-"""What `streamlit run app` runs: the launcher of the console and of the embedded node."""
+"""Entry point of `streamlit run app`, which starts the console and an embedded node."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-if sys.path[0] != str(ROOT):  # Streamlit puts this file's folder first, not the project's
+if sys.path[0] != str(ROOT):  # Streamlit puts this file's folder first, not the project root
     sys.path.insert(0, str(ROOT))
 
-import anyio  # noqa: E402  # after the path is right
+import anyio  # noqa: E402  # needs the sys.path change above
 import streamlit as st  # noqa: E402  # as above
 from starlette.middleware import Middleware  # noqa: E402  # as above
 from starlette.routing import Route, WebSocketRoute  # noqa: E402  # as above
@@ -28,7 +28,7 @@ from app.request_guard.middleware import RequestGuard  # noqa: E402  # as above
 
 @asynccontextmanager
 async def lifespan(_: object) -> AsyncIterator[None]:
-    """The node runs while the console does, unless CHRONOS_URL names another."""
+    """Run an embedded node alongside the console, unless CHRONOS_URL is set."""
     if names_a_node():
         yield
         return

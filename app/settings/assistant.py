@@ -1,4 +1,4 @@
-"""The language model that helps where the assistant's grammar does not understand."""
+"""Settings for the language model that handles requests the assistant cannot parse."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ from app.settings.values import SECOND_US, Duration, WebAddress
 
 
 class AssistantSettings(Section):
-    """A model behind an address that speaks as OpenAI's or Anthropic's does; none by default.
+    """An optional language model with an OpenAI- or Anthropic-compatible API.
 
-    It is sent what people ask the assistant, and the names of the history's tables.
+    None is configured by default. The model receives users' questions to the assistant and the
+    names of the history tables.
     """
 
     api: Literal["openai", "anthropic"] = "openai"
@@ -35,5 +36,7 @@ class AssistantSettings(Section):
     @model_validator(mode="after")
     def _is_whole(self) -> AssistantSettings:
         if bool(self.url) != bool(self.model):
-            raise ValueError("url and model stand together; the server lists its models")
+            raise ValueError(
+                "url and model must be set together; ask the model server for its list of models"
+            )
         return self

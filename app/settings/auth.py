@@ -1,4 +1,4 @@
-"""Who may call a node: keys, and providers of identities."""
+"""Authentication settings: API keys and identity providers."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from app.settings.values import (
 
 
 class ApiKeySettings(Section):
-    """One key and the actor that it stands for."""
+    """An API key and the name of the caller that it authenticates."""
 
     name: str = Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$")
     key: str = Field(min_length=SECRET_LENGTH_MIN, repr=False)
@@ -34,11 +34,14 @@ class ApiKeySettings(Section):
 
 
 NO_ISSUERS: Final = ("key", "client")
-"""Names of callers begin with these already."""
+"""Prefixes that caller names already use, so issuers cannot have these names."""
 
 
 class IssuerSettings(Section):
-    """An issuer whose JWTs programs may show; its `name` begins all names and groups in them."""
+    """A trusted issuer of JWTs for programs.
+
+    Its `name` becomes the prefix of all caller and group names in its tokens.
+    """
 
     name: str = Field(pattern=r"^[a-z0-9][a-z0-9._-]{0,63}$")
     issuer: IssuerUrl = Field(min_length=1)
@@ -49,15 +52,15 @@ class IssuerSettings(Section):
     @model_validator(mode="after")
     def _has_a_name_of_its_own(self) -> IssuerSettings:
         if self.name in NO_ISSUERS:
-            raise ValueError(f"{self.name!r} stands for other callers; choose another name")
+            raise ValueError(f"{self.name!r} is reserved for other callers; choose another name")
         return self
 
 
 class OidcSettings(Section):
-    """The identity provider by which people log in, and whose JWTs programs may show.
+    """The OpenID Connect provider that logs users in and issues JWTs for programs.
 
-    `roles` are those that its groups give everywhere. Answers go to `return_to`, to
-    `notifications.console_url` and to loopback only.
+    `roles` maps the provider's groups to roles that apply in all namespaces. Login redirects may
+    only go to `return_to`, `notifications.console_url` and loopback addresses.
     """
 
     title: str = Field(default="", max_length=60)
@@ -83,22 +86,26 @@ class OidcSettings(Section):
     @model_validator(mode="after")
     def _is_whole(self) -> OidcSettings:
         if bool(self.issuer) != bool(self.client_id):
-            raise ValueError("issuer and client_id stand together; the provider gives both")
+            raise ValueError(
+                "issuer and client_id must be set together; get both from the identity provider"
+            )
         if "openid" not in self.scopes:
-            raise ValueError("scopes lack openid; [openid, profile, email]")
-        names = [one.name for one in self.issuers]
-        urls = [self.issuer, *(one.issuer for one in self.issuers)]
+            raise ValueError("scopes must include openid; for example, [openid, profile, email]")
+        names = [issuer.name for issuer in self.issuers]
+        urls = [self.issuer, *(issuer.issuer for issuer in self.issuers)]
         if len(set(names)) < len(names) or len(set(urls)) < len(urls):
-            raise ValueError("an issuer stands twice; each has one name and one entry")
+            raise ValueError(
+                "an issuer is listed twice; give each issuer one entry and a unique name"
+            )
         return self
 
 
 class AuthSettings(Section):
-    """Who may call: everybody, or who has a key or a session.
+    """Whether the API is open to everyone or requires an API key or a session.
 
-    `none` is refused unless every listener is on loopback; a node beyond it that is told nothing
-    asks for logins. With `none`, a cluster that can run commands accepts changes only from the
-    node's own user, root and `trusted_users`.
+    `none` is refused unless every listener is on loopback. If `type` is not set, a node that
+    listens on other addresses requires authentication. With `none`, a cluster that can run commands
+    accepts changes only from the node's own user, root and `trusted_users`.
     """
 
     type: Literal["none", "api_key"] = "none"
@@ -120,7 +127,7 @@ class AuthSettings(Section):
 
     @property
     def trusts_everyone(self) -> bool:
-        """Whether the check of local users is turned off."""
+        """Whether every local user is trusted, because `trusted_users` contains `*`."""
         return "*" in self.trusted_users
 
     def trusted_uids(self) -> tuple[int, ...]:

@@ -1,4 +1,4 @@
-"""What cannot stand together in the settings of a node, each by itself being right."""
+"""Validation of node settings that are valid individually but conflict with each other."""
 
 from __future__ import annotations
 
@@ -14,16 +14,20 @@ from engine.core.errors import Problem
 
 
 def _listeners(config: Config) -> dict[str, str]:
-    found = {
+    addresses = {
         "server.http.address": config.server.http.address,
         "cluster.raft.address": config.cluster.raft.address,
         "server.keda.address": config.server.keda.address,
     }
-    return {field: address for field, address in found.items() if address is not None}
+    return {field: address for field, address in addresses.items() if address is not None}
 
 
 def asking(config: Config) -> Config:
-    """The settings of a node that others reach, or that knows who people are: it asks who calls."""
+    """Return the settings with authentication enabled by default where it is needed.
+
+    It is needed if the node listens on a non-loopback address or has an identity provider. An
+    explicit `auth.type` is left unchanged.
+    """
     auth = config.auth
     is_alone = all(map(is_loopback, _listeners(config).values()))
     if "type" in auth.model_fields_set or (is_alone and not _has_provider(auth)):
@@ -37,44 +41,46 @@ def _has_provider(auth: AuthSettings) -> bool:
 
 
 def unsafe(config: Config) -> list[Problem]:
-    """What to refuse, each under its dotted key; nothing where all is well."""
+    """Return a problem for each unsafe or conflicting setting, under its dotted key."""
     problems = [*_faults_of_tls(config)]
     listeners = _listeners(config)
-    hint = "leave auth.type out, and people log in; or listen on 127.0.0.1"
+    hint = "remove auth.type to require authentication, or listen on 127.0.0.1"
     for field, address in [*listeners.items()][1:]:
         if address == config.server.http.address and split_address(address)[1]:
-            reason = f"is {address}, as server.http.address is"
-            problems.append(Problem(field, reason, "a port of its own"))
+            reason = f"is {address}, which server.http.address already uses"
+            problems.append(Problem(field, reason, "use a different port"))
     for field, address in listeners.items():
         if config.auth.type == "none" and not is_loopback(address):
             reason = f"type none needs every listener on loopback, but {field} is {address}"
             problems.append(Problem("auth.type", reason, hint))
     if config.auth.type == "none" and "*" in config.server.http.cors_origins:
-        reason = "'*' would let any web page drive this node, as it asks for no key"
-        problems.append(Problem("server.http.cors_origins", reason, "name the origins"))
+        reason = "'*' would let any web page control this node, because authentication is off"
+        problems.append(Problem("server.http.cors_origins", reason, "list the allowed origins"))
     if config.auth.type == "none" and _has_provider(config.auth):
-        reason = "is set, but auth.type none asks nobody who they are"
-        problems.append(Problem("auth.oidc", reason, "leave auth.type out"))
+        reason = "is set, but auth.type none turns authentication off"
+        problems.append(Problem("auth.oidc", reason, "remove auth.type"))
     raft = config.cluster.raft
     if config.cluster.held and raft.peers:
-        reason = "is for a node by itself, and cluster.raft.peers names others"
-        problems.append(Problem("cluster.held", reason, "peers: [], or start it with --held"))
+        reason = "only applies to a single node, but cluster.raft.peers lists other nodes"
+        problems.append(
+            Problem("cluster.held", reason, "set peers: [], or start the node with --held")
+        )
     if not is_loopback(raft.address) and len(raft.secret) < SECRET_LENGTH_MIN:
-        reason = f"is needed while cluster.raft.address is {raft.address}"
-        hint = f"at least {SECRET_LENGTH_MIN} random characters, the same on every node"
+        reason = f"is required when cluster.raft.address is {raft.address}"
+        hint = f"use at least {SECRET_LENGTH_MIN} random characters, the same on every node"
         problems.append(Problem("cluster.raft.secret", reason, hint))
     if raft.previous_secret and len(raft.previous_secret) < SECRET_LENGTH_MIN:
-        hint = "the secret that the other nodes still have, or leave it out"
+        hint = "use the secret that the other nodes still have, or remove this setting"
         problems.append(Problem("cluster.raft.previous_secret", "is too short", hint))
     if raft.previous_secret and not raft.secret:
-        hint = "secret: the new one, previous_secret: the one that it replaces"
-        problems.append(Problem("cluster.raft.previous_secret", "stands without secret", hint))
+        hint = "set secret to the new secret and previous_secret to the old one"
+        problems.append(Problem("cluster.raft.previous_secret", "is set, but secret is not", hint))
     if raft.election_timeout_us <= raft.heartbeat_timeout_us:
         problems.append(
             Problem(
                 "cluster.raft.election_timeout",
                 "is not longer than heartbeat_timeout",
-                "longer than heartbeat_timeout, such as ten times as long",
+                "make it longer than heartbeat_timeout, for example ten times as long",
             )
         )
     policy = config.scheduler.default_retry_policy
@@ -90,7 +96,7 @@ def unsafe(config: Config) -> list[Problem]:
 
 
 def _faults_of_tls(config: Config) -> Iterator[Problem]:
-    """What is wrong with the certificates; callers would meet it as refused connections."""
+    """Yield problems with the TLS settings, which would make client connections fail."""
     section, tls = "server.http.tls", config.server.http.tls
     if tls == TlsSettings():
         return
@@ -101,17 +107,20 @@ def _faults_of_tls(config: Config) -> Iterator[Problem]:
         if path is None:
             yield Problem(f"{section}.{field}", "is missing", "name a PEM file")
     if tls.client_ca_file is not None and tls.client_auth == "none":
-        reason = "is none, so that client_ca_file says nothing"
-        yield Problem(f"{section}.client_auth", reason, "optional or required")
+        reason = "is none, so client_ca_file has no effect"
+        yield Problem(f"{section}.client_auth", reason, "set it to optional or required")
     files = tls.files
     if files is None or None in needed.values():
         return
-    found = [*faults(files)]
-    if not found and (fault := mismatch(files)) is not None:
-        found = [fault]
-    yield from (replace(fault, field=f"{section}.{fault.field}") for fault in found)
+    problems = [*faults(files)]
+    if not problems and (key_mismatch := mismatch(files)) is not None:
+        problems = [key_mismatch]
+    yield from (replace(problem, field=f"{section}.{problem.field}") for problem in problems)
     is_asked = tls.client_auth == "required" and config.cluster.raft.peers
-    if is_asked and not found and not shows_to_others(files):
-        reason = f"does not accept {files.cert}, which nodes show each other"
-        hint = "issue the nodes' certificates by it, for clients too; or client_auth: optional"
+    if is_asked and not problems and not shows_to_others(files):
+        reason = f"does not trust {files.cert}, which nodes present to each other"
+        hint = (
+            "issue the nodes' certificates from this CA and allow client use, or set "
+            "client_auth: optional"
+        )
         yield Problem(f"{section}.client_ca_file", reason, hint)

@@ -1,4 +1,4 @@
-"""All settings of one node."""
+"""The top-level settings model of a node."""
 
 from __future__ import annotations
 
@@ -55,11 +55,11 @@ class Config(BaseSettings):
 
     @property
     def file(self) -> Path | None:
-        """The file that it was read from, if there was one."""
+        """The configuration file that the settings were read from, if any."""
         return self._file
 
     def read_from(self, file: Path | None) -> Config:
-        """The same, with its file."""
+        """Return a copy of the settings that records the file they were read from."""
         config = self.model_copy()
         config._file = file
         return config

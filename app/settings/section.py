@@ -1,4 +1,4 @@
-"""A group of settings."""
+"""Base class for sections of the configuration file."""
 
 from __future__ import annotations
 
@@ -11,23 +11,25 @@ from engine.model.reader import meant
 
 
 class Section(BaseModel):
-    """A group of settings: frozen, and closed to keys that it does not know."""
+    """A section of the configuration file. It is immutable and rejects unknown keys."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", validate_by_name=False)
 
     @model_validator(mode="before")
     @classmethod
     def _leave_out(cls, value: object) -> object:
-        """A key without a value says nothing: what was below it may stand behind a #."""
+        """Ignore known keys without a value, as when all their children are commented out."""
         if not isinstance(value, Mapping):
             return value
-        known = {field.alias or name for name, field in cls.model_fields.items()}
-        return {key: one for key, one in value.items() if one is not None or key not in known}
+        known_keys = {field.alias or name for name, field in cls.model_fields.items()}
+        return {
+            key: item for key, item in value.items() if item is not None or key not in known_keys
+        }
 
     @field_validator("*", mode="before")
     @classmethod
     def _read_word(cls, value: object, info: ValidationInfo) -> object:
-        """A word of a few, in any letter case."""
+        """Match the value of a multiple-choice setting case-insensitively."""
         kind = cls.model_fields[str(info.field_name)].annotation
         is_word = get_origin(kind) is Literal and isinstance(value, str)
         return meant(str(value), get_args(kind)) if is_word else value

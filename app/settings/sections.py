@@ -1,4 +1,4 @@
-"""What a node, its listeners, its jobs and its history are set to."""
+"""Settings sections for the cluster, listeners, scheduler, dispatcher and history."""
 
 from __future__ import annotations
 
@@ -34,10 +34,13 @@ ConnectionName = Annotated[str, Field(pattern=r"^([\w.-]+/)?[\w.-]+$")]
 
 
 class RaftSettings(Section):
-    """How the nodes agree. `secret` is shared by all nodes; empty means no encryption.
+    """Raft consensus settings.
 
-    `peers` may name this node, too, so that one list fits all; it is left out here.
-    While `secret` is being changed node by node, `previous_secret` is understood as well.
+    `secret` is shared by all nodes; if it is empty, traffic between nodes is not encrypted. While
+    `secret` is being rotated node by node, `previous_secret` is accepted too.
+
+    `peers` may include this node's own address, which is ignored, so all nodes can use the same
+    list.
     """
 
     address: Address = "127.0.0.1:7000"
@@ -65,7 +68,7 @@ class RaftSettings(Section):
 
 
 class ClusterSettings(Section):
-    """Who this node is and where it keeps its data."""
+    """The node's identity, data directory and cluster membership."""
 
     node_id: str = Field(default="chronos-1", pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$")
     data_dir: Path = Path("data/var/chronos-1")
@@ -75,7 +78,7 @@ class ClusterSettings(Section):
 
 
 class TlsSettings(Section):
-    """The certificate of the REST API, and whether its callers show one, too."""
+    """The REST API's TLS certificate, and whether clients must present their own."""
 
     cert_file: Path | None = None
     key_file: Path | None = None
@@ -84,7 +87,7 @@ class TlsSettings(Section):
 
     @property
     def files(self) -> Files | None:
-        """What a listener needs; None where it speaks plain HTTP."""
+        """The certificate files for the listener, or None if it uses plain HTTP."""
         if self.cert_file is None or self.key_file is None:
             return None
         return Files(self.cert_file, self.key_file, self.client_ca_file, _ASKS[self.client_auth])
@@ -98,14 +101,14 @@ _ASKS: Final = {
 
 
 class LimitSettings(Section):
-    """How much callers may ask of the whole cluster: a minute's worth at once, of `600/m`."""
+    """Cluster-wide API rate limits. A limit of `600/m` allows a burst of 600 requests."""
 
     per_address: RateText = "60000/m"
     per_caller: RateText = "60000/m"
 
 
 class HttpServerSettings(Section):
-    """Where the REST API listens, how, and for whom."""
+    """The REST API's listen address, TLS, rate limits, allowed origins and timeouts."""
 
     address: Address = "127.0.0.1:8080"
     tls: TlsSettings = TlsSettings()
@@ -116,21 +119,21 @@ class HttpServerSettings(Section):
     write_timeout_us: Duration = Field(default=30 * SECOND_US, alias="write_timeout", ge=1000)
 
     def url(self, address: str = "") -> str:
-        """The URL of an address that speaks as this listener does; of its own, if none is given."""
+        """Return the URL of an address (by default, this listener's) with the API's scheme."""
         return f"{'https' if self.tls.files else 'http'}://{address or self.address}"
 
 
 class KedaSettings(Section):
-    """Where KEDA asks how many workers there are to be; nowhere unless there is an address."""
+    """The listener that KEDA queries for worker counts. It is off unless `address` is set."""
 
     address: Address | None = None
 
 
 class ServerSettings(Section):
-    """The listeners.
+    """The node's network listeners.
 
-    `eventbridge` names connections by services of AWS, as `sqs` or `eu-west-1/sqs`. Where there is
-    one, clients of EventBridge Scheduler are served, too.
+    `eventbridge` maps AWS services, such as `sqs` or `eu-west-1/sqs`, to connection names. If it
+    has any entry, the node also serves EventBridge Scheduler clients.
     """
 
     http: HttpServerSettings = HttpServerSettings()
@@ -139,7 +142,7 @@ class ServerSettings(Section):
 
 
 class RetryPolicySettings(Section):
-    """The retry policy of a job that states none."""
+    """The default retry policy for jobs that do not define their own."""
 
     max_attempts: int = Field(default=3, ge=1, le=100)
     initial_interval_us: Duration = Field(default=SECOND_US, alias="initial_interval", ge=0)
@@ -148,7 +151,7 @@ class RetryPolicySettings(Section):
 
 
 class SchedulerSettings(Section):
-    """What runs when."""
+    """Scheduler settings: the tick interval, job defaults and watched folders."""
 
     tick_interval_us: Duration = Field(
         default=SECOND_US, alias="tick_interval", ge=10_000, le=MINUTE_US
@@ -164,7 +167,7 @@ class SchedulerSettings(Section):
 
 
 class HttpDispatchSettings(Section):
-    """How targets are called."""
+    """Settings of the HTTP client that calls the targets of jobs."""
 
     timeout_us: Duration = Field(default=30 * SECOND_US, alias="timeout", ge=1000)
     max_idle_conns: int = Field(default=100, ge=0, le=100_000)
@@ -180,24 +183,27 @@ class HttpDispatchSettings(Section):
 
 
 class ConcurrencySettings(Section):
-    """How much runs at once on this node, and of one job."""
+    """Limits on concurrent runs, for this node as a whole and for each job."""
 
     max_concurrent_jobs: int = Field(default=1000, ge=1, le=100_000)
     per_job_limit: int = Field(default=0, ge=0, le=100_000)
 
 
 class LocalSecretSettings(Section):
-    """What jobs may read of this node by `${env:NAME}` and `${file:/path}`; nothing else."""
+    """Allowlist of this node's environment variables and files that jobs may read.
+
+    Jobs refer to them as `${env:NAME}` and `${file:/path}`.
+    """
 
     env: Names = ()
     files: Paths = ()
 
 
 class CommandSettings(Section):
-    """Which commands of jobs this machine runs: none unless `modes` says so.
+    """The kinds of job commands that this machine runs. None run unless `modes` is set.
 
-    They run as whoever runs the node, and as `users`; `*` is anybody. A node that stops waits
-    up to `drain_timeout` for them.
+    Commands run as the node's own user or as one of `users`; `*` allows any user. During shutdown,
+    the node waits up to `drain_timeout` for running commands.
     """
 
     modes: Modes = ()
@@ -206,9 +212,9 @@ class CommandSettings(Section):
 
 
 class ContainerSettings(Section):
-    """The engine of this machine that runs containers of jobs: none unless `socket` names its own.
+    """The local container engine that runs container jobs. It is off unless `socket` is set.
 
-    Whoever may use it is root here.
+    Anyone who may use the engine effectively has root access to this machine.
     """
 
     socket: Path | None = None
@@ -217,12 +223,12 @@ class ContainerSettings(Section):
     @classmethod
     def _is_absolute(cls, socket: Path | None) -> Path | None:
         if socket is not None and not socket.is_absolute():
-            raise ValueError(f"{socket} is no absolute path, such as /run/docker.sock")
+            raise ValueError(f"{socket} is not an absolute path, such as /run/docker.sock")
         return socket
 
 
 class DispatcherSettings(Section):
-    """How jobs are run."""
+    """Settings for executing runs: commands, containers, secrets, HTTP and concurrency."""
 
     commands: CommandSettings = CommandSettings()
     containers: ContainerSettings = ContainerSettings()
@@ -237,7 +243,7 @@ class DispatcherSettings(Section):
 
 
 class PrometheusSettings(Section):
-    """The scrape endpoint."""
+    """The Prometheus scrape endpoint."""
 
     enabled: bool = True
     path: str = Field(default="/metrics", pattern=r"^/[A-Za-z0-9._/-]+$")
@@ -246,7 +252,7 @@ class PrometheusSettings(Section):
 
 
 class RetentionRuleSettings(Section):
-    """How long the runs of one namespace, or of one job, are kept."""
+    """The retention period for the runs of one namespace or one job."""
 
     namespace: str = ""
     job: str = ""
@@ -255,14 +261,17 @@ class RetentionRuleSettings(Section):
     @model_validator(mode="after")
     def _names_one(self) -> RetentionRuleSettings:
         if bool(self.namespace) == bool(self.job):
-            raise ValueError("a rule names a namespace or a job; {job: shop/orders, keep: 7d}")
+            raise ValueError(
+                "a retention rule needs either a namespace or a job; for example, {job: "
+                "shop/orders, keep: 7d}"
+            )
         if self.job and "/" not in self.job and not self.job.startswith("job_"):
-            raise ValueError(f"{self.job!r} has no namespace; default/{self.job}")
+            raise ValueError(f"{self.job!r} has no namespace; write it as default/{self.job}")
         return self
 
 
 class RetentionSettings(Section):
-    """How long runs are kept; the first rule that fits counts, `keep` is for all others."""
+    """How long runs are retained. The first matching rule applies; `keep` is the default."""
 
     keep_days: Days = Field(default=None, alias="keep")
     incidents_days: Days = Field(default=None, alias="incidents")
@@ -271,13 +280,13 @@ class RetentionSettings(Section):
 
 
 class HistorySettings(Section):
-    """What this node remembers of the past."""
+    """Settings for this node's run history."""
 
     retention: RetentionSettings = RetentionSettings()
 
 
 class AnalyticsSettings(Section):
-    """What the leader finds out about the runs of jobs."""
+    """Settings for the leader's background analysis of job runs."""
 
     enabled: bool = True
     interval_us: Duration = Field(default=30 * SECOND_US, alias="interval", ge=SECOND_US)
@@ -285,22 +294,23 @@ class AnalyticsSettings(Section):
 
 
 class SearchSettings(Section):
-    """How a search understands what is asked.
+    """Settings for semantic search.
 
-    `model` is one of Hugging Face, such as `Xenova/all-MiniLM-L6-v2`, or a folder with its files.
+    `model` is a Hugging Face model, such as `Xenova/all-MiniLM-L6-v2`, or a folder with the model's
+    files.
     """
 
     model: str = Field(default="", max_length=500)
 
 
 class MetricsSettings(Section):
-    """What is counted, and where it is read."""
+    """Settings for exporting metrics."""
 
     prometheus: PrometheusSettings = PrometheusSettings()
 
 
 class LoggingSettings(Section):
-    """What is logged, and how; `output` is stdout, stderr or a file."""
+    """The log level, format and destination. `output` is stdout, stderr or a file path."""
 
     level: Literal["debug", "info", "warning", "error"] = "info"
     format: Literal["json", "text"] = "json"
@@ -308,10 +318,11 @@ class LoggingSettings(Section):
 
 
 class NotificationSettings(Section):
-    """What messages about incidents need, and who hears that all is well.
+    """URLs for incident notifications and for an external health monitor.
 
-    `console_url` is where their links lead; `api_url` is how whoever gets one reaches this API, to
-    answer without a key. `watcher_url` is called each minute while the cluster is well.
+    `console_url` is the base of the links in notifications. `api_url` is where recipients reach
+    this API to respond without an API key. `watcher_url` is called every minute while the cluster
+    is healthy.
     """
 
     console_url: WebAddress = ""

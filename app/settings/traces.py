@@ -1,4 +1,4 @@
-"""Where the traces of runs go, also by the variables that all programs of OpenTelemetry know."""
+"""Settings for exporting run traces, including the standard OpenTelemetry variables."""
 
 from __future__ import annotations
 
@@ -18,31 +18,32 @@ PATH: Final = "/v1/traces"
 GRPC_PORT: Final = 4317
 _OTLP: Final = "OTEL_EXPORTER_OTLP_"
 _KEYED: Final = {
-    "xray": "the API key of X-Ray, or the endpoint of a collector",
-    "google": "the file of a service account's key, or the endpoint of a collector",
-    "honeycomb": "its API key, or the endpoint of a collector",
+    "xray": "an X-Ray API key, or the endpoint of a collector",
+    "google": "the path of a service account key file, or the endpoint of a collector",
+    "honeycomb": "a Honeycomb API key, or the endpoint of a collector",
 }
-"""Backends that let nobody in without a key, and what to write."""
+"""Tracing backends that require credentials, each with a hint on what to configure."""
 
 
 def _pairs(value: object) -> object:
-    """Take a mapping, or as OpenTelemetry writes it `a=1,b=2` with the values percent-encoded."""
+    """Accept a mapping, or OpenTelemetry's `a=1,b=2` format with percent-encoded values."""
     if not isinstance(value, str):
         return value
-    found = [part.partition("=") for part in value.split(",") if part.strip()]
-    if any(not equals or not name.strip() for name, equals, _ in found):
-        raise ValueError("is no list of pairs; name=value,other=value")
-    return {name.strip(): unquote(text.strip()) for name, _, text in found}
+    pairs = [part.partition("=") for part in value.split(",") if part.strip()]
+    if any(not equals or not name.strip() for name, equals, _ in pairs):
+        raise ValueError("is not a list of key-value pairs; write name=value,other=value")
+    return {name.strip(): unquote(text.strip()) for name, _, text in pairs}
 
 
 Pairs = Annotated[dict[str, str], NoDecode, BeforeValidator(_pairs)]
 
 
 class TracesSettings(Section):
-    """Where the traces of runs go, and which. `auto` is as the variables `OTEL_...` say.
+    """Where run traces are exported, and how they are sampled.
 
-    `successes` is the share that is kept of the runs that went well at once. `link` is where a
-    trace is seen, with `{trace_id}` in it.
+    `to: auto` follows the `OTEL_...` environment variables. `successes` is the fraction of traces
+    exported for runs that succeeded on the first attempt. `link` is the URL at which a trace can be
+    viewed, and contains `{trace_id}`.
     """
 
     to: Literal[
@@ -69,23 +70,26 @@ class TracesSettings(Section):
     @model_validator(mode="after")
     def _reaches_somebody(self) -> TracesSettings:
         if self.to in _KEYED and not (self.endpoint or self.key or self.headers):
-            raise ValueError(f"to {self.to} needs more; write {_KEYED[self.to]}")
+            raise ValueError(
+                f"exporting traces to {self.to} needs credentials or an endpoint; set "
+                f"{_KEYED[self.to]}"
+            )
         if self.to == "xray" and not self.endpoint:
-            hint = "endpoint: https://xray.eu-west-1.amazonaws.com, with your region"
-            raise ValueError(f"to xray needs an endpoint; {hint}")
+            hint = "for example, endpoint: https://xray.eu-west-1.amazonaws.com, with your region"
+            raise ValueError(f"exporting traces to xray needs an endpoint; {hint}")
         return self
 
     @property
     def is_on(self) -> bool:
-        """Whether any trace is sent."""
+        """Whether trace export is enabled."""
         return self.to not in ("auto", "none") or (self.to == "auto" and bool(self.endpoint))
 
 
 def by_variables(written: TracesSettings, environ: Mapping[str, str]) -> TracesSettings:
-    """The same, with what the variables say where the settings name no place themselves.
+    """Fill in trace settings from `OTEL_...` variables, unless a destination is set.
 
-    They are meant for all programs of a machine, so that one which cannot be read is left out
-    rather than keep a node from its start.
+    The variables are shared by all programs on a machine, so an invalid one is ignored instead of
+    preventing the node from starting.
 
     >>> variables = {"OTEL_EXPORTER_OTLP_ENDPOINT": "http://otel:4317"}
     >>> by_variables(TracesSettings(), variables).endpoint
@@ -99,22 +103,22 @@ def by_variables(written: TracesSettings, environ: Mapping[str, str]) -> TracesS
         return written
     if environ.get("OTEL_TRACES_EXPORTER", "").strip() not in ("", "otlp"):
         return written
-    said: dict[str, Any] = {}
+    from_environment: dict[str, Any] = {}
     for name, value in _said(environ):
         try:
             read = TracesSettings.model_validate({name: value})
         except ValidationError:
             continue
         field = "timeout_us" if name == "timeout" else name
-        said[field] = getattr(read, field)
-    if not said.get("endpoint"):
+        from_environment[field] = getattr(read, field)
+    if not from_environment.get("endpoint"):
         return written
-    own = {name: getattr(written, name) for name in written.model_fields_set}
-    return written.model_copy(update=said | own)
+    explicit = {name: getattr(written, name) for name in written.model_fields_set}
+    return written.model_copy(update=from_environment | explicit)
 
 
 def _said(environ: Mapping[str, str]) -> Iterator[tuple[str, object]]:
-    """The settings by the variables; those of traces alone win over those of all signals."""
+    """Yield settings from OTLP variables. Trace-specific variables override general ones."""
 
     def value(name: str) -> str:
         return (environ.get(f"{_OTLP}TRACES_{name}") or environ.get(_OTLP + name) or "").strip()
@@ -141,7 +145,7 @@ def _said(environ: Mapping[str, str]) -> Iterator[tuple[str, object]]:
 
 
 def _endpoint(environ: Mapping[str, str]) -> str:
-    """One of traces alone is whole; to one of all signals the path of traces is added."""
-    own = environ.get(f"{_OTLP}TRACES_ENDPOINT", "").strip()
-    found = own or environ.get(f"{_OTLP}ENDPOINT", "").strip()
-    return found if not found or "://" in found else f"http://{found}"
+    """Return the OTLP endpoint from the environment, preferring the trace-specific one."""
+    traces_endpoint = environ.get(f"{_OTLP}TRACES_ENDPOINT", "").strip()
+    endpoint = traces_endpoint or environ.get(f"{_OTLP}ENDPOINT", "").strip()
+    return endpoint if not endpoint or "://" in endpoint else f"http://{endpoint}"

@@ -1,6 +1,6 @@
-"""What the values of settings may be: durations, addresses, networks, certificates, rates.
+"""Value types for settings: durations, addresses, networks, certificates and rates.
 
-Durations are text outside ("30s") and microseconds inside (`*_us`).
+Users write durations as text ("30s"). They are stored in microseconds (`*_us`).
 """
 
 from __future__ import annotations
@@ -32,7 +32,8 @@ _ORIGIN: Final = re.compile(r"\*|[a-z][a-z0-9+.-]*://[^/\s]+")
 
 def _duration(value: object) -> object:
     if not isinstance(value, str):
-        raise ValueError(f"{value!r} is not a duration; write text such as '30s' or '1h30m'")  # noqa: TRY004  # pydantic turns only a ValueError into a located error
+        # pydantic reports the field only for a ValueError
+        raise ValueError(f"{value!r} is not a duration; write text such as '30s' or '1h30m'")  # noqa: TRY004
     try:
         return parse_duration(value)
     except InvalidDocument as error:
@@ -55,14 +56,14 @@ def split_address(text: str) -> tuple[str, int]:
     if host.startswith("[") and host.endswith("]"):
         host = host[1:-1]
     elif ":" in host:
-        raise ValueError(f"{text!r}: an IPv6 host stands in brackets, such as [::1]:8080")
+        raise ValueError(f"{text!r}: an IPv6 host must be in brackets, such as [::1]:8080")
     if any(c.isspace() or c in "/@" for c in host):
         raise ValueError(f"{text!r} is not an address; write host:port, such as 127.0.0.1:8080")
     return host, int(port)
 
 
 def is_loopback(address: str) -> bool:
-    """Whether `host:port` is reached from this machine only."""
+    """Return whether a `host:port` address is reachable only from this machine."""
     host, _ = split_address(address)
     if host == "localhost":
         return True
@@ -89,7 +90,7 @@ def _list(value: object) -> object:
 
 
 def _addresses(value: object) -> object:
-    """Take a list, or from the environment `a:1,b:2`."""
+    """Validate a list of addresses, or `a:1,b:2` from an environment variable."""
     value = _list(value)
     if isinstance(value, list | tuple):
         for item in value:
@@ -98,7 +99,7 @@ def _addresses(value: object) -> object:
 
 
 def _origins(value: object) -> object:
-    """Take a list, or from the environment `https://a,https://b`."""
+    """Validate a list of origins, or `https://a,https://b` from an environment variable."""
     value = _list(value)
     if isinstance(value, list | tuple):
         for item in value:
@@ -111,12 +112,12 @@ Duration = Annotated[int, BeforeValidator(_duration)]
 
 
 def _days(value: object) -> object:
-    """Whole days of "90d" or "2160h"; None for ever."""
+    """Convert a duration such as "90d" or "2160h" to whole days, or "forever" to None."""
     if value is None or value == FOREVER:
         return None
     length_us = _duration(value)
     if not isinstance(length_us, int) or length_us < DAY_US or length_us % DAY_US:
-        raise ValueError(f"{value!r} is not a number of days; write 90d, or {FOREVER}")
+        raise ValueError(f"{value!r} is not a whole number of days; write 90d, or {FOREVER}")
     return length_us // DAY_US
 
 
@@ -130,19 +131,19 @@ Origins = Annotated[tuple[str, ...], NoDecode, BeforeValidator(_origins)]
 
 
 def _certificates(value: object) -> object:
-    """Take the path of a file that holds certificates."""
+    """Validate the path of a PEM file that contains certificates."""
     if isinstance(value, str) and value:
         try:
             trusted_certificates(Path(value))
         except OSError as error:
             raise ValueError(
-                f"{value!r} cannot be read: {error.strerror}; name a PEM file"
+                f"{value!r} cannot be read: {error.strerror}; specify a PEM file"
             ) from None
     return value or None
 
 
 def _proxy(value: object) -> object:
-    """Take the URL of a proxy, as libcurl does."""
+    """Validate a proxy URL in the format that libcurl accepts."""
     if isinstance(value, str) and value and not _PROXY.fullmatch(value):
         schemes = "http://, https://, socks5:// or socks5h://"
         raise ValueError(f"is not the URL of a proxy; write {schemes} and host:port")
@@ -150,13 +151,13 @@ def _proxy(value: object) -> object:
 
 
 def _rate(value: object) -> object:
-    """Take `600/m`, or `off`."""
+    """Validate a rate limit such as `600/m`, or `off`."""
     parse_rate(str(value))
     return value
 
 
 def _networks(value: object) -> object:
-    """Take a list of addresses and networks, or from the environment `10.0.0.5,10.1.0.0/16`."""
+    """Validate a list of IP addresses and networks, or text like `10.0.0.5,10.1.0.0/16`."""
     value = _list(value)
     if isinstance(value, list | tuple):
         for item in value:
@@ -164,7 +165,7 @@ def _networks(value: object) -> object:
                 ipaddress.ip_network(str(item))
             except ValueError:
                 hint = "write 10.0.0.5 or 10.1.0.0/16"
-                raise ValueError(f"{item!r} is no address and no network; {hint}") from None
+                raise ValueError(f"{item!r} is not an IP address or network; {hint}") from None
     return value
 
 
@@ -177,12 +178,14 @@ WebAddresses = Annotated[tuple[WebAddress, ...], NoDecode, BeforeValidator(_list
 
 
 def _issuer(value: object) -> object:
-    """Take the URL of an identity provider; empty for none."""
+    """Validate the URL of an identity provider. An empty value means no provider."""
     if isinstance(value, str) and value:
         if not value.startswith(("https://", "http://")) or re.search(r"[\s?#]", value):
-            raise ValueError(f"{value!r} is no issuer; write https://login.example.org")
+            raise ValueError(
+                f"{value!r} is not an issuer URL; write it like https://login.example.org"
+            )
         if not value.startswith("https://") and not is_this_machine(value):
-            raise ValueError(f"{value!r} would send tokens in the clear; write https://")
+            raise ValueError(f"{value!r} would send tokens in the clear; use an https:// URL")
     return value
 
 
