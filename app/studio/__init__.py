@@ -1,1 +1,1 @@
-"""The webhook studio: what came to bins, kept, found, explained, sent again and made use of."""
+"""The webhook studio: store, inspect, resend and convert the requests sent to bins."""

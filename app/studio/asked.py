@@ -1,7 +1,7 @@
-"""The request of a job as its target would get it now, put into a bin instead of being sent.
+"""Previews a job's HTTP request by capturing it in a request bin instead of sending it.
 
-Nothing leaves the node: it is written by what writes all requests, and so it is the same to the
-byte, but for the address, and secrets, which stay names.
+Nothing leaves the node. The request is built by the same code as real requests, so it is identical
+byte for byte, except that the address is the bin's and secret references are not resolved.
 """
 
 from __future__ import annotations
@@ -22,24 +22,24 @@ from engine.model.job import Job
 
 
 def asked_of(job: Job, base_url: str, address: str, now: int, actor: str) -> Capture:
-    """What a job would send now.
+    """Build the request that a job would send now, and return it as a capture.
 
     Args:
-        job: one that calls a URL.
-        base_url: of the node that has the bin.
-        address: of the bin.
-        now: when it is sent.
-        actor: who wants to see it.
+        job: a job that calls a URL.
+        base_url: the base URL of the node that hosts the request bin.
+        address: the path of the request bin.
+        now: the time at which the request is considered sent.
+        actor: the user who requested the preview.
 
     Raises:
-        InvalidDocument: it calls none, or its request cannot be written.
+        InvalidDocument: the job does not call a URL, or its request cannot be built.
     """
     webhook = job.spec.webhook
     if job.spec.protocol != "http" or not (webhook.url or webhook.connection):
-        raise InvalidDocument([Problem("job", "calls no URL", "one with a webhook")])
+        raise InvalidDocument([Problem("job", "calls no URL", "choose a job that has a webhook")])
     parts = urlsplit(webhook.url)
-    rest = parts.path + (f"?{parts.query}" if parts.query else "")
-    webhook = structs.replace(webhook, url=f"{base_url}{address}{rest}", connection="")
+    path_and_query = parts.path + (f"?{parts.query}" if parts.query else "")
+    webhook = structs.replace(webhook, url=f"{base_url}{address}{path_and_query}", connection="")
     job = structs.replace(job, spec=structs.replace(job.spec, webhook=webhook))
     run = Execution(
         id=f"exe_{new_request_id()[4:24]}",
@@ -61,11 +61,11 @@ def asked_of(job: Job, base_url: str, address: str, now: int, actor: str) -> Cap
     sent = prepared.webhook
     target = prepared.url.removeprefix(base_url)
     body = prepared.body if sends_body(sent) else b""
-    own = (line[:-1] + b":" if line.endswith(b";") else line for line in prepared.lines)
+    header_lines = (line[:-1] + b":" if line.endswith(b";") else line for line in prepared.lines)
     lines = [
         f"{sent.method} {target} HTTP/1.1".encode(),
         f"Host: {urlsplit(base_url).netloc}".encode(),
-        *own,
+        *header_lines,
         identity(request).encode(),
         *([b"Content-Length: %d" % len(body)] if sends_body(sent) else []),
     ]
@@ -75,7 +75,7 @@ def asked_of(job: Job, base_url: str, address: str, now: int, actor: str) -> Cap
         bin="",
         head=b"\r\n".join([*lines, b"\r\n"]),
         body=body,
-        path=rest,
+        path=path_and_query,
         client=actor,
         status=0,
     )

@@ -1,4 +1,4 @@
-"""A request as it came to a bin: its bytes, and what they say."""
+"""A capture: an HTTP request exactly as a request bin received it."""
 
 from __future__ import annotations
 
@@ -15,24 +15,24 @@ from engine.model.redaction import HIDDEN, is_sensitive, redacted_body, redacted
 from engine.model.signatures import SCHEMES, Hook
 
 SHOWN_MAX: Final = 256 * 1024
-"""So many bytes of a body stand in an answer about a capture; its bytes can be had whole."""
+"""Maximum body bytes in an API response about a capture. The raw download is complete."""
 _CONTROL: Final = re.compile(r"[\x00-\x08\x0b\x0e-\x1f\x7f-\x9f]")
 SIGNATURES: Final = frozenset(scheme.header.lower() for scheme in SCHEMES.values())
-"""A signature opens nothing, and people look for it."""
+"""Signature headers. They are not redacted: they grant no access and users need them."""
 
 
 class Capture(msgspec.Struct, frozen=True, kw_only=True):
-    """See the module.
+    """An HTTP request exactly as a request bin received it.
 
     Attributes:
-        at_us: when its last byte was there, which no two have alike on one node.
-        node: the one that received it, and keeps it.
-        head: from the request line to the empty line, as it came.
-        body: as it came, without the marks of chunks.
-        path: what the sender wrote behind the bin's address, with its query.
-        client: the address of who sent it.
-        status: what was answered; 0 where the connection was dropped.
-        signed: what a check of its signature came to, where its bin says who signs.
+        at_us: when the last byte arrived. It is unique on each node.
+        node: the node that received and stores the request.
+        head: the raw bytes from the request line to the blank line.
+        body: the raw body, without chunked-encoding markers.
+        path: the part of the URL after the bin's address, including the query.
+        client: the sender's address.
+        status: the response status, or 0 if the connection was dropped.
+        signed: whether the signature is valid, if the bin specifies the sender.
     """
 
     at_us: Instant
@@ -48,37 +48,37 @@ class Capture(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def id(self) -> str:
-        """By which any node finds it."""
+        """The capture's ID, by which any node can look it up."""
         return f"{self.at_us}-{self.node}"
 
     @property
     def line(self) -> str:
-        """The request line."""
+        """The HTTP request line."""
         return self.head.partition(b"\r\n")[0].decode("latin-1")
 
     @property
     def method(self) -> str:
-        """Of the request."""
+        """The HTTP method of the request."""
         return self.line.partition(" ")[0]
 
     @property
     def headers(self) -> list[tuple[str, str]]:
-        """Its headers in their order, repeated ones too."""
+        """The request headers in their original order, including repeated ones."""
         pairs = (line.partition(b":") for line in self.head.split(b"\r\n")[1:] if line)
         return [(name.decode("latin-1"), _text(value.strip())) for name, _, value in pairs]
 
     @property
     def hook(self) -> Hook:
-        """As whoever checks signatures reads it."""
+        """The request in the form that signature verification uses."""
         return Hook({name.lower(): text for name, text in self.headers}, self.body)
 
     @property
     def raw(self) -> bytes:
-        """All that came."""
+        """The complete request, head and body, as it was received."""
         return self.head + self.body
 
     def summary(self, *, revealed: bool = False) -> dict[str, Any]:
-        """What a list says of it."""
+        """Return the fields that represent this capture in a list."""
         content_type = next((v for n, v in self.headers if n.lower() == "content-type"), "")
         return {
             "id": self.id,
@@ -95,22 +95,25 @@ class Capture(msgspec.Struct, frozen=True, kw_only=True):
         }
 
     def document(self, *, revealed: bool) -> dict[str, Any]:
-        """All of it, credentials hidden unless they are asked for; a long body is cut."""
-        shown = self.body[:SHOWN_MAX]
-        text = text_of(shown)
+        """Return the capture's details, with credentials redacted unless `revealed` is set.
+
+        A long body is truncated.
+        """
+        preview = self.body[:SHOWN_MAX]
+        text = text_of(preview)
         if text is not None and not revealed:
             text = redacted_body(text)
         return self.summary(revealed=revealed) | {
             "http": self.line.rpartition("/")[2],
             "headers": [[name, text] for name, text in shown_headers(self.headers, revealed)],
             "body": text,
-            "body_base64": b64encode(shown).decode() if text is None else None,
+            "body_base64": b64encode(preview).decode() if text is None else None,
             "cut": len(self.body) > SHOWN_MAX,
         }
 
 
 def _text(value: bytes) -> str:
-    """A header's value; most that are no ASCII are UTF-8."""
+    """Decode a header value as UTF-8, the usual non-ASCII encoding, or else as Latin-1."""
     try:
         return value.decode()
     except UnicodeDecodeError:
@@ -118,17 +121,21 @@ def _text(value: bytes) -> str:
 
 
 def identity_of(text: str) -> tuple[Instant, str] | None:
-    """When and where a capture of an id came; None where it is none.
+    """Split a capture ID into its time and node, or return None if it is invalid.
 
     >>> identity_of("1700000000000000-chronos-1"), identity_of("x")
     ((1700000000000000, 'chronos-1'), None)
     """
-    at, _, node = text.partition("-")
-    return (int(at), node) if at.isascii() and at.isdecimal() and len(at) < 19 and node else None
+    timestamp, _, node = text.partition("-")
+    return (
+        (int(timestamp), node)
+        if timestamp.isascii() and timestamp.isdecimal() and len(timestamp) < 19 and node
+        else None
+    )
 
 
 def shown_headers(headers: Iterable[tuple[str, str]], revealed: bool) -> list[tuple[str, str]]:
-    """Headers for people: credentials hidden unless they are asked for."""
+    """Return headers for display, with credentials redacted unless `revealed` is set."""
     return [
         (name, text)
         if revealed or name.lower() in SIGNATURES or not is_sensitive(name)
@@ -138,9 +145,10 @@ def shown_headers(headers: Iterable[tuple[str, str]], revealed: bool) -> list[tu
 
 
 def text_of(body: bytes) -> str | None:
-    """A body as text, without a character that was cut at its end; None where it is none.
+    """Decode a body as UTF-8 text, or return None if it is binary.
 
-    What has signs that terminals obey is none, either.
+    A truncated final character is dropped. A body with terminal control characters counts as
+    binary.
     """
     try:
         text = body.decode()

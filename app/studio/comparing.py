@@ -1,4 +1,4 @@
-"""Two captures side by side: where their lines, headers and bodies differ."""
+"""Compares the methods, paths, headers and bodies of two captured requests."""
 
 from __future__ import annotations
 
@@ -13,16 +13,24 @@ DIFFERENCES_MAX: Final = 1_000
 
 
 def compare(left: Capture, right: Capture, *, revealed: bool) -> list[dict[str, Any]]:
-    """Each field that differs, with what stands on both sides; null where a side lacks it."""
-    ours, theirs = (_told(one, revealed=revealed) for one in (left, right))
-    found = [
-        {name: _as_said(value) for name, value in one.document().items()}
-        for one in differing("", ours, theirs, 0)
+    """Return each field that differs between two captures, with both values.
+
+    A value is null if that capture lacks the field.
+    """
+    left_fields, right_fields = (_told(capture, revealed=revealed) for capture in (left, right))
+    differences = [
+        {name: _as_said(value) for name, value in difference.document().items()}
+        for difference in differing("", left_fields, right_fields, 0)
     ]
-    if left.body != right.body and not any(one["field"].startswith("body") for one in found):
-        words = [f"{len(one.body):,} other bytes that say the same" for one in (left, right)]
-        found.append({"field": "body", "left": words[0], "right": words[1]})
-    return found[:DIFFERENCES_MAX]
+    if left.body != right.body and not any(
+        difference["field"].startswith("body") for difference in differences
+    ):
+        descriptions = [
+            f"{len(capture.body):,} bytes, different but with equivalent content"
+            for capture in (left, right)
+        ]
+        differences.append({"field": "body", "left": descriptions[0], "right": descriptions[1]})
+    return differences[:DIFFERENCES_MAX]
 
 
 def _told(capture: Capture, *, revealed: bool) -> dict[str, Any]:
@@ -39,33 +47,35 @@ def _told(capture: Capture, *, revealed: bool) -> dict[str, Any]:
 
 
 def _said(body: bytes, *, revealed: bool) -> Any:
-    """What a body says: JSON as its values, lists by their places."""
+    """Parse a body for comparison: JSON into values, and multi-line text into lines."""
     text = text_of(body)
     if text is None:
         return f"{len(body):,} bytes: {body[:64].hex(' ')}"
-    shown = text if revealed else redacted_body(text)
+    visible_text = text if revealed else redacted_body(text)
     try:
-        return _by_place(json.loads(shown))
+        return _by_place(json.loads(visible_text))
     except (ValueError, RecursionError):
-        return dict(enumerate(shown.splitlines(), 1)) if "\n" in shown else shown
+        return (
+            dict(enumerate(visible_text.splitlines(), 1)) if "\n" in visible_text else visible_text
+        )
 
 
 class _List(dict[str, Any]):
-    """A list by its places, so that it is compared place by place."""
+    """A list stored as a dict by index, so that it is compared item by item."""
 
 
 def _as_said(value: Any) -> Any:
-    """The value with its lists as they were."""
+    """Convert each `_List` in a value back into an ordinary list."""
     if isinstance(value, _List):
-        return [_as_said(one) for one in value.values()]
+        return [_as_said(item) for item in value.values()]
     if isinstance(value, dict):
-        return {name: _as_said(one) for name, one in value.items()}
+        return {name: _as_said(item) for name, item in value.items()}
     return value
 
 
 def _by_place(value: Any) -> Any:
     if isinstance(value, list):
-        return _List((str(place), _by_place(one)) for place, one in enumerate(value))
+        return _List((str(index), _by_place(item)) for index, item in enumerate(value))
     if isinstance(value, dict):
-        return {name: _by_place(one) for name, one in value.items()}
+        return {name: _by_place(item) for name, item in value.items()}
     return value

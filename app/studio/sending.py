@@ -1,4 +1,7 @@
-"""Sends a capture again, as it was or changed, and signed anew: as jobs send, by their guards."""
+"""Resends a captured request, optionally changed and re-signed.
+
+The request goes through the same dispatcher and safety checks as a job's request.
+"""
 
 from __future__ import annotations
 
@@ -25,13 +28,13 @@ OWN: Final = frozenset(
         *("trailer", "upgrade", "expect", "proxy-connection", "accept-encoding"),
     }
 )
-"""Headers of the connection that a request came by; the next one has its own."""
+"""Headers that belong to the original connection and are not copied when resending."""
 
 
 class Wanted(NamedTuple):
-    """What is sent: where to, and what differs from the capture.
+    """The destination of a resent request, and the changes to make to the capture.
 
-    A header that is None is left out. `body` is text, or bytes as they are.
+    A header set to None is removed. `body` is sent as given, whether it is text or binary.
     """
 
     url: str
@@ -41,11 +44,11 @@ class Wanted(NamedTuple):
 
 
 class CaptureSender:
-    """See the module; for the loop of the API.
+    """Resends captured requests through the job dispatcher. Use it on the API's event loop.
 
     Args:
-        make_worker: called with the first request.
-        clock: the cluster's time.
+        make_worker: creates the dispatch worker when the first request is sent.
+        clock: the cluster clock.
     """
 
     def __init__(self, make_worker: MakeWorker, clock: Clock):
@@ -57,7 +60,7 @@ class CaptureSender:
     async def send(
         self, namespace: str, webhook: Webhook, lines: str = "", *, timeout_us: int = TIMEOUT_US
     ) -> dict[str, Any]:
-        """Send a request as a job of a namespace would; what came of it."""
+        """Send a request as a job in `namespace` would, and return the result."""
         now = self._clock.now_us()
         spec = JobSpec(
             name="webhook-studio",
@@ -104,49 +107,51 @@ class CaptureSender:
             self._worker.cancel(identity)
 
     def _hear(self, results: list[AttemptResult]) -> None:
-        for one in results:
-            awaited = self._awaited.get(one.execution_id)
+        for result in results:
+            awaited = self._awaited.get(result.execution_id)
             if awaited is not None and not awaited.done():
-                awaited.set_result(one)
+                awaited.set_result(result)
 
     def stop(self) -> None:
-        """Let go of what is under way."""
+        """Stop the dispatch worker, abandoning any requests in progress."""
         if self._worker is not None:
             self._worker.stop(0)
 
 
 def again(
-    capture: Capture, wanted: Wanted, *, sender: str = "", secret: str = "", now: int = 0
+    capture: Capture, options: Wanted, *, sender: str = "", secret: str = "", now: int = 0
 ) -> tuple[Webhook, str]:
-    """A capture as the request that is sent, and its repeated headers as lines.
+    """Build the webhook that resends a capture, plus raw lines for repeated headers.
 
-    Where a secret is given, it is signed anew as that sender does it.
+    If `secret` is given, the request is re-signed with the scheme of `sender`.
 
     Raises:
-        ValueError: the secret stands for no key.
+        ValueError: the secret is not a valid signing key.
     """
-    body = capture.body if wanted.body is None else wanted.body
-    changed = {name.lower(): text for name, text in wanted.headers.items()}
+    body = capture.body if options.body is None else options.body
+    changed = {name.lower(): text for name, text in options.headers.items()}
     if secret and sender in SCHEMES:
         identity = capture.hook.said(SCHEMES[sender].identity.lower()) or new_request_id()
-        made = SCHEMES[sender].sign(secret, body, now, identity)
-        changed |= {name.lower(): text for name, text in made.items()}
-    names = {name.lower(): name for name in wanted.headers}
+        signature_headers = SCHEMES[sender].sign(secret, body, now, identity)
+        changed |= {name.lower(): text for name, text in signature_headers.items()}
+    names = {name.lower(): name for name in options.headers}
     headers: dict[str, str] = {}
     lines = []
     for name, text in capture.headers:
         lowered = name.lower()
         if lowered in OWN or lowered in changed:
             continue
-        if lowered in (one.lower() for one in headers):
+        if lowered in (existing.lower() for existing in headers):
             lines.append(f"\r\n{name}: {text}")
         else:
             headers[name] = text
-    spelled = {name.lower(): name for name, _ in capture.headers} | names
-    headers |= {spelled.get(name, name): text for name, text in changed.items() if text is not None}
+    original_case = {name.lower(): name for name, _ in capture.headers} | names
+    headers |= {
+        original_case.get(name, name): text for name, text in changed.items() if text is not None
+    }
     webhook = Webhook(
-        url=wanted.url,
-        method=wanted.method or capture.method,
+        url=options.url,
+        method=options.method or capture.method,
         headers=headers,
         body=body.decode(errors="surrogateescape"),
     )
@@ -154,11 +159,11 @@ def again(
 
 
 def _document(result: AttemptResult) -> dict[str, Any]:
-    """What came back, in the words that other studios have for it."""
+    """Describe an attempt's result with the field names that other webhook tools use."""
     steps: list[Any] = msgspec.json.decode(result.trace) if result.trace else []
-    told = {kind: detail for kind, _, detail in steps}
-    asked, came = told.get("request", {}), told.get("response", {})
-    headers = came.get("headers", {})
+    details = {kind: detail for kind, _, detail in steps}
+    request, response = details.get("request", {}), details.get("response", {})
+    headers = response.get("headers", {})
     kind = next((text for name, text in headers.items() if name.lower() == "content-type"), "")
     nanoseconds = 1000
     return {
@@ -166,17 +171,17 @@ def _document(result: AttemptResult) -> dict[str, Any]:
         "status_code": result.status_code,
         "headers": headers,
         "body": result.response,
-        "body_size": came.get("bytes", 0),
+        "body_size": response.get("bytes", 0),
         "content_type": kind,
         "duration": (result.finished_us - result.started_us) * nanoseconds,
-        "dns_time": asked.get("dns_us", 0) * nanoseconds,
-        "connect_time": asked.get("connect_us", 0) * nanoseconds,
-        "tls_time": asked.get("tls_us", 0) * nanoseconds,
-        "first_byte_time": came.get("first_byte_us", 0) * nanoseconds,
+        "dns_time": request.get("dns_us", 0) * nanoseconds,
+        "connect_time": request.get("connect_us", 0) * nanoseconds,
+        "tls_time": request.get("tls_us", 0) * nanoseconds,
+        "first_byte_time": response.get("first_byte_us", 0) * nanoseconds,
         "success": result.outcome is AttemptOutcome.SUCCESS,
         "error": result.error,
         "timestamp": rfc3339(result.started_us),
         "request_echo": {
-            name: asked[name] for name in ("method", "url", "headers", "body") if name in asked
+            name: request[name] for name in ("method", "url", "headers", "body") if name in request
         },
     }

@@ -1,8 +1,8 @@
-"""What came to the bins of this node, in one SQLite file beside the log.
+"""SQLite storage for the requests that this node's request bins receive.
 
-A capture is acknowledged once it is on the disk. Those that come together are written together, so
-a burst costs few waits for the disk. Captures make room by their bin's limits, and where all are
-too large, the largest bin loses its oldest.
+A capture is acknowledged once it is on disk. Captures that arrive together are written in one
+transaction, so a burst needs few disk syncs. Old captures are deleted according to each bin's
+limits. If the total is still too large, the largest bin loses its oldest captures.
 """
 
 from __future__ import annotations
@@ -29,26 +29,28 @@ log = structlog.get_logger(__name__)
 
 FILE: Final = "captures.sqlite"
 TOGETHER_MAX: Final = 500
-"""So many captures are written at once."""
+"""The number of captures at which a write batch is closed."""
 BIN_BYTES_MAX: Final = 512 << 20
 ALL_BYTES_MAX: Final = 2 << 30
 LOOK_US: Final = 5 * SECOND_US
-"""So often what is too old, or too much, makes room."""
+"""How often captures that exceed the age or size limits are deleted."""
 _COLUMNS: Final = "at_us, bin, head, path, client, status, signed, size"
 _LATEST: Final = (
-    f"SELECT {_COLUMNS} FROM captures WHERE bin = ? AND at_us >= ? "  # noqa: S608  # our own names
+    # constant column names
+    f"SELECT {_COLUMNS} FROM captures WHERE bin = ? AND at_us >= ? "  # noqa: S608
     "ORDER BY at_us DESC LIMIT ?"
 )
 _AFTER: Final = (
-    f"SELECT {_COLUMNS} FROM captures WHERE bin = ? AND at_us > ? "  # noqa: S608  # our own names
+    # constant column names
+    f"SELECT {_COLUMNS} FROM captures WHERE bin = ? AND at_us > ? "  # noqa: S608
     "ORDER BY at_us LIMIT ?"
 )
 _ONE: Final = (
-    f"SELECT {_COLUMNS}, body FROM captures "  # noqa: S608  # our own names
+    f"SELECT {_COLUMNS}, body FROM captures "  # noqa: S608  # constant column names
     "WHERE bin = ? AND at_us = ?"
 )
 _INSERT: Final = (
-    f"INSERT INTO captures ({_COLUMNS}, bytes, body) "  # noqa: S608  # our own names
+    f"INSERT INTO captures ({_COLUMNS}, bytes, body) "  # noqa: S608  # constant column names
     "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
 )
 _SCHEMA: Final = """
@@ -69,25 +71,26 @@ CREATE INDEX IF NOT EXISTS of_bins ON captures (bin, at_us, bytes);
 
 
 class NotKept(ChronosError):
-    """A capture could not be written; the message says why."""
+    """A captured request could not be stored. The message gives the reason."""
 
 
 class Limits(NamedTuple):
-    """So many captures a bin keeps, and none that came before a time."""
+    """How many captures a request bin retains, and the earliest time that it retains."""
 
     keep: int
     since_us: Instant
 
 
 class CaptureStore:
-    """See the module; any thread may call it.
+    """Thread-safe SQLite store for the requests captured on this node.
 
     Args:
-        folder: made with the first capture.
-        node: the name of this one.
-        clock: stamps what comes.
-        limits: of the bins that there are, by `namespace/name`; None while that is not known.
-        on_kept: called in the thread that writes, whenever something was written.
+        folder: the database directory, created when the first capture arrives.
+        node: this node's name.
+        clock: provides the timestamps of captures.
+        limits: returns the limits of each existing bin by `namespace/name`, or None while they are
+            not known yet.
+        on_kept: called in the writer thread after captures are written.
     """
 
     def __init__(
@@ -112,28 +115,28 @@ class CaptureStore:
         self._batch: list[tuple[Capture, Future[Capture]]] = []
 
     def put(self, capture: Capture) -> Future[Capture]:
-        """Keep a capture; the future has it as it was stamped, once it is on the disk.
+        """Queue a capture, and return a future for the timestamped capture once it is on disk.
 
-        It raises `NotKept` where it cannot be written.
+        The future raises `NotKept` if the capture cannot be written.
         """
-        kept: Future[Capture] = Future()
-        kept.set_running_or_notify_cancel()  # whoever leaves meanwhile does not take it back
+        future: Future[Capture] = Future()
+        future.set_running_or_notify_cancel()  # a caller that disconnects cannot cancel it
         with self._starting:
             if self._is_over or self._error:
-                kept.set_exception(NotKept(self._error or "this node stops"))
-                return kept
+                future.set_exception(NotKept(self._error or "this node is shutting down"))
+                return future
             self._start()
-            self._queue.put((capture, kept))
-        return kept
+            self._queue.put((capture, future))
+        return future
 
     def start(self) -> None:
-        """Let what is too old go, where something was kept before."""
+        """Start the writer if the database exists, so that expired captures are deleted."""
         with self._starting:
             if self._file.exists():
                 self._start()
 
     def stop(self) -> None:
-        """Write what waits, and end."""
+        """Write the queued captures and stop the writer thread."""
         with self._starting:
             self._is_over = True
             self._queue.put(None)
@@ -150,17 +153,17 @@ class CaptureStore:
     # ---- reading -----------------------------------------------------------------------------
 
     def latest(self, bin_: str, limit: int, since_us: Instant = 0) -> list[Capture]:
-        """The newest captures of a bin without their bodies, the newest first."""
+        """Return a bin's latest captures without their bodies, newest first."""
         return self._read(_LATEST, (bin_, since_us, limit))
 
     def after(self, bin_: str, at_us: Instant, limit: int) -> list[Capture]:
-        """What came to a bin after a capture, the oldest first, without bodies."""
+        """Return a bin's captures after `at_us` without their bodies, oldest first."""
         return self._read(_AFTER, (bin_, at_us, limit))
 
     def one(self, bin_: str, at_us: Instant) -> Capture | None:
-        """A capture with its body."""
-        found = self._read(_ONE, (bin_, at_us))
-        return found[0] if found else None
+        """Return a single capture with its body, or None if it does not exist."""
+        captures = self._read(_ONE, (bin_, at_us))
+        return captures[0] if captures else None
 
     def _read(self, query: str, values: tuple[object, ...]) -> list[Capture]:
         if not self._file.exists():
@@ -193,7 +196,7 @@ class CaptureStore:
             signed=None if signed is None else bool(signed),
         )
 
-    # ---- writing, in a thread of its own -------------------------------------------------------
+    # ---- writer thread -------------------------------------------------------------------------
 
     def _run(self) -> None:
         self._error = ""
@@ -206,15 +209,15 @@ class CaptureStore:
     def _keep_up(self) -> None:
         with closing(self._open()) as db:
             at_us = db.execute("SELECT max(at_us) FROM captures").fetchone()[0] or 0
-            look_us = 0
-            for together in self._batches():
-                if together:
-                    self._batch = together
-                    at_us = self._write(db, together, at_us)
+            next_prune_us = 0
+            for batch in self._batches():
+                if batch:
+                    self._batch = batch
+                    at_us = self._write(db, batch, at_us)
                     self._batch = []
-                if self._clock.monotonic_us() >= look_us:
+                if self._clock.monotonic_us() >= next_prune_us:
                     self._make_room(db)
-                    look_us = self._clock.monotonic_us() + LOOK_US
+                    next_prune_us = self._clock.monotonic_us() + LOOK_US
 
     def _open(self) -> sqlite3.Connection:
         self._file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -223,11 +226,13 @@ class CaptureStore:
         except sqlite3.DatabaseError as error:
             if isinstance(error, sqlite3.OperationalError):
                 raise
-            aside = self._file.with_suffix(".damaged")
-            log.exception("captures are damaged, and set aside", file=str(aside))
-            self._file.replace(aside)
-            for rest in ("-wal", "-shm"):
-                self._file.with_name(FILE + rest).unlink(missing_ok=True)
+            quarantine_path = self._file.with_suffix(".damaged")
+            log.exception(
+                "capture database is damaged and was quarantined", file=str(quarantine_path)
+            )
+            self._file.replace(quarantine_path)
+            for suffix in ("-wal", "-shm"):
+                self._file.with_name(FILE + suffix).unlink(missing_ok=True)
             return self._opened()
 
     def _opened(self) -> sqlite3.Connection:
@@ -239,27 +244,30 @@ class CaptureStore:
         return db
 
     def _batches(self) -> Iterator[list[tuple[Capture, Future[Capture]]]]:
-        """What waits, together; nothing where it is time to look, and the end once it stops."""
+        """Yield batches of queued captures until the store stops.
+
+        An empty batch is yielded when the queue is idle, so that old captures are still deleted.
+        """
         while True:
-            together: list[tuple[Capture, Future[Capture]]] = []
+            batch: list[tuple[Capture, Future[Capture]]] = []
             try:
                 item = self._queue.get(timeout=LOOK_US / SECOND_US)
-                while item is not None and len(together) < TOGETHER_MAX:
-                    together.append(item)
+                while item is not None and len(batch) < TOGETHER_MAX:
+                    batch.append(item)
                     item = self._queue.get_nowait()
             except Empty:
-                yield together
+                yield batch
                 continue
-            yield [*together, item] if item else together
+            yield [*batch, item] if item else batch
             if item is None:
                 return
 
     def _write(
-        self, db: sqlite3.Connection, together: list[tuple[Capture, Future[Capture]]], at_us: int
+        self, db: sqlite3.Connection, batch: list[tuple[Capture, Future[Capture]]], at_us: int
     ) -> int:
-        """Write captures, each with a later time than the one before; the last one's."""
+        """Write a batch with strictly increasing timestamps, and return the last timestamp."""
         stamped = []
-        for capture, _ in together:
+        for capture, _ in batch:
             at_us = max(at_us + 1, self._clock.now_us())
             stamped.append(structs.replace(capture, at_us=at_us, size=len(capture.body)))
         try:
@@ -268,26 +276,38 @@ class CaptureStore:
                     _INSERT,
                     (
                         (
-                            *(one.at_us, one.bin, one.head, one.path, one.client, one.status),
-                            *(one.signed, one.size, len(one.head) + one.size, one.body),
+                            *(
+                                stored.at_us,
+                                stored.bin,
+                                stored.head,
+                                stored.path,
+                                stored.client,
+                                stored.status,
+                            ),
+                            *(
+                                stored.signed,
+                                stored.size,
+                                len(stored.head) + stored.size,
+                                stored.body,
+                            ),
                         )
-                        for one in stamped
+                        for stored in stamped
                     ),
                 )
         except sqlite3.Error as error:
-            log.warning("captures were not kept", number=len(together), error=str(error))
-            for _, kept in together:
-                kept.set_exception(NotKept(f"it cannot be kept: {error}"))
+            log.warning("failed to store captures", number=len(batch), error=str(error))
+            for _, future in batch:
+                future.set_exception(NotKept(f"the request cannot be stored: {error}"))
             return at_us
-        for (_, kept), capture in zip(together, stamped, strict=True):
-            kept.set_result(capture)
+        for (_, future), capture in zip(batch, stamped, strict=True):
+            future.set_result(capture)
         self._on_kept()
         return at_us
 
     def _refuse_all(self, reason: str) -> None:
-        """Fail the captures that wait, and new ones until the writer is restarted."""
+        """Fail all queued captures, and reject new ones until the writer is restarted."""
         with self._starting:
-            self._error = f"it cannot be kept: {reason}"
+            self._error = f"the request cannot be stored: {reason}"
             queued = [self._queue.get() for _ in range(self._queue.qsize())]
         for _, future in (*self._batch, *filter(None, queued)):
             if not future.done():
@@ -299,16 +319,16 @@ class CaptureStore:
             return
         try:
             sizes: dict[str, int] = {}
-            found = db.execute("SELECT bin, sum(bytes) FROM captures GROUP BY bin").fetchall()
-            for bin_, size in found:
-                wanted = limits.get(bin_)
-                if wanted is None:
+            bin_sizes = db.execute("SELECT bin, sum(bytes) FROM captures GROUP BY bin").fetchall()
+            for bin_, size in bin_sizes:
+                retention = limits.get(bin_)
+                if retention is None:
                     db.execute("DELETE FROM captures WHERE bin = ?", (bin_,))
                     continue
                 db.execute(
                     "DELETE FROM captures WHERE bin = ? AND (at_us < ? OR at_us <= (SELECT at_us "
                     "FROM captures WHERE bin = ? ORDER BY at_us DESC LIMIT 1 OFFSET ?))",
-                    (bin_, wanted.since_us, bin_, wanted.keep),
+                    (bin_, retention.since_us, bin_, retention.keep),
                 )
                 is_large = size > BIN_BYTES_MAX
                 sizes[bin_] = self._cut(db, bin_, BIN_BYTES_MAX) if is_large else size
@@ -317,10 +337,10 @@ class CaptureStore:
                 sizes[largest] = self._cut(db, largest, sizes[largest] * 3 // 4)
             db.execute("PRAGMA incremental_vacuum(10000)").fetchall()
         except sqlite3.Error as error:
-            log.warning("old captures stay", error=str(error))
+            log.warning("failed to delete old captures", error=str(error))
 
     def _cut(self, db: sqlite3.Connection, bin_: str, most: int) -> int:
-        """Let the oldest of a bin go until it has no more bytes than these; how many it has."""
+        """Delete a bin's oldest captures until it fits in `most` bytes; return its new size."""
         total, cut_us = 0, 0
         for at_us, size in db.execute(
             "SELECT at_us, bytes FROM captures WHERE bin = ? ORDER BY at_us DESC", (bin_,)

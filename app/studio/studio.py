@@ -1,7 +1,7 @@
-"""The bins of the cluster: taken in here, and found on every node.
+"""Request bins: receives requests on this node and looks up captures on all nodes.
 
-A capture stays on the node that received it. Whoever asks any node hears of all, since that one
-asks the others; it also says which of them did not answer.
+A capture stays on the node that received it. Any node can list all captures, because it queries the
+other nodes. The result names the nodes that did not respond.
 """
 
 from __future__ import annotations
@@ -35,18 +35,19 @@ from engine.state.view import View
 FOLDER: Final = "captures"
 PATH: Final = "/internal/captures"
 SINCE: Final = "since_us"
-"""Where a bin keeps since when its captures are shown: those before were thrown away."""
+"""Key under which a bin stores when it was last cleared. Older captures are hidden."""
 LIST_S: Final = 2.0
 BODY_S: Final = 30.0
-"""So long a node may take to answer."""
+"""Timeouts for another node to return a list of captures, or one with its body."""
 PEERS_S: Final = 1.0
-"""So often the other nodes are asked while somebody waits for captures."""
+"""How often other nodes are polled while a caller waits for new captures."""
 
 
 class Question(msgspec.Struct, frozen=True, kw_only=True):
-    """What nodes ask each other of a bin: the newest, what follows a capture, or one.
+    """A query between nodes for a bin's latest captures, newer ones, or a single one.
 
-    `after` has by node the latest capture that is known; of a node that is not in it, all is new.
+    `after` maps each node to the time of its latest known capture. All captures of a node that is
+    not listed count as new.
     """
 
     bin: str
@@ -57,24 +58,25 @@ class Question(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Found(NamedTuple):
-    """Captures, and the nodes that did not answer."""
+    """The captures found across the cluster, and the nodes that did not respond."""
 
     captures: list[Capture]
     missing: list[str]
 
 
 class Studio:
-    """See the module.
+    """Receives requests for request bins, and finds their captures across the cluster.
 
     Args:
-        data_dir: of this node.
-        node: the name of this one.
-        clock: the cluster's time.
-        view: where the bins are.
-        keyring: opens their secrets.
-        peers: know where the other nodes are.
-        tokens: what members show each other, one of them.
-        is_known: whether the state was read, so that a bin that is not there is gone.
+        data_dir: this node's data directory.
+        node: this node's name.
+        clock: the cluster clock.
+        view: the cluster state, which defines the bins.
+        keyring: decrypts the secrets of bins.
+        peers: provides the addresses of the other nodes.
+        tokens: the tokens with which cluster members authenticate to each other.
+        is_known: returns whether the cluster state has been loaded, so that a missing bin can be
+            treated as deleted.
     """
 
     def __init__(
@@ -103,55 +105,59 @@ class Studio:
         self.store = CaptureStore(data_dir / FOLDER, node, clock, self._limits, self._wake)
 
     def spec(self, one: Resource) -> BinSpec:
-        """What a bin says; of one that only a newer release understands, the defaults."""
-        kept = self._specs.get(one.key)
-        if kept is None or kept[0] is not one:
+        """Return a bin's settings, or the defaults if only a newer release can parse them."""
+        cached = self._specs.get(one.key)
+        if cached is None or cached[0] is not one:
             try:
                 spec = BinSpec.model_validate(one.body | {"secret": "-" if one.sealed else ""})
             except ValidationError:
                 spec = BinSpec()
-            kept = self._specs[one.key] = one, spec
-        return kept[1]
+            cached = self._specs[one.key] = one, spec
+        return cached[1]
 
-    # ---- taking in -----------------------------------------------------------------------------
+    # ---- receiving requests --------------------------------------------------------------------
 
     def find(self, namespace: str, name: str, key: str) -> Resource | None:
-        """The bin at an address; None where nothing is, or the key is another."""
-        found = self._view.resource(key_of(BIN, namespace, name))
-        known = str(found.own.get(KEY, "")) if found else ""
-        return found if known and hmac.compare_digest(known.encode(), key.encode()) else None
+        """Return the bin at an address, or None if it does not exist or the key is wrong."""
+        request_bin = self._view.resource(key_of(BIN, namespace, name))
+        expected_key = str(request_bin.own.get(KEY, "")) if request_bin else ""
+        return (
+            request_bin
+            if expected_key and hmac.compare_digest(expected_key.encode(), key.encode())
+            else None
+        )
 
-    def lets_in(self, one: Resource) -> bool:
-        """Whether a bin takes one more request now."""
-        rate = self.spec(one).rate
-        kept = self._rates.get(one.key)
-        if kept is None or kept[0] != rate:
+    def lets_in(self, request_bin: Resource) -> bool:
+        """Count a request against a bin's rate limit, and return whether it is allowed."""
+        rate = self.spec(request_bin).rate
+        cached = self._rates.get(request_bin.key)
+        if cached is None or cached[0] != rate:
             parsed = parse_rate(rate)
             clock_us = self._clock.monotonic_us
             limit = Limit("bin", parsed, clock_us=clock_us) if parsed else None
-            kept = self._rates[one.key] = rate, limit
-        if kept[1] is None:
+            cached = self._rates[request_bin.key] = rate, limit
+        if cached[1] is None:
             return True
-        bucket = kept[1].bucket(one.key)
+        bucket = cached[1].bucket(request_bin.key)
         if bucket.here < 1:
             return False
         bucket.here -= 1
         return True
 
-    def next_answer(self, one: Resource) -> PlayedAnswer:
-        """What a bin answers now; each answer in its turn, and the last from then on."""
-        answers = self.spec(one).answers or (PlayedAnswer(),)
-        version, number = self._played.get(one.key, (one.version, 0))
-        if version != one.version:
+    def next_answer(self, request_bin: Resource) -> PlayedAnswer:
+        """Return a bin's next configured response. The last one repeats indefinitely."""
+        responses = self.spec(request_bin).answers or (PlayedAnswer(),)
+        version, number = self._played.get(request_bin.key, (request_bin.version, 0))
+        if version != request_bin.version:
             number = 0
-        self._played[one.key] = one.version, number + 1
-        return answers[min(number, len(answers) - 1)]
+        self._played[request_bin.key] = request_bin.version, number + 1
+        return responses[min(number, len(responses) - 1)]
 
     async def keep(self, one: Resource, capture: Capture) -> Capture:
-        """Keep what came, with the verdict on its signature; it is on the disk by then.
+        """Verify a captured request's signature, store it, and wait until it is on disk.
 
         Raises:
-            NotKept: it is not.
+            NotKept: the capture could not be stored.
         """
         sender = self.spec(one).webhook
         if sender:
@@ -161,70 +167,70 @@ class Studio:
             capture = msgspec.structs.replace(capture, signed=is_signed)
         return await asyncio.wrap_future(self.store.put(capture))
 
-    def secret(self, one: Resource) -> str:
-        """By which a bin's sender signs; empty where none is known here."""
+    def secret(self, request_bin: Resource) -> str:
+        """Return a bin's signing secret, or "" if it has none or it cannot be decrypted."""
         try:
-            sealed = one.sealed.get("secret", "")
-            return self._keyring.open(sealed, f"{one.key}.secret") if sealed else ""
+            sealed = request_bin.sealed.get("secret", "")
+            return self._keyring.open(sealed, f"{request_bin.key}.secret") if sealed else ""
         except Locked:
             return ""
 
-    # ---- finding -------------------------------------------------------------------------------
+    # ---- looking up captures -------------------------------------------------------------------
 
-    async def latest(self, one: Resource, limit: int) -> Found:
-        """The newest captures of a bin, on whatever node, the newest first."""
-        found = await self._all(self._question(one, limit=limit))
-        found.captures.sort(key=lambda capture: capture.at_us, reverse=True)
-        return Found(found.captures[:limit], found.missing)
+    async def latest(self, request_bin: Resource, limit: int) -> Found:
+        """Return a bin's latest captures from all nodes, newest first."""
+        result = await self._all(self._question(request_bin, limit=limit))
+        result.captures.sort(key=lambda capture: capture.at_us, reverse=True)
+        return Found(result.captures[:limit], result.missing)
 
     async def after(
         self, one: Resource, known: Sequence[str], limit: int, wait_s: float = 0
     ) -> Found:
-        """What came after the captures that somebody knows, one of each node, the oldest first.
+        """Return the captures newer than the `known` IDs (one per node), oldest first.
 
-        Where there is nothing, wait for so long.
+        If there are none, wait up to `wait_s` seconds for one to arrive.
         """
-        places = [place for text in known if (place := identity_of(text))]
-        after = {node: at_us for at_us, node in sorted(places)}
+        positions = [position for text in known if (position := identity_of(text))]
+        after = {node: at_us for at_us, node in sorted(positions)}
         question = self._question(one, limit=limit, after=after)
         loop = asyncio.get_running_loop()
         until = loop.time() + wait_s
         follower = Follower()
         self._followers.add(follower)
         try:
-            found = await self._all(question)
-            while not found.captures and (left := until - loop.time()) > 0:
-                await follower.wait(min(left, PEERS_S))
-                found = await self._all(question)
+            result = await self._all(question)
+            while not result.captures and (remaining_s := until - loop.time()) > 0:
+                await follower.wait(min(remaining_s, PEERS_S))
+                result = await self._all(question)
         finally:
             self._followers.discard(follower)
-        found.captures.sort(key=lambda capture: capture.at_us)
-        return Found(found.captures[:limit], found.missing)
+        result.captures.sort(key=lambda capture: capture.at_us)
+        return Found(result.captures[:limit], result.missing)
 
     async def one(self, one: Resource, identity: str) -> Capture | None:
-        """A capture by its id, with its body.
+        """Return the capture with the given ID, including its body, from whichever node has it.
 
         Raises:
-            httpx.HTTPError: the node that keeps it does not answer.
+            httpx.HTTPError: the node that stores the capture does not respond.
         """
-        place = identity_of(identity)
-        if place is None:
+        position = identity_of(identity)
+        if position is None:
             return None
-        at_us, node = place
+        at_us, node = position
         question = self._question(one, at_us=at_us)
         if node == self.node:
-            found = await self.answer(question)
+            captures = await self.answer(question)
         else:
             urls = dict(self._others())
-            found = await self._ask(urls[node], question) if node in urls else []
-        return found[0] if found else None
+            captures = await self._ask(urls[node], question) if node in urls else []
+        return captures[0] if captures else None
 
     async def answer(self, question: Question) -> list[Capture]:
-        """What this node keeps of that."""
+        """Return the captures stored on this node that match a query."""
         store = self.store
         if question.at_us:
-            found = await asyncio.to_thread(store.one, question.bin, question.at_us)
-            return [found] if found and found.at_us >= question.since_us else []
+            capture = await asyncio.to_thread(store.one, question.bin, question.at_us)
+            return [capture] if capture and capture.at_us >= question.since_us else []
         if question.after is None:
             return await asyncio.to_thread(
                 store.latest, question.bin, question.limit, question.since_us
@@ -232,25 +238,27 @@ class Studio:
         after = max(question.after.get(self.node, 0), question.since_us - 1)
         return await asyncio.to_thread(store.after, question.bin, after, question.limit)
 
-    def _question(self, one: Resource, **how: Any) -> Question:
-        since_us = self._since(one)
-        return Question(bin=f"{one.namespace}/{one.name}", since_us=since_us, **how)
+    def _question(self, request_bin: Resource, **fields: Any) -> Question:
+        since_us = self._since(request_bin)
+        return Question(
+            bin=f"{request_bin.namespace}/{request_bin.name}", since_us=since_us, **fields
+        )
 
     async def _all(self, question: Question) -> Found:
-        others = self._others()
-        own, *answers = await asyncio.gather(
+        other_nodes = self._others()
+        local_captures, *responses = await asyncio.gather(
             self.answer(question),
-            *(self._ask(url, question) for _, url in others),
+            *(self._ask(url, question) for _, url in other_nodes),
             return_exceptions=True,
         )
-        if isinstance(own, BaseException):
-            raise own
-        captures, missing = [*own], []
-        for (node, _), found in zip(others, answers, strict=True):
-            if isinstance(found, BaseException):
+        if isinstance(local_captures, BaseException):
+            raise local_captures
+        captures, missing = [*local_captures], []
+        for (node, _), response in zip(other_nodes, responses, strict=True):
+            if isinstance(response, BaseException):
                 missing.append(node)
             else:
-                captures += found
+                captures += response
         return Found(captures, missing)
 
     async def _ask(self, url: str, question: Question) -> list[Capture]:
@@ -265,31 +273,33 @@ class Studio:
             )
         except httpx.HTTPStatusError as error:
             if error.response.status_code < httpx.codes.INTERNAL_SERVER_ERROR:
-                return []  # an older node, which has no bins
+                return []  # an older release without request bins
             raise
         return msgspec.convert(data, list[Capture])
 
     def _others(self) -> list[tuple[str, str]]:
-        """The other nodes, by name and URL."""
+        """Return the name and URL of each other node."""
         if self._peers is None:
             return []
         return [(node.node, url) for node, url in self._peers.members()]
 
-    # ---- in the thread that writes -------------------------------------------------------------
+    # ---- called in the writer thread -----------------------------------------------------------
 
     def _wake(self) -> None:
         for follower in [*self._followers]:
             follower.wake()
 
-    def _since(self, one: Resource) -> Instant:
-        """Since when the captures of a bin are kept."""
-        oldest = self._clock.now_us() - parse_duration(self.spec(one).keep_for)
-        return max(oldest, one.created_us, int(one.own.get(SINCE, 0)))
+    def _since(self, request_bin: Resource) -> Instant:
+        """Return the earliest time for which a bin's captures are retained."""
+        oldest = self._clock.now_us() - parse_duration(self.spec(request_bin).keep_for)
+        return max(oldest, request_bin.created_us, int(request_bin.own.get(SINCE, 0)))
 
     def _limits(self) -> Mapping[str, Limits] | None:
         if not self._is_known():
             return None
         return {
-            f"{one.namespace}/{one.name}": Limits(self.spec(one).keep, self._since(one))
-            for one in self._view.resources(BIN)
+            f"{request_bin.namespace}/{request_bin.name}": Limits(
+                self.spec(request_bin).keep, self._since(request_bin)
+            )
+            for request_bin in self._view.resources(BIN)
         }

@@ -1,4 +1,7 @@
-"""What a capture becomes: a job, a trigger, a test, a command. Text stays text in all."""
+"""Converts a captured request into a job, trigger, pytest test or curl command.
+
+Captured text is always quoted as data in the output.
+"""
 
 from __future__ import annotations
 
@@ -22,11 +25,11 @@ _TIMED: Final = frozenset(
     for name in (scheme.header, scheme.at, scheme.identity)
     if scheme.at and name
 )
-SECRET: Final = "WEBHOOK_SECRET"  # noqa: S105  # the name of a variable
+SECRET: Final = "WEBHOOK_SECRET"  # noqa: S105  # the name of an environment variable
 
 
 class Turned(NamedTuple):
-    """The text, its document where it is one, and headers that were left out as secrets."""
+    """A converted capture: its text, its document if any, and omitted secret headers."""
 
     text: str
     document: dict[str, Any] | None = None
@@ -34,7 +37,7 @@ class Turned(NamedTuple):
 
 
 class Aim(NamedTuple):
-    """Whose it will be, what it calls, which job it starts, and who signs."""
+    """Options for converting a capture: name, namespace, URL, job to start and sender."""
 
     name: str
     namespace: str
@@ -44,15 +47,17 @@ class Aim(NamedTuple):
 
 
 def as_job(capture: Capture, aim: Aim) -> Turned:
-    """A job that sends the same request.
+    """Convert a capture into a job that sends the same request.
 
     Raises:
-        InvalidDocument: its body is no text.
+        InvalidDocument: the capture's body is not text.
     """
     try:
         body = capture.body.decode()
     except UnicodeDecodeError:
-        problem = Problem("body", "is no text, and jobs send text", "send the capture itself")
+        problem = Problem(
+            "body", "is not text, and jobs can only send text", "resend the capture instead"
+        )
         raise InvalidDocument([problem]) from None
     headers, left_out = _headers(capture)
     document = {
@@ -71,10 +76,12 @@ def as_job(capture: Capture, aim: Aim) -> Turned:
 
 
 def as_trigger(capture: Capture, aim: Aim) -> Turned:
-    """A trigger that starts a job at such events; its secret is the sender's.
+    """Convert a capture into a trigger that starts a job on events of the same type.
+
+    The trigger's secret is a placeholder for the sender's signing secret.
 
     Raises:
-        InvalidDocument: nothing says who sent it, or its body is no event.
+        InvalidDocument: the sender cannot be identified, or the body is not an event.
     """
     sender = aim.sender or next(iter(senders_of(capture.hook)), "token")
     event = hook_event(sender, capture.hook) or {}  # type: ignore[arg-type]  # one of SENDERS
@@ -92,19 +99,22 @@ def as_trigger(capture: Capture, aim: Aim) -> Turned:
 
 
 def as_curl(capture: Capture, aim: Aim) -> Turned:
-    """A command that sends it; a body that is no text comes from the file body.bin."""
+    """Convert a capture into a curl command. A binary body is read from body.bin."""
     headers, left_out = _headers(capture)
-    words = ["curl", "-i", "-X", capture.method]
+    arguments = ["curl", "-i", "-X", capture.method]
     for name, text in headers:
-        words += ["-H", f"{name}: {text}"]
+        arguments += ["-H", f"{name}: {text}"]
     if capture.body:
         body = text_of(capture.body)
-        words += ["--data-binary", "@body.bin"] if body is None else ["--data-raw", body]
-    return Turned(shlex.join([*words, aim.url]) + "\n", None, left_out)
+        arguments += ["--data-binary", "@body.bin"] if body is None else ["--data-raw", body]
+    return Turned(shlex.join([*arguments, aim.url]) + "\n", None, left_out)
 
 
 def as_pytest(capture: Capture, aim: Aim) -> Turned:
-    """A test that sends it, signed anew where it was signed, and wants a success."""
+    """Convert a capture into a pytest test that resends it and expects success.
+
+    If the request was signed, the test signs it again.
+    """
     headers, left_out = _headers(capture, signatures=False)
     sender = aim.sender or next(iter(senders_of(capture.hook)), "")
     scheme = SCHEMES.get(sender)
@@ -136,7 +146,7 @@ def as_pytest(capture: Capture, aim: Aim) -> Turned:
 
 
 def _signing(scheme: Scheme, capture: Capture) -> list[str]:
-    """A function that signs as a sender does it, by a secret of the environment."""
+    """Generate a function that signs as the sender does, with a secret from the environment."""
     key = f'os.environ["{SECRET}"]'
     if scheme.is_packed:
         key = f'base64.b64decode({key}.removeprefix("whsec_"))'
@@ -166,11 +176,11 @@ def _signing(scheme: Scheme, capture: Capture) -> list[str]:
 def _headers(
     capture: Capture, *, signatures: bool = True
 ) -> tuple[list[tuple[str, str]], tuple[str, ...]]:
-    """Its headers but for the connection's own, and the names of those that hold secrets.
+    """Return the headers to export, and the names of those omitted because they are secret.
 
-    A signature with a time is good for minutes, and so it is left out, too.
+    Connection headers are dropped. So are timestamped signatures, which expire within minutes.
     """
-    kept, left_out = [], []
+    headers, left_out = [], []
     for name, text in capture.headers:
         lowered = name.lower()
         if lowered in OWN or lowered in _TIMED or (not signatures and lowered in SIGNATURES):
@@ -178,8 +188,8 @@ def _headers(
         if lowered not in SIGNATURES and is_sensitive(name):
             left_out.append(name)
         else:
-            kept.append((name, text))
-    return kept, tuple(left_out)
+            headers.append((name, text))
+    return headers, tuple(left_out)
 
 
 FORMS: Final[dict[str, Callable[[Capture, Aim], Turned]]] = {
@@ -188,4 +198,4 @@ FORMS: Final[dict[str, Callable[[Capture, Aim], Turned]]] = {
     "curl": as_curl,
     "pytest": as_pytest,
 }
-"""What a capture can become."""
+"""The converter for each output format of a capture."""
