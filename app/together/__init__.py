@@ -1,1 +1,1 @@
-"""People who work on the same thing: who looks at it, and the text that they edit together."""
+"""Real-time collaboration: who is viewing a resource, and drafts edited together."""

@@ -1,4 +1,4 @@
-"""Discards the saved drafts that mention an erased person."""
+"""Deletes the saved drafts that mention a person whose data has been erased."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from engine.state.view import View
 
 
 class DraftEraser:
-    """Applies each erasure to this node's drafts once.
+    """Deletes this node's drafts that mention an erased person, once per erasure.
 
-    Drafts do not record their authors, so only their text can name a person.
+    Drafts do not record their authors, so only their text can identify a person.
     """
 
     def __init__(self, folder: Path, view: View):
@@ -24,7 +24,7 @@ class DraftEraser:
         self._done: set[str] = set()
 
     def look(self) -> None:
-        """Delete the drafts that have a newly erased name and were not edited since."""
+        """Delete the drafts that mention a newly erased name and have not been edited since."""
         erased = self._view.erased()
         for person in erased.keys() - self._done:
             _discard(self._folder, erased[person], self._view.erased_at(person))
@@ -44,7 +44,7 @@ def _discard(folder: Path, name: str, before_us: Instant) -> None:
 
 
 def _mentions(edits: list[bytes], name: str) -> bool:
-    from engine.model.erasure import Eraser  # rarely used
+    from engine.model.erasure import Eraser  # imported lazily because it is rarely needed
 
     eraser = Eraser(name, "")
     doc: Doc[Any] = Doc()

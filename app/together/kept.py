@@ -1,7 +1,7 @@
-"""The file of a draft: its edits, one behind the other, and merged now and then.
+"""Append-only file that stores a draft's edits and is compacted periodically.
 
-Each record has its length and a checksum. What a cut left half written at the end is dropped: the
-editors that are open, and the other nodes, have it still.
+Each record has a length and a checksum. A partial record left at the end by a crash is dropped,
+because open editors and the other nodes still have that edit.
 """
 
 from __future__ import annotations
@@ -14,15 +14,15 @@ from typing import BinaryIO, Final
 
 _HEAD: Final = struct.Struct("<II")
 LOOSE_MAX: Final = 256 * 1024
-"""So many bytes of single edits are merged into one."""
+"""Size of individual edits, in bytes, above which they are merged into one record."""
 
 
 class KeptEdits:
-    """See the module.
+    """Append-only file of the edits to one draft.
 
     Args:
-        path: of the file; made with the first edit.
-        name: of what is edited, which the file says first.
+        path: the file's path. It is created on the first edit.
+        name: the name of the edited resource, stored as the file's first record.
     """
 
     def __init__(self, path: Path, name: str):
@@ -32,20 +32,20 @@ class KeptEdits:
         self._loose = 0
 
     def read(self) -> list[bytes]:
-        """All edits, in their order."""
+        """Return the draft's stored edits in order, and drop any partial final record."""
         try:
             data = self._path.read_bytes()
         except FileNotFoundError:
             return []
-        found, whole = read_records(data)
-        if whole < len(data):
-            os.truncate(self._path, whole)
-        edits = found[1:]
+        records, valid_size = read_records(data)
+        if valid_size < len(data):
+            os.truncate(self._path, valid_size)
+        edits = records[1:]
         self._loose = sum(map(len, edits[1:]))
         return edits
 
     def append(self, edit: bytes) -> None:
-        """Keep an edit."""
+        """Append an edit to the draft's file."""
         if self._file is None:
             is_new = not self._path.exists() or not self._path.stat().st_size
             self._path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -58,25 +58,24 @@ class KeptEdits:
 
     @property
     def is_loose(self) -> bool:
-        """Whether it should be merged."""
+        """Whether the file has enough individual edits to be worth merging."""
         return self._loose > LOOSE_MAX
 
-    def merge(self, whole: bytes) -> None:
-        """Keep one edit that has all of them; the old file stays until that is on the disk."""
+    def merge(self, merged: bytes) -> None:
+        """Atomically replace the file's edits with a single edit that contains them all."""
         self.close()
         if not self._loose:
             return
         new = self._path.with_suffix(".new")
         with new.open("wb") as file:
             os.fchmod(file.fileno(), 0o600)
-            file.write(_record(self._name) + _record(whole))
+            file.write(_record(self._name) + _record(merged))
             file.flush()
             os.fsync(file.fileno())
         new.replace(self._path)
         self._loose = 0
 
     def close(self) -> None:
-        """Let go of the file."""
         if self._file is not None:
             self._file.close()
             self._file = None
@@ -87,13 +86,13 @@ def _record(data: bytes) -> bytes:
 
 
 def read_records(data: bytes) -> tuple[list[bytes], int]:
-    """The records, and where the last whole one ends."""
-    found, at = [], 0
-    while at + _HEAD.size <= len(data):
-        size, checksum = _HEAD.unpack_from(data, at)
-        one = data[at + _HEAD.size : at + _HEAD.size + size]
-        if len(one) < size or zlib.crc32(one) != checksum:
+    """Parse a draft file, and return its records and the end offset of the last valid one."""
+    records, offset = [], 0
+    while offset + _HEAD.size <= len(data):
+        size, checksum = _HEAD.unpack_from(data, offset)
+        record = data[offset + _HEAD.size : offset + _HEAD.size + size]
+        if len(record) < size or zlib.crc32(record) != checksum:
             break
-        found.append(one)
-        at += _HEAD.size + size
-    return found, at
+        records.append(record)
+        offset += _HEAD.size + size
+    return records, offset

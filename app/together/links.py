@@ -1,4 +1,7 @@
-"""Connections to the rooms of other nodes, by the address and certificate that each is known by."""
+"""WebSocket connections to the collaboration rooms of other nodes.
+
+Each node is reached by its registered address and certificate.
+"""
 
 from __future__ import annotations
 
@@ -18,38 +21,37 @@ from engine.core.errors import ChronosError
 
 PAUSE_S: Final = 1.0
 PAUSE_S_MAX: Final = 30.0
-"""An older node has no rooms."""
+"""Maximum reconnect delay. Connections to an older release without rooms keep failing."""
 log = structlog.get_logger(__name__)
 
 
 class NodeConnection:
-    """Frames of a connection that this node opened."""
+    """A WebSocket connection that this node opened to a room on another node."""
 
     def __init__(self, socket: ClientConnection):
         self._socket = socket
 
     async def frames(self) -> AsyncIterator[bytes]:
-        """As in `Frames`."""
+        """Yield the binary messages from the other node until the connection closes."""
         async for message in self._socket:
             if isinstance(message, bytes):
                 yield message
 
     async def send(self, frame: bytes) -> None:
-        """As in `Frames`."""
+        """Send a frame, or raise `ConnectionError` if the connection is closed."""
         try:
             await self._socket.send(frame)
         except ConnectionClosed as error:
             raise ConnectionError(str(error)) from None
 
     async def close(self) -> None:
-        """As in `Frames`."""
         await self._socket.close()
 
 
 async def link(
     url: str, path: str, token: str, serve: Callable[[NodeConnection], Awaitable[None]]
 ) -> None:
-    """Connect to a node, again and again, until cancelled."""
+    """Connect to another node's room, and reconnect with backoff until cancelled."""
     verify: ssl.SSLContext = asking(url)["verify"]
     pause_s = PAUSE_S
     while True:
@@ -64,8 +66,8 @@ async def link(
                 pause_s = PAUSE_S
                 await serve(NodeConnection(socket))
         except (OSError, WebSocketException, Unreadable) as error:
-            log.debug("a node does not share a room", url=str(url), error=str(error))
+            log.debug("cannot connect to a room on another node", url=str(url), error=str(error))
         except ChronosError as error:
-            log.warning("a node does not share a room", url=str(url), error=str(error))
+            log.warning("cannot connect to a room on another node", url=str(url), error=str(error))
         await asyncio.sleep(pause_s)
         pause_s = min(2 * pause_s, PAUSE_S_MAX)

@@ -1,4 +1,4 @@
-"""Who is in a room, as their programs say it and this node vouches for."""
+"""Tracks who is in a collaboration room, with user names verified by this node."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from typing import Any, Final, NamedTuple
 from app.together.wire import State, Unreadable
 
 CLIENTS_MAX: Final = 1_000
-"""In a room."""
+"""Maximum number of clients in one room."""
 STATE_MAX: Final = 4_000
-"""So many characters a client says of itself."""
+"""Maximum length of a client's presence state, in characters."""
 GONE: Final = "null"
 _COLORS: Final = ("color", "colorLight")
 _COLOR: Final = re.compile(r"#[0-9A-Fa-f]{3,8}")
@@ -24,7 +24,7 @@ class _Seen(NamedTuple):
 
 
 class Presence:
-    """See the module."""
+    """The presence states of the clients in one collaboration room."""
 
     def __init__(self) -> None:
         self._seen: dict[int, _Seen] = {}
@@ -32,61 +32,66 @@ class Presence:
 
     @property
     def states(self) -> list[State]:
-        """Of all who are there."""
-        return [one.state for one in self._seen.values()]
+        """The presence states of all clients in the room."""
+        return [entry.state for entry in self._seen.values()]
 
-    def take(self, said: list[State], by: Hashable, name: str | None) -> list[State]:
-        """What is news of what somebody said.
+    def take(self, states: list[State], connection: Hashable, name: str | None) -> list[State]:
+        """Apply the presence states from a frame, and return those that are new.
 
         Args:
-            said: in their frame.
-            by: whose connection it came on.
-            name: of whoever is there, whatever they say; None for a node, which vouched already.
+            states: the states in the frame.
+            connection: the connection on which the frame arrived.
+            name: the authenticated user name, which overrides any name in the states. None for
+                another node, which has already verified its users.
 
         Raises:
-            Unreadable: somebody said too much, or nothing that can be read.
+            Unreadable: a state is too large or malformed, or the room is full.
         """
-        if name is not None:  # clients repeat what they hear of others, perhaps too late
-            own = self._own.setdefault(by, said[0].client) if said else 0
-            said = [one for one in said if one.client == own]
+        if name is not None:  # clients echo other clients' states, which may be stale
+            own_client = self._own.setdefault(connection, states[0].client) if states else 0
+            states = [state for state in states if state.client == own_client]
         news = []
-        for one in said:
-            known = self._seen.get(one.client)
-            is_gone = one.text == GONE
-            if known is not None and one.clock - known.state.clock < (0 if is_gone else 1):
-                continue  # heard before
+        for state in states:
+            previous = self._seen.get(state.client)
+            is_gone = state.text == GONE
+            if previous is not None and state.clock - previous.state.clock < (0 if is_gone else 1):
+                continue  # already seen
             if is_gone:
-                if known is not None:
-                    del self._seen[one.client]
-                    news.append(one)
+                if previous is not None:
+                    del self._seen[state.client]
+                    news.append(state)
                 continue
-            if len(self._seen) >= CLIENTS_MAX and known is None:
-                raise Unreadable(f"{CLIENTS_MAX} are in this room, which is the most")
-            vouched = one if name is None else one._replace(text=_named(one.text, name))
-            self._seen[one.client] = _Seen(vouched, by)
+            if len(self._seen) >= CLIENTS_MAX and previous is None:
+                raise Unreadable(f"this room already has the maximum of {CLIENTS_MAX} clients")
+            vouched = state if name is None else state._replace(text=_named(state.text, name))
+            self._seen[state.client] = _Seen(vouched, connection)
             news.append(vouched)
         return news
 
     def leave(self, by: Hashable) -> list[State]:
-        """Forget who came on a connection; what the others are told of them."""
+        """Remove a connection's clients, and return the states that announce their departure."""
         self._own.pop(by, None)
-        gone = [one.state for one in self._seen.values() if one.by == by]
-        for one in gone:
-            del self._seen[one.client]
-        return [one._replace(text=GONE) for one in gone]
+        departed = [entry.state for entry in self._seen.values() if entry.by == by]
+        for state in departed:
+            del self._seen[state.client]
+        return [state._replace(text=GONE) for state in departed]
 
 
 def _named(text: str, name: str) -> str:
-    """The same with the name that the login proved; others draw it in the colors that it has."""
+    """Return a presence state with the authenticated user name, keeping valid colors."""
     if len(text) > STATE_MAX:
-        raise Unreadable(f"a client says more than {STATE_MAX:,} characters of itself")
+        raise Unreadable(f"a client's presence state is longer than {STATE_MAX:,} characters")
     try:
-        said: Any = json.loads(text)
+        state: Any = json.loads(text)
     except (ValueError, RecursionError):
-        said = None
-    if not isinstance(said, dict):
-        raise Unreadable("what a client says of itself is no JSON object")
-    given = said.get("user")
-    colors = given if isinstance(given, dict) else {}
-    user = {one: text for one in _COLORS if _COLOR.fullmatch(text := str(colors.get(one)))}
-    return json.dumps(said | {"user": {**user, "name": name}})
+        state = None
+    if not isinstance(state, dict):
+        raise Unreadable("a client's presence state is not a JSON object")
+    claimed_user = state.get("user")
+    colors = claimed_user if isinstance(claimed_user, dict) else {}
+    user = {
+        color_key: text
+        for color_key in _COLORS
+        if _COLOR.fullmatch(text := str(colors.get(color_key)))
+    }
+    return json.dumps(state | {"user": {**user, "name": name}})

@@ -1,6 +1,6 @@
-"""A room: one document that several people edit, and who of them is there.
+"""A collaboration room: a document that several people edit, and who is present.
 
-Edits commute, so nobody has to agree on their order: each is applied, kept, and passed on.
+Edits commute, so their order needs no consensus. Each edit is applied, stored and forwarded.
 """
 
 from __future__ import annotations
@@ -31,24 +31,24 @@ from app.together.wire import (
 
 FRAME_MAX: Final = 4 * 1024 * 1024
 DRAFT_MAX: Final = FRAME_MAX - 64 * 1024
-"""A draft is no larger, with all that was deleted in it: it must fit into a frame."""
+"""Maximum size of a draft in bytes, including deleted text. It must fit in a frame."""
 CLIENTS_EACH: Final = 100
-"""So many clients one connection tells of; that of a node tells of all who are there."""
+"""Maximum clients that a user's connection may report. A node may report a full room."""
 WAITING_MAX: Final = 4 * FRAME_MAX
-"""Who leaves more bytes untaken is sent away, and gets them when they come back."""
+"""Unsent bytes above which a slow member is disconnected. It catches up on reconnect."""
 
 
 class TooLarge(Unreadable):
-    """A draft has no room for an edit; it stays with whoever wrote it."""
+    """An edit would make the draft too large, so it stays only in its author's editor."""
 
 
 class Member:
-    """A connection in a room.
+    """A user's or another node's connection to a collaboration room.
 
     Attributes:
-        name: of the person or program; None for another node, which vouches for its own.
-        may_write: whether edits of theirs count.
-        is_over: set once they must go.
+        name: the name of the user or program. None for another node, which verifies its own users.
+        may_write: whether the member's edits are accepted.
+        is_over: whether the member must be disconnected.
     """
 
     def __init__(self, name: str | None, *, may_write: bool):
@@ -60,14 +60,14 @@ class Member:
         self._news = asyncio.Event()
 
     def tell(self, frame: bytes) -> None:
-        """Have a frame sent."""
+        """Queue a frame to be sent to this member."""
         self._waiting += len(frame)
         self.is_over |= self._waiting > WAITING_MAX
         self._frames.append(frame)
         self._news.set()
 
     async def next(self) -> bytes | None:
-        """The next frame for them, once there is one; None when they must go."""
+        """Wait for the next frame to send, or return None if the member must disconnect."""
         while not self._frames and not self.is_over:
             self._news.clear()
             await self._news.wait()
@@ -78,55 +78,55 @@ class Member:
         return frame
 
     def go(self) -> None:
-        """Have them go."""
+        """Mark this member to be disconnected."""
         self.is_over = True
         self._news.set()
 
 
 class Room:
-    """See the module.
+    """A document that several people edit together, and the members connected to it.
 
     Args:
-        kept: where its edits are kept; None for a room in which nobody writes.
+        draft_file: the file that stores the edits, or None for a room that only tracks presence.
     """
 
-    def __init__(self, kept: KeptEdits | None):
+    def __init__(self, draft_file: KeptEdits | None):
         self.members: set[Member] = set()
-        self._kept = kept
+        self._kept = draft_file
         self._doc: Doc[Any] = Doc()
         self._presence = Presence()
         self._size = 0
-        for edit in kept.read() if kept else ():
+        for edit in draft_file.read() if draft_file else ():
             self._doc.apply_update(edit)
             self._size += len(edit)
 
     @property
     def people(self) -> int:
-        """How many are there who came to this node."""
-        return sum(one.name is not None for one in self.members)
+        """The number of users connected to the room through this node."""
+        return sum(member.name is not None for member in self.members)
 
     def enter(self, member: Member) -> None:
-        """Let somebody in; they are asked which edits they have, and told who is there."""
+        """Add a member, and send it the document's state vector and who is present."""
         self.members.add(member)
         member.tell(sync(STATE, self._doc.get_state()))
         if states := self._presence.states:
             member.tell(awareness(states))
 
     def leave(self, member: Member) -> None:
-        """Let somebody go."""
+        """Remove a member, and notify the others that its clients have left."""
         self.members.discard(member)
         self._pass_on(self._presence.leave(member), member)
 
     def close(self) -> None:
-        """Keep what is there, in one piece."""
+        """Merge the room's edits into a single record on disk."""
         if self._kept is not None:
             self._kept.merge(self._doc.get_update())
 
     def take(self, member: Member, frame: bytes) -> None:
-        """What a frame says.
+        """Process a sync or presence frame from a member.
 
         Raises:
-            Unreadable: it is none, or the draft would be too large.
+            Unreadable: the frame is malformed, or the draft would become too large.
         """
         reader = Reader(frame)
         kind = reader.number()
@@ -138,18 +138,18 @@ class Room:
                 self._edit(member, data, is_catching_up=step == MISSING)
         elif kind == AWARENESS:
             most = CLIENTS_EACH if member.name is not None else 10 * CLIENTS_EACH
-            said = states_in(reader.bytes(), most)
-            # To the sender, too: a client that hears nothing takes its connection for dead.
-            self._pass_on(self._presence.take(said, member, member.name), member)
+            states = states_in(reader.bytes(), most)
+            # Echo to the sender too: a client that receives nothing assumes its connection is dead.
+            self._pass_on(self._presence.take(states, member, member.name), member)
         elif kind == ASK_AWARENESS:
             member.tell(awareness(self._presence.states))
 
     def _lacking(self, state: bytes) -> bytes:
-        """The edits that somebody lacks who has those of a state."""
+        """Return the edits that are missing from a peer with the given state vector."""
         try:
             return self._doc.get_update(state)
         except ValueError:
-            raise Unreadable("a frame asks for the edits after no state") from None
+            raise Unreadable("a sync request contains an invalid state vector") from None
 
     def _edit(self, member: Member, edit: bytes, *, is_catching_up: bool) -> None:
         if self._kept is None:
@@ -157,19 +157,19 @@ class Room:
         if self._size + len(edit) > DRAFT_MAX:
             self._size = len(self._doc.get_update())
             if self._size + len(edit) > DRAFT_MAX:
-                raise TooLarge(f"a draft has no more than {DRAFT_MAX:,} bytes")
+                raise TooLarge(f"a draft can have no more than {DRAFT_MAX:,} bytes")
         changes = self._apply(edit)
         self._size += len(edit)
         self._kept.append(edit)
         if self._kept.is_loose:
             self._kept.merge(self._doc.get_update())
-        for other in self.members:
-            if other.name is None:
-                if _hears(other, member):
-                    other.tell(sync(UPDATE, edit))
-            elif other is not member or is_catching_up:
+        for recipient in self.members:
+            if recipient.name is None:
+                if _hears(recipient, member):
+                    recipient.tell(sync(UPDATE, edit))
+            elif recipient is not member or is_catching_up:
                 for change in changes:
-                    other.tell(sync(UPDATE, change))
+                    recipient.tell(sync(UPDATE, change))
 
     def _apply(self, edit: bytes) -> list[bytes]:
         """Apply an edit, and return the resulting changes to the document.
@@ -182,7 +182,7 @@ class Room:
         try:
             self._doc.apply_update(edit)
         except (ValueError, RuntimeError):
-            raise Unreadable("an edit cannot be read") from None
+            raise Unreadable("an edit to the draft is malformed") from None
         finally:
             self._doc.unobserve(subscription)
         return changes
@@ -191,11 +191,14 @@ class Room:
         if not states:
             return
         frame = awareness(states)
-        for other in self.members:
-            if other is member or _hears(other, member):
-                other.tell(frame)
+        for recipient in self.members:
+            if recipient is member or _hears(recipient, member):
+                recipient.tell(frame)
 
 
-def _hears(other: Member, member: Member) -> bool:
-    """Whether somebody hears through this node of another: all nodes ask each other."""
-    return other.name is not None or member.name is not None
+def _hears(recipient: Member, member: Member) -> bool:
+    """Return whether to relay a member's messages to another member.
+
+    Messages are never relayed from one node to another, because all nodes connect directly.
+    """
+    return recipient.name is not None or member.name is not None

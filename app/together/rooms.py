@@ -1,7 +1,7 @@
-"""The rooms of a node: made when somebody comes, closed when everybody is gone.
+"""A node's collaboration rooms, opened on first join and closed when they are empty.
 
-Any node serves any room. While people are in one, the node is a member of the same room of every
-other node; so an edit reaches all, and stays where one of them is.
+Any node can serve any room. While a room has users, the node joins the same room on every other
+node, so each edit reaches all nodes and survives as long as one of them does.
 """
 
 from __future__ import annotations
@@ -21,44 +21,40 @@ from engine.core.clock import Clock, SystemClock
 from engine.core.errors import ChronosError
 
 MEMBERS_MAX: Final = 1_000
-"""On a node; they hold connections that callers need, too."""
+"""Maximum room connections per node, so that enough connections remain for API calls."""
 DRAFTS_MAX: Final = 10_000
-"""The file of the draft that was left alone for longest makes room."""
+"""Maximum number of stored drafts. The least recently edited ones are deleted first."""
 KEPT_US: Final = 90 * 86_400_000_000
-"""A draft that nobody edits for so long is over."""
+"""How long a draft is retained after its last edit."""
 TIDIED_US: Final = 3_600_000_000
 FOLDER: Final = "drafts"
 _SUFFIX: Final = ".yjs"
 
 
 class Crowded(ChronosError):
-    """This node has as many people in its rooms as it takes."""
+    """This node has reached its limit of connections to collaboration rooms."""
 
 
 class Frames(Protocol):
-    """A connection that carries frames."""
+    """A connection that sends and receives binary frames."""
 
     def frames(self) -> AsyncIterator[bytes]:
-        """What comes, until it ends."""
+        """Yield incoming frames until the connection closes."""
         ...
 
-    async def send(self, frame: bytes) -> None:
-        """Send one."""
-        ...
+    async def send(self, frame: bytes) -> None: ...
 
-    async def close(self) -> None:
-        """End it."""
-        ...
+    async def close(self) -> None: ...
 
 
 class Rooms:
-    """See the module. All of it runs in the loop of the API.
+    """Manages this node's collaboration rooms. Use it only on the API's event loop.
 
     Args:
-        folder: where drafts are kept.
-        peers: the base URLs of the other nodes.
-        tokens: by which they know this one, the newest first.
-        clock: says how old a file is.
+        folder: the directory that stores drafts.
+        peers: returns the base URLs of the other nodes.
+        tokens: the tokens that authenticate this node to the others, newest first.
+        clock: used to determine the age of draft files.
     """
 
     def __init__(
@@ -78,24 +74,26 @@ class Rooms:
 
     @property
     def members(self) -> int:
-        """How many connections there are, those of nodes too."""
+        """The number of connections to all rooms, including those from other nodes."""
         return sum(len(room.members) for room in self._rooms.values())
 
     async def serve(self, name: str, member: Member, connection: Frames, *, is_kept: bool) -> None:
-        """Have somebody in a room until one side goes.
+        """Serve a member's connection to a room until either side closes it.
 
         Args:
-            name: of the room, equal on all nodes.
-            member: who comes.
-            connection: to them.
-            is_kept: whether a document is edited there; else people only see each other.
+            name: the room's name, which is the same on all nodes.
+            member: the joining user or node.
+            connection: the member's connection.
+            is_kept: whether the room has a document to edit. Otherwise it only tracks presence.
 
         Raises:
-            Crowded: there is no place left.
-            Unreadable: they sent what nobody can read, or too much.
+            Crowded: this node has reached its connection limit.
+            Unreadable: the member sent malformed or oversized data.
         """
         if self.members >= MEMBERS_MAX:
-            raise Crowded(f"{MEMBERS_MAX:,} are in the rooms of this node, which is the most")
+            raise Crowded(
+                f"this node already has the maximum of {MEMBERS_MAX:,} collaboration connections"
+            )
         room = self._rooms.get(name)
         if room is None:
             self._forget_old()
@@ -106,7 +104,7 @@ class Rooms:
                 asyncio.create_task(self._join(name, url, is_kept=is_kept), name=f"room at {url}")
                 for url in (self._peers() if self._tokens else ())
             ]
-        telling = asyncio.create_task(_tell(member, connection))
+        sender = asyncio.create_task(_tell(member, connection))
         try:
             async for frame in connection.frames():
                 if member.is_over:
@@ -114,7 +112,7 @@ class Rooms:
                 room.take(member, frame)
         finally:
             member.go()
-            telling.cancel()
+            sender.cancel()
             room.leave(member)
             if not room.people:
                 for task in self._links.pop(name, ()):
@@ -123,10 +121,10 @@ class Rooms:
                 del self._rooms[name]
                 room.close()
             with contextlib.suppress(asyncio.CancelledError):
-                await telling
+                await sender
 
     async def _join(self, name: str, url: str, *, is_kept: bool) -> None:
-        """Be a member of the same room of another node while people are in this one."""
+        """Stay connected to the same room on another node while the local room has users."""
 
         def serve(connection: Frames) -> Awaitable[None]:
             member = Member(None, may_write=True)
@@ -139,22 +137,22 @@ class Rooms:
         return KeptEdits(self._folder / f"{digest}{_SUFFIX}", name)
 
     def _forget_old(self) -> None:
-        """Remove the files of drafts that are over, and what is too many; now and then."""
+        """Delete expired and excess draft files, at most once an hour."""
         now_us = self._clock.now_us()
         if now_us - self._tidied_us < TIDIED_US:
             return
         self._tidied_us = now_us
-        ages = {one: one.stat().st_mtime * 1e6 for one in self._folder.glob(f"*{_SUFFIX}")}
-        for number, one in enumerate(sorted(ages, key=ages.__getitem__, reverse=True)):
-            if number >= DRAFTS_MAX or ages[one] < now_us - KEPT_US:
-                one.unlink()
+        ages = {path: path.stat().st_mtime * 1e6 for path in self._folder.glob(f"*{_SUFFIX}")}
+        for number, path in enumerate(sorted(ages, key=ages.__getitem__, reverse=True)):
+            if number >= DRAFTS_MAX or ages[path] < now_us - KEPT_US:
+                path.unlink()
 
 
 async def _tell(member: Member, connection: Frames) -> None:
-    """Send what there is for somebody; a connection that breaks ends the other side as well."""
+    """Send a member's queued frames. If sending fails, disconnect the member."""
     try:
         while (frame := await member.next()) is not None:
             await connection.send(frame)
         await connection.close()
-    except (OSError, RuntimeError):  # it is closed; who reads from it finds out
+    except (OSError, RuntimeError):  # the connection is closed, which the reader will notice
         member.go()

@@ -1,4 +1,4 @@
-"""The frames of the protocol that editors with yjs speak: y-protocols' sync and awareness."""
+"""Encoding of the Yjs sync and awareness frames (y-protocols) that editors use."""
 
 from __future__ import annotations
 
@@ -11,19 +11,19 @@ SYNC: Final = 0
 AWARENESS: Final = 1
 ASK_AWARENESS: Final = 3
 STATE: Final = 0
-"""Of `SYNC`: which edits a side has. The other one answers with those that it lacks."""
+"""Sync step that lists the edits a peer has. The reply contains the edits it lacks."""
 MISSING: Final = 1
 UPDATE: Final = 2
 NOTHING: Final = b"\x00\x00"
-"""An update without an edit."""
+"""A Yjs update that contains no edits."""
 
 
 class Unreadable(ChronosError):
-    """A frame is none of this protocol."""
+    """A frame is malformed or violates a limit of the collaboration protocol."""
 
 
 class State(NamedTuple):
-    """What one client says of itself, as JSON; `null` once it is gone."""
+    """A client's presence state as JSON. The text is `null` once the client has left."""
 
     client: int
     clock: int
@@ -31,17 +31,17 @@ class State(NamedTuple):
 
 
 class Reader:
-    """Reads numbers and bytes as lib0 writes them."""
+    """Decoder for lib0's variable-length integers and byte strings."""
 
     def __init__(self, data: bytes):
         self._data = data
         self._at = 0
 
     def number(self) -> int:
-        """A number of seven bits a byte, the lowest first.
+        """Read a variable-length integer: seven bits per byte, least significant first.
 
         Raises:
-            Unreadable: there is none.
+            Unreadable: the frame ends before the integer does.
         """
         value = shift = 0
         while self._at < len(self._data) and shift < 64:
@@ -51,20 +51,20 @@ class Reader:
             shift += 7
             if byte < 128:
                 return value
-        raise Unreadable("a frame ends within a number")
+        raise Unreadable("a frame ends in the middle of a number")
 
     def bytes(self) -> bytes:
-        """As many bytes as the number before them says; as `number`."""
+        """Read a length-prefixed byte string, or raise `Unreadable` if it is truncated."""
         size = self.number()
-        found = self._data[self._at : self._at + size]
-        if len(found) < size:
-            raise Unreadable("a frame ends before its content")
+        content = self._data[self._at : self._at + size]
+        if len(content) < size:
+            raise Unreadable("a frame is shorter than its declared length")
         self._at += size
-        return found
+        return content
 
 
 def number(value: int) -> bytes:
-    r"""As `Reader.number` reads it.
+    r"""Encode a variable-length integer in lib0 format.
 
     >>> number(300)
     b'\xac\x02'
@@ -78,34 +78,36 @@ def number(value: int) -> bytes:
 
 
 def sized(data: bytes) -> bytes:
-    """As `Reader.bytes` reads it."""
+    """Encode a byte string with a lib0 length prefix."""
     return number(len(data)) + data
 
 
 def sync(step: int, data: bytes) -> bytes:
-    """A frame of `SYNC`."""
+    """Encode a Yjs sync frame for the given step."""
     return bytes((SYNC, step)) + sized(data)
 
 
 def awareness(states: Iterable[State]) -> bytes:
-    """A frame that says how some clients are."""
-    said = [number(one.client) + number(one.clock) + sized(one.text.encode()) for one in states]
-    return bytes((AWARENESS,)) + sized(number(len(said)) + b"".join(said))
+    """Encode a Yjs awareness frame with the presence states of some clients."""
+    encoded = [
+        number(state.client) + number(state.clock) + sized(state.text.encode()) for state in states
+    ]
+    return bytes((AWARENESS,)) + sized(number(len(encoded)) + b"".join(encoded))
 
 
 def states_in(data: bytes, most: int) -> list[State]:
-    """What a frame of `AWARENESS` says.
+    """Decode the presence states in a Yjs awareness frame.
 
     Raises:
-        Unreadable: it says nothing, or of more than `most` clients.
+        Unreadable: the frame is malformed or lists more than `most` clients.
     """
     reader = Reader(data)
     count = reader.number()
     if count > most:
-        raise Unreadable(f"a frame tells of {count} clients; {most} is the most")
+        raise Unreadable(f"a presence frame lists {count} clients; the maximum is {most}")
     try:
         return [
             State(reader.number(), reader.number(), reader.bytes().decode()) for _ in range(count)
         ]
     except UnicodeDecodeError:
-        raise Unreadable("what a client says of itself is no text") from None
+        raise Unreadable("a client's presence state is not valid UTF-8") from None
