@@ -1,1 +1,1 @@
-"""The services as one caller may see them: routes ask these, and know nothing of permissions."""
+"""Services scoped to what one caller may see, so that routes need no permission logic."""

@@ -1,4 +1,4 @@
-"""Who may see a capability URL: an address that lets anyone who knows it write without a key."""
+"""Who may see capability URLs, which let anyone who knows them write without a key."""
 
 from __future__ import annotations
 
@@ -9,7 +9,10 @@ from engine.model.resource import Resource
 
 
 def may_ping(access: Access, job: Job) -> bool:
-    """Whether a caller may run a heartbeat job, or edit it and thereby choose its ping URL."""
+    """Return whether a caller may see a heartbeat's ping URL.
+
+    The caller must be allowed to run the job, or to edit it and thereby choose the URL.
+    """
     return any(
         access.permits(Need(permission, job.namespace, job.spec.tags))
         for permission in ("job:trigger", "job:update")
@@ -17,5 +20,5 @@ def may_ping(access: Access, job: Job) -> bool:
 
 
 def may_fill(access: Access, request_bin: Resource) -> bool:
-    """Whether a caller may add requests to a request bin."""
+    """Return whether a caller may add requests to a request bin."""
     return access.permits(Need("bin:update", request_bin.namespace))

@@ -1,4 +1,4 @@
-"""Events, as far as somebody may see them."""
+"""Filters events by what a caller is permitted to read."""
 
 from __future__ import annotations
 
@@ -8,19 +8,21 @@ from engine.guard.sight import Sight
 from engine.model.job import Document
 
 OF_ALL: Final = frozenset({"leader", "node", "time", "calendar", "worker"})
-"""Kinds of events that are about the cluster, and nobody's jobs."""
+"""Event kinds that concern the cluster as a whole and are visible to every caller."""
 
 
 def is_visible(event: Document, sight: Sight) -> bool:
-    """Whether somebody may read an event."""
+    """Return whether a caller's read permissions allow them to see an event."""
     namespace = event["namespace"]
     if not namespace:
-        is_of_people = event["kind"] == "resource"  # people, teams, roles and keys have none
+        is_global_resource = (
+            event["kind"] == "resource"
+        )  # users, teams, roles and keys have no namespace
         return event["kind"] in OF_ALL or (
-            sight.audit.is_everywhere if is_of_people else sight.jobs.is_everywhere
+            sight.audit.is_everywhere if is_global_resource else sight.jobs.is_everywhere
         )
     if event["kind"] == "resource":
-        places = dict(sight.resources)
-        kind = event["text"].partition(" ")[0]  # so its text begins
-        return namespace in places.get(kind, places[""])
+        namespaces_by_kind = dict(sight.resources)
+        kind = event["text"].partition(" ")[0]  # the event's text starts with the resource kind
+        return namespace in namespaces_by_kind.get(kind, namespaces_by_kind[""])
     return namespace in (sight.runs if event["execution_id"] else sight.jobs)

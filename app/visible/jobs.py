@@ -1,4 +1,4 @@
-"""The jobs of some namespaces, chosen once an edit and not at each question."""
+"""Cache of job lists filtered by namespace, rebuilt per edit instead of per request."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from engine.model.job import Job
 from engine.state.view import View
 
 KEPT_MAX: Final = 1_000_000
-"""So many jobs are kept in all, each with 8 bytes; many callers see the same ones."""
+"""Maximum job references in the cache, at 8 bytes each. Many callers share a list."""
 _Key = tuple[Callable[[Job], Any], Places]
 _Kept = tuple[Sequence[Job], tuple[Job, ...]]
 
 
 class SeenJobs:
-    """See the module; may be asked in any thread.
+    """Thread-safe cache of sorted job lists, filtered by namespace.
 
     Args:
-        whole: has all jobs.
+        whole: the unfiltered view, which has all jobs.
     """
 
     def __init__(self, whole: View):
@@ -28,28 +28,28 @@ class SeenJobs:
         self._lock = Lock()
         self._kept: dict[_Key, _Kept] = {}
 
-    def by(self, key: Callable[[Job], Any], places: Places) -> Sequence[Job]:
-        """The jobs in some namespaces, in the order of a key."""
+    def by(self, key: Callable[[Job], Any], namespaces: Places) -> Sequence[Job]:
+        """Return the jobs in the given namespaces, sorted by `key`."""
         jobs = self._whole._jobs_by(key)
-        known = self._kept.get((key, places))
-        if known is not None and known[0] is jobs:
-            return known[1]
-        names, others = places.names, places.others
-        found = tuple(job for job in jobs if (job.spec.namespace in names) is not others)
-        self._keep((key, places), (jobs, found))
-        return found
+        cached = self._kept.get((key, namespaces))
+        if cached is not None and cached[0] is jobs:
+            return cached[1]
+        names, is_inverted = namespaces.names, namespaces.others
+        visible = tuple(job for job in jobs if (job.spec.namespace in names) is not is_inverted)
+        self._keep((key, namespaces), (jobs, visible))
+        return visible
 
     def _keep(self, key: _Key, chosen: _Kept) -> None:
-        """Those of before an edit go; then the oldest, where there are too many."""
+        """Cache a job list, evicting outdated lists and then the oldest if the cache is full."""
         with self._lock:
-            kept = {
-                one: known
-                for one, known in self._kept.items()
-                if one != key and (one[0] is not key[0] or known[0] is chosen[0])
+            cache = {
+                cached_key: entry
+                for cached_key, entry in self._kept.items()
+                if cached_key != key and (cached_key[0] is not key[0] or entry[0] is chosen[0])
             }
-            total = len(chosen[1]) + sum(len(known[1]) for known in kept.values())
-            for one in tuple(kept):
+            total = len(chosen[1]) + sum(len(entry[1]) for entry in cache.values())
+            for cached_key in tuple(cache):
                 if total <= KEPT_MAX:
                     break
-                total -= len(kept.pop(one)[1])
-            self._kept = kept | {key: chosen}
+                total -= len(cache.pop(cached_key)[1])
+            self._kept = cache | {key: chosen}

@@ -1,4 +1,4 @@
-"""SQL over what somebody may see."""
+"""SQL queries restricted to the data that a caller may see."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from engine.model.job import Document
 
 
 class VisibleSandbox:
-    """As `SqlSandbox`; of what is running it knows its own questions.
+    """A `SqlSandbox` wrapper that only exposes one caller's data and running queries.
 
     Args:
-        whole: where they are run.
-        sight: of whoever asks.
+        whole: the unrestricted sandbox that runs the queries.
+        sight: the caller's read permissions.
     """
 
     def __init__(self, whole: Sql, sight: Sight):
@@ -23,14 +23,14 @@ class VisibleSandbox:
         self,
         sql: str,
         limit: int,
-        format: Format = "json",  # the API's word
+        format: Format = "json",  # the parameter's name in the API
         *,
         parameters: Document | None = None,
         explain: Explain = "",
         query_id: str = "",
         sight: Sight = ALL,
     ) -> SqlAnswer:
-        """As in `SqlSandbox`, but that it sees by its own."""
+        """Run a query with the caller's read permissions, ignoring the `sight` argument."""
         return self._whole.query(
             sql,
             limit,
@@ -42,14 +42,16 @@ class VisibleSandbox:
         )
 
     def schema(self) -> list[Document]:
-        """As in `SqlSandbox`."""
         return self._whole.schema()
 
     def running(self) -> list[Running]:
-        """The queries that were started here. Callers choose the IDs, so those prove nothing."""
+        """Return the running queries that were started through this wrapper.
+
+        Callers choose query IDs, so an ID does not prove ownership.
+        """
         return [query for query in self._whole.running() if query.sight is self._sight]
 
     def cancel(self, query_id: str) -> bool:
-        """As in `SqlSandbox`."""
+        """Cancel a query if this caller started it, and return whether it was cancelled."""
         is_own = any(query.id == query_id for query in self.running())
         return is_own and self._whole.cancel(query_id)

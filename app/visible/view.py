@@ -1,4 +1,4 @@
-"""The present, as far as somebody may see it."""
+"""The current cluster state, filtered to what one caller may see."""
 
 from __future__ import annotations
 
@@ -64,16 +64,16 @@ SHARED: Final = frozenset(
         *("job_changes", "denial_of_change", "is_active", "delegations"),
     }
 )
-"""What is the cluster's, everybody's, or made of what is said here."""
+"""`View` members that need no filter: cluster-wide, public or built on filtered ones."""
 
 
 class VisibleView(View):
-    """The view of somebody who may read some namespaces; see the module.
+    """A `View` of the cluster state, restricted to the namespaces that a caller may read.
 
     Args:
-        whole: the node's view.
-        access: of whoever reads.
-        jobs: keeps those of each namespace.
+        whole: the node's unfiltered view.
+        access: the caller's permissions.
+        jobs: the shared cache of job lists filtered by namespace.
     """
 
     def __init__(self, whole: View, access: Access, jobs: SeenJobs):
@@ -83,21 +83,20 @@ class VisibleView(View):
         self._seen = jobs
 
     def __getattr__(self, name: str) -> Any:
-        """What the base class keeps is the node's own."""
+        """Read the base class's instance attributes from the unfiltered view."""
         return getattr(self._whole, name)
 
     def _shows(self, job_id: JobId) -> bool:
-        """Whether somebody may see a job."""
+        """Return whether the caller may see a job."""
         job = self._whole.job(job_id)
         return job is not None and job.namespace in self._sight.jobs
 
     def _shows_runs(self, job_id: JobId) -> bool:
-        """Whether somebody may see the runs of a job."""
+        """Return whether the caller may see a job's runs."""
         job = self._whole.job(job_id)
         return job is not None and job.namespace in self._sight.runs
 
     def job(self, ref: str) -> Job | None:
-        """As in `View`."""
         job = self._whole.job(ref)
         return job if job is not None and job.namespace in self._sight.jobs else None
 
@@ -105,23 +104,19 @@ class VisibleView(View):
         return self._seen.by(key, self._sight.jobs)
 
     def oldest_jobs(self, most: int) -> list[Job]:
-        """As in `View`."""
         return sorted(self.jobs(), key=lambda job: job.created_at)[:most]
 
     def unaimed(self, most: int) -> tuple[int, list[Job]]:
-        """As in `View`."""
         total, _ = self._whole.unaimed(0)
         jobs = [job for job in self._whole.unaimed(total)[1] if job.namespace in self._sight.jobs]
         return len(jobs), jobs[:most]
 
     def count_failing(self) -> int:
-        """As in `View`."""
         runs = [self.last_run(job.id) for job in self.jobs() if job.enabled]
         return sum(run is not None and run.failures > 0 for run in runs)
 
     def count_due(self, before_us: Instant) -> int:
-        """As in `View`."""
-        due = [self.job(key) for key, at in self.next_fires().items() if at < before_us]
+        due = [self.job(key) for key, fire_us in self.next_fires().items() if fire_us < before_us]
         return sum(
             job is not None
             and not job.spec.runs_elsewhere
@@ -131,34 +126,28 @@ class VisibleView(View):
         )
 
     def count_jobs(self) -> tuple[int, int]:
-        """As in `View`."""
         jobs = self.jobs()
         return len(jobs), sum(job.enabled for job in jobs)
 
     def next_us(self, job_id: JobId) -> Instant | None:
-        """As in `View`."""
         return self._whole.next_us(job_id) if self._shows(job_id) else None
 
     def next_fires(self) -> dict[JobId, Instant]:
-        """As in `View`."""
         next_us = self._whole.next_us
-        return {job.id: at for job in self.jobs() if (at := next_us(job.id)) is not None}
+        return {job.id: fire_us for job in self.jobs() if (fire_us := next_us(job.id)) is not None}
 
     def soonest(self, most: int) -> list[tuple[JobId, Instant]]:
-        """As in `View`."""
         return nsmallest(most, self.next_fires().items(), key=itemgetter(1))
 
     def event_batches(self) -> list[EventBatch]:
-        """As in `View`."""
-        return [one for one in self._whole.event_batches() if self._shows_runs(one.job_id)]
+        return [batch for batch in self._whole.event_batches() if self._shows_runs(batch.job_id)]
 
     def event_batch(self, run: ExecutionId) -> EventBatch | None:
-        """As in `View`."""
         batch = self._whole.event_batch(run)
         return batch if batch is not None and self._shows_runs(batch.job_id) else None
 
     def pauses(self) -> list[Pause]:
-        """As in `View`; those of everything, or of a tag, are about everybody."""
+        """Return the pauses that the caller may see. Global and tag pauses are visible to all."""
         return [
             pause
             for pause in self._whole.pauses()
@@ -168,64 +157,61 @@ class VisibleView(View):
         ]
 
     def pause_at(self, job: Job, instant: Instant) -> Pause | None:
-        """As in `View`."""
         return self._whole.pause_at(job, instant)
 
     def backfills(self) -> list[Backfill]:
-        """As in `View`."""
-        return [one for one in self._whole.backfills() if self._shows(one.job_id)]
+        return [backfill for backfill in self._whole.backfills() if self._shows(backfill.job_id)]
 
     def redrives(self) -> list[Redrive]:
-        """As in `View`: those of which all jobs can be seen."""
+        """Return the redrives for which the caller may see the runs of every namespace."""
         runs = self._sight.runs
-        return [one for one in self._whole.redrives() if all(n in runs for n in one.namespaces)]
+        return [
+            redrive
+            for redrive in self._whole.redrives()
+            if all(n in runs for n in redrive.namespaces)
+        ]
 
     def canary(self, job_id: JobId) -> Canary | None:
-        """As in `View`."""
         return self._whole.canary(job_id) if self._shows(job_id) else None
 
     def canaries(self) -> dict[JobId, Canary]:
-        """As in `View`."""
-        return {key: one for key, one in self._whole.canaries().items() if self._shows(key)}
+        return {key: canary for key, canary in self._whole.canaries().items() if self._shows(key)}
 
     def last_run(self, job_id: JobId) -> LastRun | None:
-        """As in `View`."""
         return self._whole.last_run(job_id) if self._shows_runs(job_id) else None
 
     def execution(self, execution_id: ExecutionId) -> Execution | None:
-        """As in `View`."""
-        found = self._whole.execution(execution_id)
-        return found if found is not None and self._shows_runs(found.job_id) else None
+        execution = self._whole.execution(execution_id)
+        return execution if execution is not None and self._shows_runs(execution.job_id) else None
 
     def is_busy(self, job_id: JobId) -> bool:
-        """As in `View`."""
         return self._shows_runs(job_id) and self._whole.is_busy(job_id)
 
     def sent_by(self, execution: Execution) -> Job | None:
-        """As in `View`."""
         return self._whole.sent_by(execution) if self._shows_runs(execution.job_id) else None
 
     def open_executions(self, job_id: JobId | None = None) -> list[Execution]:
-        """As in `View`."""
-        return [one for one in self._whole.open_executions(job_id) if self._shows_runs(one.job_id)]
+        return [
+            execution
+            for execution in self._whole.open_executions(job_id)
+            if self._shows_runs(execution.job_id)
+        ]
 
     def circuits(self) -> list[Circuit]:
-        """As in `View`: those of the targets of jobs that can be seen."""
-        found = self._whole.circuits()
-        used = {reached_by(job.spec) for job in self.jobs()} if found else ()
-        return [one for one in found if one.target in used]
+        """Return the circuit breakers of the targets that the caller's visible jobs use."""
+        circuits = self._whole.circuits()
+        used = {reached_by(job.spec) for job in self.jobs()} if circuits else ()
+        return [circuit for circuit in circuits if circuit.target in used]
 
     def findings(self) -> list[Finding]:
-        """As in `View`."""
-        return [one for one in self._whole.findings() if self._shows_runs(one.job_id)]
+        return [anomaly for anomaly in self._whole.findings() if self._shows_runs(anomaly.job_id)]
 
     def finding(self, finding_id: str) -> Finding | None:
-        """As in `View`."""
-        found = self._whole.finding(finding_id)
-        return found if found is not None and self._shows_runs(found.job_id) else None
+        anomaly = self._whole.finding(finding_id)
+        return anomaly if anomaly is not None and self._shows_runs(anomaly.job_id) else None
 
     def models(self) -> list[tuple[ModelCard, ...]]:
-        """As in `View`; those of all jobs together show nobody's."""
+        """Return the models of visible jobs, and global models, which expose no single job."""
         return [
             cards
             for cards in self._whole.models()
@@ -233,74 +219,72 @@ class VisibleView(View):
         ]
 
     def model(self, kind: str, job_id: JobId = "") -> ModelCard | None:
-        """As in `View`."""
         return self._whole.model(kind, job_id) if not job_id or self._shows_runs(job_id) else None
 
     def trainings(self) -> dict[JobId, Instant]:
-        """As in `View`."""
-        found = self._whole.trainings()
-        return {job: since for job, since in found.items() if not job or self._shows_runs(job)}
+        trainings = self._whole.trainings()
+        return {job: since for job, since in trainings.items() if not job or self._shows_runs(job)}
 
     def templates(self) -> list[tuple[PublishedTemplate, ...]]:
-        """As in `View`."""
-        return [one for one in self._whole.templates() if one[0].namespace in self._sight.jobs]
+        return [
+            versions
+            for versions in self._whole.templates()
+            if versions[0].namespace in self._sight.jobs
+        ]
 
     def saved_queries(self) -> list[SavedQuery]:
-        """As in `View`."""
-        return [one for one in self._whole.saved_queries() if one.namespace in self._sight.runs]
+        return [
+            query for query in self._whole.saved_queries() if query.namespace in self._sight.runs
+        ]
 
     def saved_query(self, name: str) -> SavedQuery | None:
-        """As in `View`."""
-        found = self._whole.saved_query(name)
-        return found if found is not None and found.namespace in self._sight.runs else None
+        query = self._whole.saved_query(name)
+        return query if query is not None and query.namespace in self._sight.runs else None
 
     def next_in_line(self, most: int) -> list[Execution]:
-        """As in `View`."""
-        return [one for one in self._whole.next_in_line(most) if self._shows_runs(one.job_id)]
+        return [
+            execution
+            for execution in self._whole.next_in_line(most)
+            if self._shows_runs(execution.job_id)
+        ]
 
     def is_awaited(self, execution_id: ExecutionId) -> bool:
-        """As in `View`."""
         return self.execution(execution_id) is not None and self._whole.is_awaited(execution_id)
 
     def reboot_jobs(self) -> tuple[JobId, ...]:
-        """As in `View`."""
         return tuple(filter(self._shows, self._whole.reboot_jobs()))
 
     def spent_jobs(self) -> list[Job]:
-        """As in `View`."""
         return [job for job in self._whole.spent_jobs() if self._shows(job.id)]
 
     def waited_for_by(self, job_id: JobId) -> list[Job]:
-        """As in `View`."""
-        return [one for one in self._whole.waited_for_by(job_id) if self._shows(one.id)]
+        return [job for job in self._whole.waited_for_by(job_id) if self._shows(job.id)]
 
     def use_of(self, semaphore: str, most: int) -> Use:
-        """As in `View`; how many others there are is no secret to who sees the semaphore."""
+        """Return a semaphore's usage, listing only the runs that the caller may see.
+
+        The totals include hidden runs, since anyone who can see the semaphore may know them.
+        """
         use = self._whole.use_of(semaphore, most)
         holders, line = (
-            tuple(one for one in runs if self._shows_runs(one.job_id))
+            tuple(run for run in runs if self._shows_runs(run.job_id))
             for runs in (use.holders, use.line)
         )
         return use._replace(holders=holders, line=line)
 
     def has_work(self, worker: Worker, places: Places) -> bool:
-        """As in `View`."""
         return self._whole.has_work(worker, places.within(self._sight.runs))
 
     def missed_workers(self, at: Instant, places: Places = EVERYWHERE) -> list[Missed]:
-        """As in `View`."""
         return self._whole.missed_workers(at, places.within(self._sight.runs))
 
     def quotas(self, namespace: str) -> dict[str, int]:
-        """As in `View`."""
         return self._whole.quotas(namespace) if namespace in self._sight.jobs else {}
 
     def reach(self, namespace: str) -> Reach | None:
-        """As in `View`."""
         return self._whole.reach(namespace) if namespace in self._sight.jobs else None
 
     def begun_this_minute(self, namespace: str) -> int:
-        """As in `View`."""
         return self._whole.begun_this_minute(namespace) if namespace in self._sight.runs else 0
 
     def _shows_resource(self, resource: Resource) -> bool:
@@ -311,78 +295,68 @@ class VisibleView(View):
         kind = KINDS.get(resource.kind)
         if kind and kind.owner and resource.body.get(kind.owner) == self._access.person != "":
             return True
-        places = self._access.where(kind.permission("read") if kind else "")
-        return resource.namespace in places if resource.namespace else places.is_everywhere
+        namespaces = self._access.where(kind.permission("read") if kind else "")
+        return resource.namespace in namespaces if resource.namespace else namespaces.is_everywhere
 
     def resources(self, kind: str = "") -> list[Resource]:
-        """As in `View`."""
-        return [one for one in self._whole.resources(kind) if self._shows_resource(one)]
+        return [
+            resource for resource in self._whole.resources(kind) if self._shows_resource(resource)
+        ]
 
     def resource(self, key: str) -> Resource | None:
-        """As in `View`."""
-        found = self._whole.resource(key)
-        return found if found is not None and self._shows_resource(found) else None
+        resource = self._whole.resource(key)
+        return resource if resource is not None and self._shows_resource(resource) else None
 
     def _shows_owner(self, key: str) -> bool:
         return self.resource(key) is not None or self._shows(key)
 
     def ownerships(self) -> dict[str, Ownership]:
-        """As in `View`."""
         owned = self._whole.ownerships().items()
         return {key: ownership for key, ownership in owned if self._shows_owner(key)}
 
     def suspensions(self) -> Mapping[str, str]:
-        """As in `View`."""
         reasons = self._whole.suspensions().items()
         return {key: reason for key, reason in reasons if self._shows_owner(key)}
 
     def suspension(self, key: str) -> str:
-        """As in `View`."""
         return self._whole.suspension(key) if self._shows_owner(key) else ""
 
     def delivered(self, subscription: str) -> Delivered | None:
-        """As in `View`."""
         return self._whole.delivered(subscription) if self.resource(subscription) else None
 
     def synced(self, repository: str) -> Synced:
-        """As in `View`."""
-        known = self.resource(key_of(REPOSITORY, "", repository))
-        return self._whole.synced(repository) if known else Synced()
+        resource = self.resource(key_of(REPOSITORY, "", repository))
+        return self._whole.synced(repository) if resource else Synced()
 
     def archived(self, backup: str) -> Archived:
-        """As in `View`."""
-        known = self.resource(key_of(BACKUP, "", backup))
-        return self._whole.archived(backup) if known else Archived()
+        resource = self.resource(key_of(BACKUP, "", backup))
+        return self._whole.archived(backup) if resource else Archived()
 
     def trial(self, experiment: str) -> Trial:
-        """As in `View`."""
-        known = self.resource(f"{EXPERIMENT}/{experiment}")
-        return self._whole.trial(experiment) if known else Trial()
+        resource = self.resource(f"{EXPERIMENT}/{experiment}")
+        return self._whole.trial(experiment) if resource else Trial()
 
     def erased(self) -> dict[str, str]:
-        """As in `View`: nobody is shown whom others had forgotten."""
+        """Return no names, because callers must not learn whose data has been erased."""
         return {}
 
     def flows(self) -> list[ExecutionId]:
-        """As in `View`."""
         return [run for run in self._whole.flows() if self.flow(run) is not None]
 
     def flow(self, run: ExecutionId) -> Progress | None:
-        """As in `View`."""
-        found = self._whole.flow(run)
-        return found if found and found.workflow.namespace in self._sight.runs else None
+        progress = self._whole.flow(run)
+        return progress if progress and progress.workflow.namespace in self._sight.runs else None
 
     def incidents(self) -> list[Incident]:
-        """As in `View`: those of which all jobs can be seen."""
-        return [one for one in self._whole.incidents() if self._shows_incident(one)]
+        """Return the incidents for which the caller may see the runs of every affected job."""
+        return [incident for incident in self._whole.incidents() if self._shows_incident(incident)]
 
     def incident(self, identity: str) -> Incident | None:
-        """As in `View`."""
-        found = self._whole.incident(identity)
-        return found if found is not None and self._shows_incident(found) else None
+        incident = self._whole.incident(identity)
+        return incident if incident is not None and self._shows_incident(incident) else None
 
     def _shows_incident(self, incident: Incident) -> bool:
-        if incident.namespace:  # it stays visible when one of its jobs is deleted
+        if incident.namespace:  # the incident stays visible when one of its jobs is deleted
             jobs = (job for job in incident.jobs if self._whole.job(job) is not None)
             return incident.namespace in self._sight.runs and all(map(self._shows_runs, jobs))
         is_whole = 0 < len(incident.jobs) == incident.jobs_total
