@@ -1,4 +1,4 @@
-"""What a backfill would run: how many, when, and how long it will take."""
+"""Backfill planning: how many runs, at which fire times, and how long they will take."""
 
 from __future__ import annotations
 
@@ -23,13 +23,14 @@ _SHOWN: Final = 20
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BackfillPlan:
-    """A backfill before it is started.
+    """A preview of a backfill that has not been started.
 
     Attributes:
-        backfill: as it would begin.
-        first: the first fire times that it runs, microseconds UTC.
-        usual_ms: what a run of the job usually takes; None where none is known.
-        lasts_us: how long all will take at that, with its `parallel`; None likewise.
+        backfill: the backfill in its initial state.
+        first: the first fire times that it will run, in microseconds UTC.
+        usual_ms: the job's typical run duration, or None if it is unknown.
+        lasts_us: the estimated total duration at the backfill's `parallel` setting, or None if it
+            is unknown.
     """
 
     backfill: Backfill
@@ -44,16 +45,24 @@ def plan_backfill(
     schedule: Schedule,
     request: BackfillRequest,
     identity: str,
-    by: str,
+    actor: str,
 ) -> BackfillPlan:
-    """What the request comes to, by the job's schedule of today and the history of this node.
+    """Plan a backfill from the job's current schedule and this node's history.
 
     Raises:
-        InvalidDocument: nothing is to be run, or too much.
+        InvalidDocument: the request covers no fire times, or too many.
     """
     if schedule_of(job.spec.timing, job.id).count(request.since_us, request.until_us) > FIRES_MAX:
-        reason = f"more than {FIRES_MAX:,} fire times lie between"
-        raise InvalidDocument([Problem("from", reason, "a later moment: several backfills")])
+        reason = f"the time range contains more than {FIRES_MAX:,} fire times"
+        raise InvalidDocument(
+            [
+                Problem(
+                    "from",
+                    reason,
+                    "choose a later start, and split the range into several backfills",
+                )
+            ]
+        )
     spans = _spans(history, job, schedule, request)
     blank = Backfill(
         id=identity,
@@ -63,13 +72,15 @@ def plan_backfill(
         next_us=None,
         parallel=_parallel(job, request.parallel),
         note=request.note,
-        by=by,
+        by=actor,
     )
     fires = blank.fires(schedule)
     total = fires.count(request.since_us - 1, request.until_us - 1) if spans else 0
     if not total:
-        reason = f"no fire time from there on is {request.which}"
-        raise InvalidDocument([Problem("from", reason, "an earlier moment, or which: all")])
+        reason = f"no fire time in the time range is {request.which}"
+        raise InvalidDocument(
+            [Problem("from", reason, "choose an earlier start, or set which: all")]
+        )
     first = fires.between(request.since_us - 1, request.until_us - 1, _SHOWN)
     usual_ms = usual_duration_ms(history, job.id)
     lasts = None if usual_ms is None else int(total * usual_ms * 1000 / blank.parallel)
@@ -82,7 +93,7 @@ def plan_backfill(
             next_us=first[0],
             parallel=blank.parallel,
             note=request.note,
-            by=by,
+            by=actor,
         ),
         first=tuple(first),
         usual_ms=usual_ms,
@@ -90,8 +101,8 @@ def plan_backfill(
     )
 
 
-def _parallel(job: Job, wanted: int) -> int:
-    return wanted if job.spec.concurrency is Concurrency.ALLOW else 1
+def _parallel(job: Job, requested: int) -> int:
+    return requested if job.spec.concurrency is Concurrency.ALLOW else 1
 
 
 def _spans(
@@ -99,7 +110,7 @@ def _spans(
 ) -> tuple[Span, ...]:
     if request.which is Which.ALL:
         return ((request.since_us, request.until_us),)
-    found = undone_spans(
+    incomplete = undone_spans(
         history,
         job.id,
         request.since_us,
@@ -107,9 +118,9 @@ def _spans(
         skipped=request.which is not Which.FAILED,
         failed=request.which is not Which.SKIPPED,
     )
-    apart = clipped(merged(found), request.since_us, request.until_us)
+    apart = clipped(merged(incomplete), request.since_us, request.until_us)
     spans = tuple(span for span in apart if schedule.count(span[0] - 1, span[1] - 1))
     if len(spans) > STRETCHES_MAX:
-        reason = f"more than {STRETCHES_MAX:,} stretches are {request.which}"
-        raise InvalidDocument([Problem("from", reason, "a later moment, or which: all")])
+        reason = f"more than {STRETCHES_MAX:,} separate time ranges are {request.which}"
+        raise InvalidDocument([Problem("from", reason, "choose a later start, or set which: all")])
     return spans

@@ -1,4 +1,4 @@
-"""Where budgets stand: what is spent, and on which day they will be exceeded."""
+"""Budget status: how much has been spent, and when each budget will be exceeded."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ from engine.model.resource import Resource
 from engine.timing.local_days import DAY_US
 
 LEARNED_US: Final = 28 * DAY_US
-"""What runs cost is learned from as long a past."""
+"""How much recent history is used to estimate the cost of future runs."""
 
 
 class Standing(NamedTuple):
-    """A budget in the period that is under way."""
+    """The status of a budget in its current period."""
 
     name: str
     spec: BudgetSpec
@@ -34,23 +34,23 @@ class Standing(NamedTuple):
 
     @property
     def amount(self) -> int:
-        """What may be spent, in 10^-15 dollars."""
+        """The budget's spending limit, in units of 10^-15 dollars."""
         return int(exact(self.spec.amount) * DOLLAR)
 
     @property
     def percent(self) -> float:
-        """How much of it is spent."""
+        """The percentage of the budget that has been spent."""
         return round(100 * self.outlook.spent / self.amount, 1)
 
     @property
     def exceeded_on(self) -> str | None:
-        """The day on which it is, or will be, exceeded."""
+        """The date on which the budget was or will be exceeded, if any."""
         day = self.outlook.exceeded_on
         return None if day is None else written(day)
 
     @property
     def state(self) -> str:
-        """In one word."""
+        """The budget's state: "exceeded", "will be exceeded", "nearly spent" or "kept"."""
         if self.outlook.spent > self.amount:
             return "exceeded"
         if self.outlook.exceeded_on is not None:
@@ -59,27 +59,27 @@ class Standing(NamedTuple):
 
     @property
     def words(self) -> str:
-        """One sentence without a full stop."""
+        """A one-sentence summary of the budget's status, without a full stop."""
         used = in_dollars([self.outlook.spent], unit_of(self.outlook.spent))[0]
-        said = f"{dollars(used)} of {dollars(self.spec.amount)} are spent in {self.period.name}"
+        text = f"{dollars(used)} of {dollars(self.spec.amount)} are spent in {self.period.name}"
         if self.state == "exceeded":
-            return f"{said}: it is exceeded"
+            return f"{text}: the budget is exceeded"
         if self.exceeded_on:
-            return f"{said}, and it will be exceeded on {self.exceeded_on}"
-        return said
+            return f"{text}, and it will be exceeded on {self.exceeded_on}"
+        return text
 
 
 class BudgetEvaluator:
     """Evaluates budgets at one instant, reading the costs of each period only once."""
 
-    def __init__(self, seen: Seen, now: Instant):
-        self._seen = seen
+    def __init__(self, source: Seen, now: Instant):
+        self._seen = source
         self._now = now
-        self._past = spent(seen, now - LEARNED_US, now, "UTC")
+        self._past = spent(source, now - LEARNED_US, now, "UTC")
         self._ledgers: dict[Period, Ledger] = {}
 
     def evaluate(self, budget: Resource) -> Standing:
-        """How much of a budget is spent, and how much will be."""
+        """Return a budget's current spending and its forecast for the period."""
         # Earlier releases accepted and stored smaller amounts.
         amount = max(budget.body["amount"], AMOUNT_MIN)
         spec = BudgetSpec.model_validate(budget.body | {"amount": amount})
@@ -90,15 +90,15 @@ class BudgetEvaluator:
         return Standing(budget.name, spec, period, forecast)
 
 
-def standings(seen: Seen, now: Instant) -> Iterator[Standing]:
-    """Each budget as it stands; `seen` has all runs, whoever asks."""
-    budgets = seen.view.resources("budget")
-    if budgets and seen.rates:
-        yield from map(BudgetEvaluator(seen, now).evaluate, budgets)
+def standings(source: Seen, now: Instant) -> Iterator[Standing]:
+    """Yield the status of every budget. `source` must cover all runs, whoever the caller is."""
+    budgets = source.view.resources("budget")
+    if budgets and source.rates:
+        yield from map(BudgetEvaluator(source, now).evaluate, budgets)
 
 
-def _outlook(seen: Seen, spec: BudgetSpec, period: Period, now: Ledger, past: Ledger) -> Outlook:
-    view, teams = seen.view, teams_of(seen.view)
+def _outlook(source: Seen, spec: BudgetSpec, period: Period, now: Ledger, past: Ledger) -> Outlook:
+    view, teams = source.view, teams_of(source.view)
     jobs = [
         job
         for job in view.jobs()
@@ -112,7 +112,7 @@ def _outlook(seen: Seen, spec: BudgetSpec, period: Period, now: Ledger, past: Le
     )
     amount = int(exact(spec.amount) * DOLLAR)
     if spec.is_about_all:
-        machines = _machines(seen)
+        machines = _machines(source)
         for day, begin, end in period.days(now.until):
             coming[day] += machines * (end - begin) // DAY_US
         return outlook(amount, now.days, coming)
@@ -126,39 +126,39 @@ def _outlook(seen: Seen, spec: BudgetSpec, period: Period, now: Ledger, past: Le
             teams.get(now.ran[key].namespace, ""),
         )
     }
-    # A job that the budget selects itself counts with all its runs, and only once.
-    total = total_of((spent_by_steps(seen, jobs, now).jobs | selected).values()).total
+    # A job that the budget selects directly is counted once, with all of its runs.
+    total = total_of((spent_by_steps(source, jobs, now).jobs | selected).values()).total
     return outlook(amount, {period.day_of(now.until): total}, coming)
 
 
-def _machines(seen: Seen) -> int:
-    """What the machines of all rates cost in 24 hours."""
+def _machines(source: Seen) -> int:
+    """Return the cost of running the machines of all prices for 24 hours."""
     hours = (
-        exact(one.spec.machine_hour) * one.spec.machines
-        for one in seen.rates
-        if one.spec.machine_hour is not None
+        exact(rate.spec.machine_hour) * rate.spec.machines
+        for rate in source.rates
+        if rate.spec.machine_hour is not None
     )
     return int(sum(hours) * 24 * DOLLAR)
 
 
-def budget_document(one: Standing) -> Document:
-    """A budget as answers show it."""
-    spec, unit = one.spec, unit_of(one.amount)
-    used, expected = (in_dollars([cost], unit)[0] for cost in one.outlook[:2])
+def budget_document(status: Standing) -> Document:
+    """Return a budget's status in the format of API responses."""
+    spec, unit = status.spec, unit_of(status.amount)
+    used, expected = (in_dollars([cost], unit)[0] for cost in status.outlook[:2])
     return {
-        "id": one.name,
-        "name": one.name,
+        "id": status.name,
+        "name": status.name,
         "amount": spec.amount,
         "currency": CURRENCY,
         "period": spec.period,
-        "start_date": rfc3339(one.period.since),
-        "end_date": rfc3339(one.period.until),
+        "start_date": rfc3339(status.period.since),
+        "end_date": rfc3339(status.period.until),
         "current_spend": used,
-        "percent_used": one.percent,
+        "percent_used": status.percent,
         "forecast_spend": expected,
-        "exceeded_on": one.exceeded_on,
-        "state": one.state,
-        "words": one.words,
+        "exceeded_on": status.exceeded_on,
+        "state": status.state,
+        "words": status.words,
         "filters": {
             "job_ids": [*spec.jobs],
             "namespaces": [*spec.namespaces],
@@ -168,20 +168,20 @@ def budget_document(one: Standing) -> Document:
     }
 
 
-def alerts_of(seen: Seen, now: Instant) -> list[Document]:
-    """What was reported of budgets and lasts, with where they stand."""
-    known = {one.name: one for one in standings(seen, now)}
-    found: dict[str, Document] = {}
-    for incident in seen.view.incidents():
+def alerts_of(source: Seen, now: Instant) -> list[Document]:
+    """Return the open budget alerts, newest first, with each budget's current spending."""
+    statuses = {status.name: status for status in standings(source, now)}
+    alerts: dict[str, Document] = {}
+    for incident in source.view.incidents():
         name = incident.key.rpartition(f":{OF_COSTS}")[2]
-        if not incident.is_open or f":{OF_COSTS}" not in incident.key or name not in known:
+        if not incident.is_open or f":{OF_COSTS}" not in incident.key or name not in statuses:
             continue
-        about = budget_document(known[name])
-        found[name] = {  # each rule has an incident of its own
+        about = budget_document(statuses[name])
+        alerts[name] = {  # each alert rule opens its own incident
             "id": incident.id,
             "budget_id": name,
             "budget_name": name,
-            "threshold_percent": float(known[name].spec.alert_at),
+            "threshold_percent": float(statuses[name].spec.alert_at),
             "current_spend": about["current_spend"],
             "budget_amount": about["amount"],
             "percent_used": about["percent_used"],
@@ -189,4 +189,4 @@ def alerts_of(seen: Seen, now: Instant) -> list[Document]:
             "triggered_at": rfc3339(incident.opened_us),
             "acknowledged": bool(incident.acknowledged_us),
         }
-    return sorted(found.values(), key=lambda one: str(one["triggered_at"]), reverse=True)
+    return sorted(alerts.values(), key=lambda alert: str(alert["triggered_at"]), reverse=True)

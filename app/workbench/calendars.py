@@ -1,8 +1,8 @@
-"""What a calendar closes: the public holidays of its country, and the events of its iCalendar.
+"""Computes a calendar's closed days and times from public holidays and iCalendar events.
 
-Holidays are those of the package `holidays`; events are read by `icalendar` and repeated by
-`recurring-ical-events`. What is resolved is kept with the calendar, so that nodes need to agree on
-no version of these.
+Holidays come from the `holidays` package. Events are parsed by `icalendar` and expanded by
+`recurring-ical-events`. The result is stored with the calendar, so nodes do not need the same
+versions of these packages.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from engine.model.reader import one_of
 
 ENTRIES_MAX: Final = 20_000
 PATIENCE_US: Final = 10_000_000
-"""How long the events of one calendar may take; a rule that never comes true takes long."""
+"""Time limit for expanding one calendar's events. A rule that never matches is slow."""
 
 _FAULTS_MAX: Final = 20
 _YEAR_FIRST: Final = 1970
@@ -43,11 +43,11 @@ _MOMENTS: Final = ("DTSTART", "DTEND", "RECURRENCE-ID")
 _SLIPS: Final = {"UK": "GB", "EL": "GR"}  # the codes that the European Union uses
 _TIMES: Final = ("BYHOUR", "BYMINUTE", "BYSECOND")
 _BLANK_ENDS: Final = re.compile(r"[ \t]+(?=\r\n(?![ \t])|\Z)")
-_READING: Final = Lock()  # icalendar keeps the zones that a file defines for the whole process
+_READING: Final = Lock()  # icalendar stores a file's time zones in process-wide state
 
 
 class Country(NamedTuple):
-    """A country whose holidays are known, and the codes of its parts that have their own."""
+    """A country with known holidays, and the codes of subdivisions that have their own."""
 
     code: str
     name: str
@@ -55,18 +55,22 @@ class Country(NamedTuple):
 
 
 def countries() -> list[Country]:
-    """The countries whose public holidays are known, by name."""
+    """Return the countries whose public holidays are known, sorted by name."""
     names = {codes[1]: name.replace("_", " ").title() for name, codes in COUNTRIES.items()}
-    known = holidays.list_supported_countries(include_aliases=False)
-    found = [Country(code, names.get(code, code), tuple(parts)) for code, parts in known.items()]
-    return sorted(found, key=lambda country: country.name)
+    supported = holidays.list_supported_countries(include_aliases=False)
+    result = [
+        Country(code, names.get(code, code), tuple(parts)) for code, parts in supported.items()
+    ]
+    return sorted(result, key=lambda country: country.name)
 
 
 def resolve(calendar: Calendar, first_year: int, last_year: int) -> Calendar:
-    """The calendar with what its country and its events close in some years, both included.
+    """Return the calendar with its closed days and times computed for a range of years.
+
+    Both `first_year` and `last_year` are included.
 
     Raises:
-        InvalidDocument: a Problem for each fault of the fields "country", "subdivision" and "ics".
+        InvalidDocument: with a problem for each error in "country", "subdivision" and "ics".
     """
     problems: list[Problem] = []
     days: set[ClosedDay] = set()
@@ -80,7 +84,7 @@ def resolve(calendar: Calendar, first_year: int, last_year: int) -> Calendar:
             days.add(closed) if isinstance(closed, ClosedDay) else spans.add(closed)
             if len(days) + len(spans) > ENTRIES_MAX:
                 reason = f"closes more than {ENTRIES_MAX} times from {first_year} to {last_year}"
-                raise _fault(reason, "fewer events, or such that come more seldom")
+                raise _fault(reason, "use fewer events, or events that repeat less often")
     except InvalidDocument as error:
         problems += error.problems
     if problems:
@@ -99,30 +103,34 @@ def resolve(calendar: Calendar, first_year: int, last_year: int) -> Calendar:
 def _holidays(calendar: Calendar, first_year: int, last_year: int) -> list[ClosedDay]:
     if not calendar.country:
         return []
-    known = {country.code: country for country in countries()}
-    country = known.get(calendar.country)
+    by_code = {country.code: country for country in countries()}
+    country = by_code.get(calendar.country)
     if country is None:
         letter = calendar.country[0]
-        alike = [f"{one.code} ({one.name})" for one in known.values() if one.code[0] == letter]
-        slip = known.get(_SLIPS.get(calendar.country, ""))
+        alike = [
+            f"{candidate.code} ({candidate.name})"
+            for candidate in by_code.values()
+            if candidate.code[0] == letter
+        ]
+        slip = by_code.get(_SLIPS.get(calendar.country, ""))
         near = f"did you mean {slip.code}?" if slip else "one of " + ", ".join(sorted(alike))
         reason = f"the holidays of {calendar.country} are not known"
         raise InvalidDocument([Problem("country", reason, near)])
     if calendar.subdivision and calendar.subdivision not in country.subdivisions:
-        reason = f"{country.name} has no part {calendar.subdivision!r} with holidays of its own"
+        reason = f"{country.name} has no subdivision {calendar.subdivision!r} with its own holidays"
         raise InvalidDocument([Problem("subdivision", reason, _parts(country, calendar))])
     with warnings.catch_warnings():
-        # Of some countries the movable days are known for some years only; the others stay open.
+        # Some countries' movable holidays are only known for some years. Other years stay open.
         warnings.simplefilter("ignore")
         spoken = holidays.country_holidays(country.code).supported_languages
-        found = holidays.country_holidays(
+        holiday_names = holidays.country_holidays(
             country.code,
             subdiv=calendar.subdivision or None,
             years=range(first_year, last_year + 1),
-            # Left out, it is the language of the machine.
+            # The default would be the machine's locale.
             language=_LANGUAGE if _LANGUAGE in spoken else None,
         )
-    days = (((day - _EPOCH).days, label) for day, label in found.items())
+    days = (((day - _EPOCH).days, label) for day, label in holiday_names.items())
     return [ClosedDay(day, day, label[:_LABEL_MAX]) for day, label in days]
 
 
@@ -130,12 +138,12 @@ def _parts(country: Country, calendar: Calendar) -> str:
     if not country.subdivisions:
         return "leave it out"
     aliases = holidays.country_holidays(country.code).get_subdivision_aliases()
-    names = {alias: code for code, others in aliases.items() for alias in (code, *others)}
+    names = {alias: code for code, alias_names in aliases.items() for alias in (code, *alias_names)}
     return _near(calendar.subdivision, names | {code: code for code in country.subdivisions})
 
 
 def _near(text: str, names: dict[str, str]) -> str:
-    """A hint: what was probably meant by a name or code, or all codes."""
+    """Return a hint with the codes closest to a mistyped name or code, or with all codes."""
     by_letters = {name.casefold(): code for name, code in names.items()}
     if code := by_letters.get(text.casefold()):
         return f"write {code}"
@@ -149,11 +157,12 @@ def _near(text: str, names: dict[str, str]) -> str:
 
 
 def _events(ics: str, first_year: int, last_year: int) -> Iterator[ClosedDay | ClosedSpan]:
-    """What the events close, each once a year at least.
+    """Yield the days and time ranges that an iCalendar file's events close.
 
-    A floating time is one in UTC, or in the zone that X-WR-TIMEZONE names. Cancelled events close
-    nothing, nor do timed ones that are marked as free (TRANSP); all-day ones do, since calendars of
-    holidays mark theirs so.
+    An event may be yielded more than once. A floating time is read as UTC, or in the zone that
+    X-WR-TIMEZONE names. Cancelled events close nothing, and neither do timed events marked as free
+    (TRANSP). All-day events marked as free do count, because holiday calendars mark theirs that
+    way.
     """
     if not ics.strip():
         return
@@ -162,7 +171,10 @@ def _events(ics: str, first_year: int, last_year: int) -> Iterator[ClosedDay | C
     for series in _series(ics):
         for year in range(first_year, last_year + 1):
             if clock.monotonic_us() > until:
-                raise _fault("takes too long", "fewer events, or rules that come true")
+                raise _fault(
+                    "takes too long to expand",
+                    "use fewer events, or remove recurrence rules that never match",
+                )
             for event in _occurrences(series, year):
                 closed = _closed(event)
                 if closed is not None and _touches(closed, first_year, last_year):
@@ -170,11 +182,11 @@ def _events(ics: str, first_year: int, last_year: int) -> Iterator[ClosedDay | C
 
 
 def _series(ics: str) -> list[icalendar.Calendar]:
-    """Each event, and those that replace single ones of its repetitions, as one calendar."""
-    # Old Macs end lines otherwise; blanks at an end count only where the line goes on below.
+    """Split an iCalendar file into one calendar per event, including its overrides."""
+    # Normalize classic Mac line endings. Trailing blanks only matter on folded lines.
     text = "\n".join(lines(ics))
     if text.lstrip("\n").startswith((" ", "\t")):
-        text = dedent(text)  # copied out of YAML or a letter, where all of it is indented
+        text = dedent(text)  # pasted from YAML or an email, with every line indented
     ics = _BLANK_ENDS.sub("", text.replace("\n", "\r\n"))
     with _READING:
         tzp.use_default()
@@ -185,27 +197,27 @@ def _series(ics: str) -> list[icalendar.Calendar]:
             raise _fault(reason, "BEGIN:VCALENDAR ... END:VCALENDAR") from None
     begun = sum(line.strip().upper() == "BEGIN:VCALENDAR" for line in ics.splitlines())
     if len(calendars) < begun:
-        raise _fault("is not iCalendar: it is cut off", "END:VCALENDAR at the end")
+        raise _fault("is not iCalendar: the text is cut off", "add END:VCALENDAR at the end")
     problems: list[Problem] = []
-    found: dict[tuple[int, str], icalendar.Calendar] = {}
+    series: dict[tuple[int, str], icalendar.Calendar] = {}
     for number, calendar in enumerate(calendars):
         if not isinstance(calendar, icalendar.Calendar):
             raise _fault("is not iCalendar: it has no VCALENDAR", "BEGIN:VCALENDAR")
-        for place, event in enumerate(calendar.walk("VEVENT"), 1):
-            problems += [_of_event(event, place, fault) for fault in _faults(event)]
-            key = (number, str(event.get("UID") or f"\0{place}"))
-            if key not in found:
-                found[key] = icalendar.Calendar()
+        for position, event in enumerate(calendar.walk("VEVENT"), 1):
+            problems += [_of_event(event, position, message) for message in _faults(event)]
+            key = (number, str(event.get("UID") or f"\0{position}"))
+            if key not in series:
+                series[key] = icalendar.Calendar()
                 if zone := calendar.get("X-WR-TIMEZONE"):
-                    found[key].add("X-WR-TIMEZONE", str(zone))
-            found[key].add_component(event)
+                    series[key].add("X-WR-TIMEZONE", str(zone))
+            series[key].add_component(event)
     if problems:
         raise InvalidDocument(problems[:_FAULTS_MAX])
-    return list(found.values())
+    return list(series.values())
 
 
 def _faults(event: icalendar.Component) -> Iterator[str]:
-    """What is wrong with an event, before it is repeated."""
+    """Yield the errors in an iCalendar event, before its recurrences are expanded."""
     yield from (f"{name}: {reason}" for name, reason in event.errors)
     if "DTSTART" not in event:
         yield "has no DTSTART"
@@ -217,14 +229,14 @@ def _faults(event: icalendar.Component) -> Iterator[str]:
         if value is None:
             continue
         if not isinstance(value, icalendar.vDDDTypes) or not isinstance(value.dt, date):
-            yield f"{name}: is not one date or time"
+            yield f"{name}: is not a single date or time"
             return
         moments[name] = value.dt
         zone = value.params.get("TZID")
         if zone and isinstance(value.dt, datetime) and value.dt.tzinfo is None:
             yield f"{name}: {str(zone)[:60]!r} is not a known time zone, nor defined by a VTIMEZONE"
     if moments["DTSTART"].year < _YEAR_FIRST:
-        yield f"begins before {_YEAR_FIRST}, from where on it would be repeated"
+        yield f"begins before {_YEAR_FIRST}, the earliest year from which events can be repeated"
     if "DTEND" in moments and _moment(moments["DTEND"]) < _moment(moments["DTSTART"]):
         yield "ends before it begins"
     rules = event.get("RRULE", [])
@@ -235,7 +247,7 @@ def _faults(event: icalendar.Component) -> Iterator[str]:
 
 
 def _per_day(rule: icalendar.vRecur) -> int:
-    """How often a rule comes true in a day at most."""
+    """Return the maximum number of times that a recurrence rule can match in a day."""
     frequency = str(rule.get("FREQ", [""])[0])
     if frequency in ("SECONDLY", "MINUTELY"):
         return _PER_DAY_MAX + 1
@@ -246,11 +258,11 @@ def _per_day(rule: icalendar.vRecur) -> int:
 def _occurrences(series: icalendar.Calendar, year: int) -> list[icalendar.Event]:
     try:
         query = recurring_ical_events.of(series)
-        found: list[icalendar.Event] = query.between(date(year, 1, 1), date(year + 1, 1, 1))
+        events: list[icalendar.Event] = query.between(date(year, 1, 1), date(year + 1, 1, 1))
     except (ValueError, KeyError, TypeError, OverflowError, AttributeError) as error:
         event = series.walk("VEVENT")[0]
         raise InvalidDocument([_of_event(event, 0, str(error).strip("'\""))]) from None
-    return found
+    return events
 
 
 def _closed(event: icalendar.Event) -> ClosedDay | ClosedSpan | None:
@@ -287,10 +299,10 @@ def _label(event: icalendar.Component) -> str:
     return str(event.get("SUMMARY") or event.get("UID") or "")[:_LABEL_MAX]
 
 
-def _of_event(event: icalendar.Component, place: int, fault: str) -> Problem:
+def _of_event(event: icalendar.Component, position: int, message: str) -> Problem:
     label = _label(event)[:60]
-    name = f"event {label!r}" if label else f"event {place}"
-    return Problem("ics", f"{name}: {fault[:_LABEL_MAX]}", "mend or remove the event")
+    name = f"event {label!r}" if label else f"event {position}"
+    return Problem("ics", f"{name}: {message[:_LABEL_MAX]}", "fix or remove the event")
 
 
 def _fault(reason: str, hint: str) -> InvalidDocument:

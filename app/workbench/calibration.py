@@ -1,4 +1,4 @@
-"""A rate beside a bill: what its runs should have cost, and the discount by which they did."""
+"""Compares a price's computed costs with a real bill and suggests a matching discount."""
 
 from __future__ import annotations
 
@@ -16,36 +16,38 @@ from engine.model.job import Document
 from engine.model.kinds.rate import DISCOUNT_MIN, OWN_PRICES
 
 EVEN: Final = 0.5
-"""A bill that differs by less than so many percent says nothing new."""
+"""A bill within this percentage of the computed cost counts as matching it."""
 
 
-def calibrated(seen: Seen, name: str, billed: float, since: Instant, until: Instant) -> Document:
-    """Compare what was billed with what the runs of a rate cost by it.
+def calibrated(source: Seen, name: str, billed: float, since: Instant, until: Instant) -> Document:
+    """Compare a billed amount with the computed cost of the runs that use a price.
 
     Args:
-        seen: all runs and rates.
-        name: of the rate.
-        billed: dollars.
-        since: when the bill begins.
-        until: when it ends.
+        source: the source of all runs and prices.
+        name: the name of the price (a `rate` resource).
+        billed: the billed amount, in dollars.
+        since: the start of the billing period.
+        until: the end of the billing period.
 
     Raises:
-        InvalidDocument: no run of that time has its price from this rate.
+        InvalidDocument: no run in the period uses this price.
     """
-    found = spent(seen, since, until, "UTC")
-    runs = total_of(sums for key, sums in found.jobs.items() if found.prices[key].rate.name == name)
-    computed = runs.total - runs.waiting  # for which no cloud sends a bill
+    costs = spent(source, since, until, "UTC")
+    runs = total_of(sums for key, sums in costs.jobs.items() if costs.prices[key].rate.name == name)
+    computed = runs.total - runs.waiting  # cloud providers do not bill for waiting time
     if computed <= 0:
-        reason = f"no run of that time costs something by {name}"
-        raise InvalidDocument([Problem("rate", reason, "look at chronosctl cost by rate")])
-    spec = next(one.spec for one in seen.rates if one.name == name)
+        reason = f"no run in that period has a cost under the rate {name}"
+        raise InvalidDocument(
+            [Problem("rate", reason, "run chronosctl cost by rate to see which rates were used")]
+        )
+    spec = next(rate.spec for rate in source.rates if rate.name == name)
     ratio = exact(billed) * DOLLAR / computed
-    wanted = round(float(100 - ratio * (100 - exact(spec.discount))), 2)
-    is_listed = bool(spec.service) and all(getattr(spec, one) is None for one in OWN_PRICES)
+    suggested_discount = round(float(100 - ratio * (100 - exact(spec.discount))), 2)
+    is_listed = bool(spec.service) and all(getattr(spec, field) is None for field in OWN_PRICES)
     is_even = abs(ratio - 1) * 100 < EVEN
-    fits = is_listed and not is_even and DISCOUNT_MIN <= wanted < 100
+    fits = is_listed and not is_even and DISCOUNT_MIN <= suggested_discount < 100
     (cost,) = in_dollars([computed], unit_of(computed))
-    words = f"{dollars(billed)} were billed, and {dollars(cost)} are computed"
+    summary = f"{dollars(billed)} were billed, and {dollars(cost)} are computed"
     return {
         "rate": name,
         "start_date": rfc3339(since),
@@ -55,13 +57,13 @@ def calibrated(seen: Seen, name: str, billed: float, since: Instant, until: Inst
         "computed_cost": cost,
         "execution_count": runs.runs,
         "discount": spec.discount,
-        "suggested_discount": wanted if fits else None,
-        "words": f"{words}, {_apart(ratio)}",
+        "suggested_discount": suggested_discount if fits else None,
+        "words": f"{summary}, {_apart(ratio)}",
     }
 
 
 def _apart(ratio: Decimal) -> str:
-    """How far a bill is from what was computed.
+    """Describe how much the computed cost differs from the bill.
 
     >>> _apart(Decimal("0.8")), _apart(Decimal("1.25")), _apart(Decimal("1.001"))
     ('20 % too much', '25 % too little', 'which fits')

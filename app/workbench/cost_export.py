@@ -1,4 +1,4 @@
-"""Costs as a file for other programs: FOCUS 1.2 as CSV, a day of each job in its own rows."""
+"""Exports costs as FOCUS 1.2 CSV, with separate rows for each job and day."""
 
 from __future__ import annotations
 
@@ -14,16 +14,16 @@ from engine.history.csv_export import rows_to_csv
 CLUSTER: Final = "Chronos"
 
 
-def focus_csv(seen: Seen, text: str, zone: str, now: Instant) -> tuple[bytes, str]:
-    """The file of a period so far, and its name.
+def focus_csv(source: Seen, text: str, zone: str, now: Instant) -> tuple[bytes, str]:
+    """Return the FOCUS CSV for the elapsed part of a period, and its file name.
 
     Raises:
-        InvalidDocument: it is no period, or there is no such zone.
+        InvalidDocument: the period or the time zone is invalid.
     """
     period = period_of(text, zone, now)
     parts = [rows_to_csv([COLUMNS], "\n")]
     for _, begin, end in spans(zone, period.since, min(period.until, now)):
-        day = spent(seen, begin, end, zone)
+        day = spent(source, begin, end, zone)
         charges = focus_rows(day, period, CLUSTER, services())
         parts.append(rows_to_csv((map(charge.get, COLUMNS) for charge in charges), "\n"))
     return b"".join(parts), f"focus-{period.name.lower().replace(' ', '-')}.csv"

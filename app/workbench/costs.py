@@ -1,4 +1,4 @@
-"""What runs cost, as documents: a period beside the one before, by group, and why it changed."""
+"""Cost reports: period comparisons, breakdowns by group, and the reasons for changes."""
 
 from __future__ import annotations
 
@@ -31,9 +31,10 @@ GROUPS: Final = ("job", "team", "namespace", "target", "rate")
 
 
 class Seen(NamedTuple):
-    """What costs are made of, as whoever asks may see it; `is_whole` where that is everything.
+    """The data from which costs are computed, limited to what the caller may see.
 
-    Rates count for all, also for those who may not read them.
+    `is_whole` is set if the caller may see everything. Prices apply to all callers, including those
+    who may not read them.
     """
 
     view: View
@@ -43,65 +44,70 @@ class Seen(NamedTuple):
 
 
 def seen_by_node(view: View, history: Readable) -> Seen:
-    """All that a node knows."""
-    rates = (Rate(one.name, RateSpec.model_validate(one.body)) for one in view.resources("rate"))
+    """Return a cost source with all of a node's jobs, runs and prices."""
+    rates = (
+        Rate(resource.name, RateSpec.model_validate(resource.body))
+        for resource in view.resources("rate")
+    )
     return Seen(view, history, tuple(rates))
 
 
 class Asked(NamedTuple):
-    """A period so far, and as much of the one before."""
+    """The costs of a period so far, and of the same part of the previous period."""
 
     period: Period
     now: Ledger
     before: Ledger
 
 
-def spent(seen: Seen, since: Instant, until: Instant, zone: str) -> Ledger:
-    """What the runs of a window cost."""
-    return ledger(seen.history, since, until, zone, seen.rates, services(), has_idle=seen.is_whole)
+def spent(source: Seen, since: Instant, until: Instant, zone: str) -> Ledger:
+    """Return the costs of the runs in a time range."""
+    return ledger(
+        source.history, since, until, zone, source.rates, services(), has_idle=source.is_whole
+    )
 
 
-def spent_by_steps(seen: Seen, jobs: Iterable[Job], window: Ledger) -> Ledger:
-    """The costs of the runs that the workflows among `jobs` started, in the period of `window`."""
+def spent_by_steps(source: Seen, jobs: Iterable[Job], window: Ledger) -> Ledger:
+    """Return the costs of runs started by the workflows in `jobs`, in `window`'s period."""
     since, until, zone = window.since, window.until, window.zone
     workflows = [job.id for job in jobs if job.spec.is_workflow]
-    runs = step_runs(seen.history, since, workflows) if workflows else []
+    runs = step_runs(source.history, since, workflows) if workflows else []
     if not runs:
         return Ledger(since, until, zone)
-    return ledger(seen.history, since, until, zone, seen.rates, services(), executions=runs)
+    return ledger(source.history, since, until, zone, source.rates, services(), executions=runs)
 
 
-def so_far(seen: Seen, text: str, zone: str, now: Instant) -> tuple[Period, Ledger]:
-    """What somebody asks for, as far as it has passed.
+def so_far(source: Seen, text: str, zone: str, now: Instant) -> tuple[Period, Ledger]:
+    """Parse a period, and return it with the costs of its elapsed part.
 
     Raises:
-        InvalidDocument: it is no period, or there is no such zone.
+        InvalidDocument: the period or the time zone is invalid.
     """
     period = period_of(text, zone, now)
     until = max(period.since, min(period.until, now))
-    return period, spent(seen, period.since, until, zone)
+    return period, spent(source, period.since, until, zone)
 
 
-def compared(seen: Seen, text: str, zone: str, now: Instant) -> Asked:
-    """The same beside as long a part of the period before."""
-    period, found = so_far(seen, text, zone, now)
+def compared(source: Seen, text: str, zone: str, now: Instant) -> Asked:
+    """Return a period's costs so far, with those of the same part of the previous period."""
+    period, current = so_far(source, text, zone, now)
     before = period.before
     until = before.until
-    if found.until < period.until:
-        until = min(until, before.since + found.until - found.since)
-    return Asked(period, found, spent(seen, before.since, until, zone))
+    if current.until < period.until:
+        until = min(until, before.since + current.until - current.since)
+    return Asked(period, current, spent(source, before.since, until, zone))
 
 
-def summary(asked: Asked) -> Document:
-    """What a period cost, of what, on which days, and beside the one before."""
-    now, before = asked.now, asked.before
+def summary(comparison: Asked) -> Document:
+    """Return a period's total cost, its breakdown, daily costs and change from the last."""
+    now, before = comparison.now, comparison.before
     parts = [*_parts(now.runs), sum(now.idle.values())]
     unit = unit_of(now.total)
     compute, invocations, egress, retries, waiting, idle = in_dollars(parts, unit)
     (total,), (earlier,) = in_dollars([now.total], unit), in_dollars([before.total], unit)
     days = sorted(now.days)
     return {
-        **_span(asked.period, now),
+        **_span(comparison.period, now),
         "total_cost": total,
         "compute_cost": compute,
         "storage_cost": 0.0,
@@ -116,7 +122,7 @@ def summary(asked: Asked) -> Document:
             )
         ),
         "trend": {
-            "previous_period": asked.period.before.name,
+            "previous_period": comparison.period.before.name,
             "previous_cost": earlier,
             "change": in_dollars([now.total - before.total], unit)[0],
             "change_percent": round(100 * (now.total / before.total - 1), 1)
@@ -134,37 +140,41 @@ def summary(asked: Asked) -> Document:
     }
 
 
-def why(asked: Asked, most: int) -> Document:
-    """What makes a period dearer or cheaper than the one before: the largest reasons first."""
-    found = reasons(asked.now, asked.before)
-    whole = asked.now.total - asked.before.total
-    unit = unit_of(max(asked.now.total, asked.before.total))
-    rest = sum(one.difference for one in found[most:])
-    differences = in_dollars([one.difference for one in found[:most]] + [rest], unit)
+def why(comparison: Asked, most: int) -> Document:
+    """Explain why a period costs more or less than the previous one, largest reason first."""
+    all_reasons = reasons(comparison.now, comparison.before)
+    total_change = comparison.now.total - comparison.before.total
+    unit = unit_of(max(comparison.now.total, comparison.before.total))
+    remainder = sum(reason.difference for reason in all_reasons[most:])
+    differences = in_dollars(
+        [reason.difference for reason in all_reasons[:most]] + [remainder], unit
+    )
     return {
-        **_span(asked.period, asked.now),
-        "previous_period": asked.period.before.name,
-        "previous_cost": in_dollars([asked.before.total], unit)[0],
-        "total_cost": in_dollars([asked.now.total], unit)[0],
-        "change": in_dollars([whole], unit)[0],
+        **_span(comparison.period, comparison.now),
+        "previous_period": comparison.period.before.name,
+        "previous_cost": in_dollars([comparison.before.total], unit)[0],
+        "total_cost": in_dollars([comparison.now.total], unit)[0],
+        "change": in_dollars([total_change], unit)[0],
         "reasons": [
-            _reason(one, difference, unit)
-            for one, difference in zip(found, differences[:-1], strict=False)
+            _reason(reason, difference, unit)
+            for reason, difference in zip(all_reasons, differences[:-1], strict=False)
         ],
-        "others": {"count": len(found[most:]), "change": differences[-1]},
+        "others": {"count": len(all_reasons[most:]), "change": differences[-1]},
     }
 
 
-def report_of(seen: Seen, job: Job, text: str, zone: str, now: Instant) -> Document:
-    """The costs of a job in a period so far; for a workflow, with the runs that it started."""
+def report_of(source: Seen, job: Job, text: str, zone: str, now: Instant) -> Document:
+    """Return a job's costs in a period so far. A workflow includes the runs it started."""
     period = period_of(text, zone, now)
     until = max(period.since, min(period.until, now))
-    found = ledger(seen.history, period.since, until, zone, seen.rates, services(), jobs=[job.id])
-    found.jobs = spent_by_steps(seen, [job], found).jobs | found.jobs
-    sums, unit = found.runs, unit_of(found.total)
-    total = in_dollars([found.total], unit)[0]
+    job_ledger = ledger(
+        source.history, period.since, until, zone, source.rates, services(), jobs=[job.id]
+    )
+    job_ledger.jobs = spent_by_steps(source, [job], job_ledger).jobs | job_ledger.jobs
+    sums, unit = job_ledger.runs, unit_of(job_ledger.total)
+    total = in_dollars([job_ledger.total], unit)[0]
     return {
-        **_span(period, found),
+        **_span(period, job_ledger),
         "job_id": job.id,
         "job_name": job.name,
         "namespace": job.namespace,
@@ -175,18 +185,20 @@ def report_of(seen: Seen, job: Job, text: str, zone: str, now: Instant) -> Docum
     }
 
 
-def cost_of(seen: Seen, run: Document) -> Document:
-    """What an execution cost, which the history gave."""
-    at = from_datetime(datetime.fromisoformat(run["completed_at"]))
+def cost_of(source: Seen, run: Document) -> Document:
+    """Return the cost breakdown of one run, given its record from the history."""
+    completed_us = from_datetime(datetime.fromisoformat(run["completed_at"]))
     ran = [
-        one
-        for one in ran_in(seen.history, at, at + 1, [run["job_id"]])
-        if (one.job_id, one.version) == (run["job_id"], run["job_version"])
+        usage
+        for usage in ran_in(source.history, completed_us, completed_us + 1, [run["job_id"]])
+        if (usage.job_id, usage.version) == (run["job_id"], run["job_version"])
     ]
-    found, _, _ = priced(ran, seen.rates, services(), written(at // DAY_US))
-    prices = [*found.values()]
-    charges = {key: alone(one) for key, one in found.items()}
-    costs = sums_of(seen.history, at, at + 1, 0, charges, executions=[run["id"]])
+    prices_by_version, _, _ = priced(ran, source.rates, services(), written(completed_us // DAY_US))
+    prices = [*prices_by_version.values()]
+    charges = {key: alone(price) for key, price in prices_by_version.items()}
+    costs = sums_of(
+        source.history, completed_us, completed_us + 1, 0, charges, executions=[run["id"]]
+    )
     sums = total_of(costs.jobs.values())
     parts, total = _parts(sums), in_dollars([sums.total], FINE)[0]
     return {
@@ -200,36 +212,36 @@ def cost_of(seen: Seen, run: Document) -> Document:
     }
 
 
-def _reason(one: Reason, difference: float, unit: int) -> Document:
-    amounts = in_dollars([cause.amount for cause in one.causes], unit, difference)
+def _reason(reason: Reason, difference: float, unit: int) -> Document:
+    amounts = in_dollars([cause.amount for cause in reason.causes], unit, difference)
     return {
-        "job_id": one.job_id,
-        "job_name": one.name,
-        "namespace": one.namespace,
-        "previous_cost": in_dollars([one.before], unit)[0],
-        "cost": in_dollars([one.now], unit)[0],
+        "job_id": reason.job_id,
+        "job_name": reason.name,
+        "namespace": reason.namespace,
+        "previous_cost": in_dollars([reason.before], unit)[0],
+        "cost": in_dollars([reason.now], unit)[0],
         "change": difference,
-        "words": ", ".join(cause.words for cause in one.causes if abs(cause.amount) * 2 >= unit)
-        or one.causes[0].words,
+        "words": ", ".join(cause.words for cause in reason.causes if abs(cause.amount) * 2 >= unit)
+        or reason.causes[0].words,
         "causes": [
             {"kind": cause.kind, "change": amount, "words": cause.words}
-            for cause, amount in zip(one.causes, amounts, strict=True)
+            for cause, amount in zip(reason.causes, amounts, strict=True)
         ],
     }
 
 
 def chargeback(view: View, period: Period, now: Ledger, group_by: str) -> Document:
-    """What each group cost; together they are the whole, to the last unit.
+    """Return the cost of each group. The rounded amounts add up exactly to the total.
 
     Raises:
-        InvalidDocument: nothing is grouped so.
+        InvalidDocument: `group_by` is not a supported grouping.
     """
     groups = now.by(_group(view, now, group_by))
     names = sorted(groups, key=lambda name: (-groups[name].total, name))
     idle = sorted(now.idle) if now.idle else []
     unit = unit_of(now.total)
     amounts = [groups[name].total for name in names] + [now.idle[name] for name in idle]
-    shown = in_dollars(amounts, unit)
+    rounded = in_dollars(amounts, unit)
     entries: list[Document] = [
         {
             "name": name,
@@ -240,7 +252,7 @@ def chargeback(view: View, period: Period, now: Ledger, group_by: str) -> Docume
                 zip(PARTS, in_dollars(_parts(groups[name]), unit, cost), strict=True)
             ),
         }
-        for name, cost in zip(names, shown, strict=False)
+        for name, cost in zip(names, rounded, strict=False)
     ]
     entries += [
         {
@@ -250,9 +262,9 @@ def chargeback(view: View, period: Period, now: Ledger, group_by: str) -> Docume
             "execution_count": 0,
             "breakdown": {IDLE: cost},
         }
-        for name, cost in zip(idle, shown[len(names) :], strict=True)
+        for name, cost in zip(idle, rounded[len(names) :], strict=True)
     ]
-    entries.sort(key=lambda one: -one["cost"])
+    entries.sort(key=lambda entry: -entry["cost"])
     return {
         **_span(period, now),
         "group_by": group_by,
@@ -268,28 +280,30 @@ def _group(view: View, found: Ledger, text: str) -> Callable[[Ran], str]:
     if text == "team":
         teams = teams_of(view)
         return lambda ran: teams.get(ran.namespace, "")
-    by: dict[str, Callable[[Ran], str]] = {
+    key_functions: dict[str, Callable[[Ran], str]] = {
         "job": lambda ran: f"{ran.namespace}/{ran.name}",
         "namespace": lambda ran: ran.namespace,
         "target": lambda ran: urlsplit(ran.url).netloc.rpartition("@")[2] or ran.url,
         "rate": lambda ran: found.prices[ran.job_id, ran.version].rate.name,
     }
-    if text not in by:
+    if text not in key_functions:
         hint = f"one of {', '.join(GROUPS)}, or tag:KEY"
-        raise InvalidDocument([Problem("group_by", f"{text[:40]!r} is none", hint)])
-    return by[text]
+        raise InvalidDocument(
+            [Problem("group_by", f"{text[:40]!r} is not a supported grouping", hint)]
+        )
+    return key_functions[text]
 
 
 def teams_of(view: View) -> dict[str, str]:
-    """The team of each namespace: its owner, or else the first that works in it."""
-    found: dict[str, str] = {}
+    """Return each namespace's team: its owner, or else the first team that lists it."""
+    teams: dict[str, str] = {}
     for team in view.resources("team"):
         for name in TeamSpec.model_validate(team.body).namespaces:
-            found.setdefault(name, team.name)
-    for one in view.resources("namespace"):
-        if owner := one.body.get("owner"):
-            found[one.name] = owner
-    return found
+            teams.setdefault(name, team.name)
+    for namespace in view.resources("namespace"):
+        if owner := namespace.body.get("owner"):
+            teams[namespace.name] = owner
+    return teams
 
 
 def _parts(sums: Sums) -> list[int]:
@@ -300,15 +314,15 @@ def _average(sums: Sums) -> float:
     return sums.total / sums.runs / DOLLAR if sums.runs else 0.0
 
 
-def _percent(part: int, whole: int) -> float:
-    return round(100 * part / whole, 1) if whole else 0.0
+def _percent(part: int, total: int) -> float:
+    return round(100 * part / total, 1) if total else 0.0
 
 
-def _span(period: Period, found: Ledger) -> Document:
+def _span(period: Period, costs: Ledger) -> Document:
     return {
         "period": period.name,
         "timezone": period.zone,
-        "start_date": rfc3339(found.since),
-        "end_date": rfc3339(found.until),
+        "start_date": rfc3339(costs.since),
+        "end_date": rfc3339(costs.until),
         "currency": CURRENCY,
     }

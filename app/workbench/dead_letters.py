@@ -1,4 +1,4 @@
-"""Dead letters as they are chosen: by where they would go, and whether their jobs do well again."""
+"""Selects dead letters by job, target, and whether their job has since recovered."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ FOREVER_US: Final = 1 << 60
 
 
 class Letter(NamedTuple):
-    """A run that failed for good, with its job as it is now.
+    """A run that failed permanently, with the current version of its job.
 
-    `is_recovered`: a later run of the job went well.
+    `is_recovered` is set if a later run of the job succeeded.
     """
 
     run: DeadLetter
@@ -32,24 +32,24 @@ class Letter(NamedTuple):
 
     @property
     def target(self) -> str:
-        """Where it would be sent, by the name that the target has elsewhere."""
+        """The name of the target that the run would be resent to."""
         return reached_by(self.job.spec)
 
 
 def within_a_week(chosen: Chosen, now_us: Instant) -> Chosen:
-    """The same; of the last week, where neither a time nor some of them are named."""
+    """Limit a selection to the last week, unless it gives a start time or specific runs."""
     if chosen.since_us is not None or chosen.executions is not None:
         return chosen
     return chosen._replace(since_us=now_us - DAYS * DAY_US)
 
 
 def find_letters(history: Readable, view: View, chosen: Chosen) -> tuple[list[Letter], bool]:
-    """Those that are meant, newest first, and whether there are more.
+    """Return the selected dead letters, newest first, and whether there are more.
 
-    What is sent again at this moment, or will be, is none; nor is a run whose job is gone.
+    Runs that are being resent or are queued for it are excluded, as are runs of deleted jobs.
     """
     job = view.job(chosen.job) if chosen.job else None
-    found = dead_letters(
+    runs = dead_letters(
         history,
         chosen.since_us or 0,
         FOREVER_US if chosen.until_us is None else chosen.until_us,
@@ -60,9 +60,10 @@ def find_letters(history: Readable, view: View, chosen: Chosen) -> tuple[list[Le
     )
     busy, target = _under_way(view), target_named(chosen.target)
     letters = []
-    for run in found[:RUNS_MAX]:
+    for run in runs[:RUNS_MAX]:
         job = view.job(run.job_id)
-        if job is None or not job.spec.has_target or is_step(job.id):  # a workflow is restarted
+        # a workflow is restarted instead
+        if job is None or not job.spec.has_target or is_step(job.id):
             continue
         if run.id in busy or (job.id, run.scheduled_us) in busy:
             continue
@@ -77,15 +78,15 @@ def find_letters(history: Readable, view: View, chosen: Chosen) -> tuple[list[Le
             continue
         if chosen.recovered in (None, letter.is_recovered):
             letters.append(letter)
-    return letters, len(found) > RUNS_MAX
+    return letters, len(runs) > RUNS_MAX
 
 
 def _under_way(view: View) -> set[object]:
-    """What is sent again just now: runs by their ids, and fire times of backfills."""
+    """Return what is being resent now: run IDs, and (job, fire time) pairs of backfills."""
     busy: set[object] = {run for redrive in view.redrives() for run, _ in redrive.runs}
-    for one in view.open_executions():
-        if one.replay_of:
-            busy.add(one.replay_of)
-        elif one.trigger is Trigger.BACKFILL:
-            busy.add((one.job_id, one.scheduled_us))
+    for execution in view.open_executions():
+        if execution.replay_of:
+            busy.add(execution.replay_of)
+        elif execution.trigger is Trigger.BACKFILL:
+            busy.add((execution.job_id, execution.scheduled_us))
     return busy

@@ -1,7 +1,7 @@
-"""The catalogue of templates: those that come with Chronos, and those that a namespace published.
+"""The catalog of job templates, both built in and published by namespaces.
 
-A job that was made from one says so in its tags: which template, which version of it, and the
-values that were given. So an installed template needs no record beside the job itself.
+A job created from a template records the template, its version and the supplied values in its tags,
+so an installed template needs no record other than the job.
 """
 
 from __future__ import annotations
@@ -30,12 +30,12 @@ VALUES_TAG: Final = "chronos-template-values"
 TAGS: Final = (TAG, VERSION_TAG, VALUES_TAG)
 BLOTTED_MIN: Final = 6
 BUILT_IN: Final = ""
-"""The namespace of what belongs to none."""
+"""The namespace value of built-in templates, which belong to no namespace."""
 
 
 @dataclass(frozen=True, slots=True)
 class Shelf:
-    """A template with all its versions, newest first; `namespace` is empty of a built-in one."""
+    """A template with all its versions, newest first. `namespace` is empty if built in."""
 
     namespace: str
     versions: tuple[Template, ...]
@@ -43,19 +43,19 @@ class Shelf:
 
     @property
     def newest(self) -> Template:
-        """The latest version."""
+        """The latest version of the template."""
         return self.versions[0]
 
     def version(self, number: str) -> Template | None:
-        """The version of that number; the newest of an empty one."""
+        """Return a version of the template, or the newest one if `number` is empty."""
         if not number:
             return self.newest
-        return next((one for one in self.versions if one.version == number), None)
+        return next((template for template in self.versions if template.version == number), None)
 
 
 @lru_cache(maxsize=1)
 def built_in() -> tuple[Shelf, ...]:
-    """The templates that come with this build, by category and name."""
+    """Return the templates that ship with Chronos, sorted by category and name."""
     return tuple(_read_shelf(path) for path in sorted(FOLDER.glob("*/*.yaml")))
 
 
@@ -66,7 +66,7 @@ def _read_shelf(path: Path) -> Shelf:
 
 @lru_cache(maxsize=4096)
 def _read_published(published: PublishedTemplate) -> Template | None:
-    """A published version; None of one that a later build's stricter rules no longer take."""
+    """Parse a published template version, or return None if this release rejects it."""
     try:
         (document,) = read_yaml(published.text, is_kept=True)
         return parse_template(document)
@@ -75,27 +75,29 @@ def _read_published(published: PublishedTemplate) -> Template | None:
 
 
 def catalogue(published: Iterable[Sequence[PublishedTemplate]]) -> list[Shelf]:
-    """Every template: the built-in ones, then own ones by namespace."""
+    """Return all templates: the built-in ones first, then published ones by namespace."""
     shelves = list(built_in())
     for versions in published:
-        read = [(one, template) for one in versions if (template := _read_published(one))]
+        read = [
+            (version, template) for version in versions if (template := _read_published(version))
+        ]
         if read:
-            kept, templates = zip(*read, strict=True)
-            shelves.append(Shelf(versions[0].namespace, templates, kept))
+            records, templates = zip(*read, strict=True)
+            shelves.append(Shelf(versions[0].namespace, templates, records))
     return shelves
 
 
 Index: TypeAlias = Mapping[tuple[str, str], Shelf]
-"""Templates by namespace and category/name."""
+"""Templates indexed by namespace and `category/name`."""
 
 
 def by_name(shelves: Iterable[Shelf]) -> Index:
-    """The catalogue, to look up many names in."""
+    """Index the template catalog for repeated lookups by namespace and name."""
     return {(shelf.namespace, shelf.newest.ref): shelf for shelf in shelves}
 
 
 def find(index: Index, ref: str, namespace: str = BUILT_IN) -> Shelf | None:
-    """The template that `ref` names in a namespace: its own before the built-in one."""
+    """Look up a template, preferring the namespace's own to a built-in one."""
     return index.get((namespace, ref)) or index.get((BUILT_IN, ref))
 
 
@@ -107,12 +109,13 @@ def search(
     tag: str = "",
     namespace: str | None = None,
 ) -> list[Shelf]:
-    """The templates that hold every word of `q`, best first; others by category and name.
+    """Return the templates that contain every word of `q`, best match first.
 
-    A word in the name or title weighs more than one in a tag, and that more than one in the text.
+    A match in the name or title ranks above one in a tag, which ranks above one in the description.
+    Ties are sorted by category and name.
     """
     words = q.casefold().split()
-    found = []
+    matches = []
     for shelf in shelves:
         template = shelf.newest
         if namespace is not None and shelf.namespace not in (BUILT_IN, namespace):
@@ -121,8 +124,10 @@ def search(
             continue
         weights = [_weight(template, word) for word in words]
         if all(weights):
-            found.append((-sum(weights), template.category, template.name, shelf.namespace, shelf))
-    return [shelf for *_, shelf in sorted(found, key=lambda row: row[:4])]
+            matches.append(
+                (-sum(weights), template.category, template.name, shelf.namespace, shelf)
+            )
+    return [shelf for *_, shelf in sorted(matches, key=lambda row: row[:4])]
 
 
 def _weight(template: Template, word: str) -> int:
@@ -133,7 +138,7 @@ def _weight(template: Template, word: str) -> int:
     return int(word in f"{template.category} {template.description}".casefold())
 
 
-# ---- jobs made from templates -------------------------------------------------------------------
+# ---- jobs created from templates ----------------------------------------------------------------
 
 
 def job_from(
@@ -144,7 +149,7 @@ def job_from(
     name: str = "",
     enabled: bool | None = None,
 ) -> Document:
-    """The document of the job that a template makes of checked values, with its origin in tags."""
+    """Fill a template with validated values, and return the job tagged with its origin."""
     document = fill(template, values) | {"namespace": namespace}
     if name:
         document["name"] = name
@@ -155,31 +160,31 @@ def job_from(
 
 
 def origin_tags(template: Template, values: Mapping[str, Any]) -> dict[str, str]:
-    """What a job remembers of the template that made it.
+    """Return the tags that record which template and values a job was created from.
 
-    Only what differs from the defaults is kept, so that a better default of a later version
-    reaches the job; and no secret is, for tags are shown to everybody.
+    Only values that differ from the defaults are stored, so that the job picks up improved defaults
+    from later versions. Secrets are never stored, because tags are visible to everyone.
     """
-    kept = {}
+    stored = {}
     for variable in template.variables:
         text = str(as_text(values[variable.name]))
         secret = variable.type is VariableType.SECRET or (
             variable.type is VariableType.URL and redacted_url(text) != text
         )
         if not secret and values[variable.name] != variable.default and text:
-            kept[variable.name] = text
+            stored[variable.name] = text
     tags = {TAG: template.ref, VERSION_TAG: template.version}
-    return {**tags, VALUES_TAG: urlencode(kept)} if kept else tags
+    return {**tags, VALUES_TAG: urlencode(stored)} if stored else tags
 
 
 def kept_values(job: Job) -> dict[str, str]:
-    """The values that a job's tags still hold."""
+    """Return the template values that are stored in a job's tags."""
     return dict(parse_qsl(job.spec.tags.get(VALUES_TAG, ""), keep_blank_values=True))
 
 
 @dataclass(frozen=True, slots=True)
 class Instance:
-    """A job that says it was made from a template; `shelf` is None when that is gone."""
+    """A job created from a template. `shelf` is None if the template no longer exists."""
 
     job: Job
     ref: str
@@ -188,7 +193,7 @@ class Instance:
 
     @property
     def state(self) -> str:
-        """How the job stands to its template: current, upgradable, version unknown, or gone."""
+        """The job's template status: "current", "upgradable", "version_unknown" or "gone"."""
         if self.shelf is None:
             return "gone"
         if self.shelf.version(self.version) is None or not self.version:
@@ -198,7 +203,7 @@ class Instance:
 
 
 def instance_of(job: Job, index: Index) -> Instance | None:
-    """What a job says of its origin; None of a job that was written by hand."""
+    """Return the template origin recorded in a job's tags, or None if there is none."""
     ref = job.spec.tags.get(TAG)
     if not ref:
         return None
@@ -206,27 +211,29 @@ def instance_of(job: Job, index: Index) -> Instance | None:
     return Instance(job, ref, job.spec.tags.get(VERSION_TAG, ""), shelf)
 
 
-# ---- what may be shown --------------------------------------------------------------------------
+# ---- redaction ----------------------------------------------------------------------------------
 
 
 def secrets_of(template: Template, values: Mapping[str, Any]) -> tuple[str, ...]:
-    """The secrets among the values as a job may hold them, longest first, to be blotted out."""
-    named = (one.name for one in template.variables if one.type is VariableType.SECRET)
-    found = {form for name in named if values.get(name) for form in _forms(str(values[name]))}
-    return tuple(sorted(found, key=len, reverse=True))
+    """Return all encodings of the secret template values, longest first, for redaction."""
+    named = (
+        variable.name for variable in template.variables if variable.type is VariableType.SECRET
+    )
+    encodings = {form for name in named if values.get(name) for form in _forms(str(values[name]))}
+    return tuple(sorted(encodings, key=len, reverse=True))
 
 
 def _forms(secret: str) -> tuple[str, ...]:
-    """A text as it stands in a header, in a path, in a query, in a form and in JSON."""
+    """Return a secret as it appears in a header, URL path, query, form and JSON."""
     in_json = json.dumps(secret, ensure_ascii=False)[1:-1]
     return secret, quote(secret, "/%"), quote(secret, ""), quote_plus(secret), in_json
 
 
 def blotted(tree: Any, secrets: Sequence[str]) -> Any:
-    """A document without these secrets, wherever in its texts they stand.
+    """Return a document with the given secrets redacted from all of its strings.
 
-    What is too short to be a secret is hidden only where it stands alone: a text in which every
-    "x" is blotted out tells more than one in which none is.
+    A very short secret is only redacted where it is the whole string, because redacting every "x"
+    in a text would reveal the secret.
     """
     if isinstance(tree, str):
         for secret in secrets:
@@ -243,22 +250,27 @@ def blotted(tree: Any, secrets: Sequence[str]) -> Any:
 def parse_filled(
     document: Mapping[str, Any], secrets: Sequence[str], defaults: Defaults
 ) -> tuple[JobSpec, bool]:
-    """Check the job that a template made, as the gate will.
+    """Validate a job created from a template, as the write service will.
 
     Raises:
-        InvalidDocument: its faults, under `job.`; they quote the job, but not its secrets.
+        InvalidDocument: the job is invalid. Fields are prefixed with `job.`, and secrets are
+            redacted from the messages.
     """
     try:
         return parse_job(document, defaults=defaults)
     except InvalidDocument as error:
         raise InvalidDocument(
-            Problem(f"job.{one.field}", blotted(one.reason, secrets), blotted(one.hint, secrets))
-            for one in error.problems
+            Problem(
+                f"job.{problem.field}",
+                blotted(problem.reason, secrets),
+                blotted(problem.hint, secrets),
+            )
+            for problem in error.problems
         ) from None
 
 
 def open_webhook(webhook: Webhook) -> Document:
-    """A webhook with its secrets, to be compared and written back; never to be shown."""
+    """Return a webhook with its secrets, for comparing and saving. Never display it."""
     auth = webhook.auth
     return {
         "url": webhook.url,

@@ -1,7 +1,7 @@
-"""Where the palette can lead besides jobs and runs: pages, read from their files, and actions.
+"""The console pages and actions that the command palette can open.
 
-Pages are read, not imported: the node that answers a search needs no console. A new file under
-`pages/` with a `PAGE` and a docstring is found by itself; `keywords=` adds words to it.
+Page files are parsed, not imported, so a node can serve searches without the console. Any file
+under `pages/` with a `PAGE` and a docstring is found automatically. `keywords=` adds search terms.
 """
 
 from __future__ import annotations
@@ -18,16 +18,16 @@ PAGES: Final = Path(__file__).resolve().parents[2] / "pages"
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """One thing that can be opened.
+    """A console page or action that the command palette can open.
 
     Attributes:
-        kind: page or action.
-        title: what is shown, and found first.
-        detail: a line about it, whose words are found too.
-        page: URL path in the console.
-        params: of the URL.
-        words: other words by which it is found.
-        needs: the permission without which it shows nothing.
+        kind: "page" or "action".
+        title: the displayed title, which ranks highest in searches.
+        detail: a one-line description, which is also searched.
+        page: the URL path in the console.
+        params: the URL's query parameters.
+        words: additional search terms.
+        needs: the permission required to see anything on the page.
     """
 
     kind: str
@@ -41,11 +41,13 @@ class Place:
 
 ACTIONS: Final = (
     Place("action", "New job", "Open the job editor", "editor", words="create add schedule"),
-    Place("action", "Open an exported replay", "Step through a file", "replay", words="session"),
+    Place(
+        "action", "Open an exported replay", "Step through a replay file", "replay", words="session"
+    ),
     Place(
         "action",
         "New connection",
-        "Where a server is, and how to log in there",
+        "Store a server's address and credentials",
         "resources",
         {"new": "connection"},
         words="create add broker database",
@@ -56,8 +58,8 @@ ACTIONS: Final = (
 
 @cache
 def places(folder: Path = PAGES) -> tuple[Place, ...]:
-    """The actions that name no job, and every page that has a menu entry."""
-    return (*ACTIONS, *sorted(_pages(folder), key=lambda one: one.title))
+    """Return the actions that need no job, and every console page that has a menu entry."""
+    return (*ACTIONS, *sorted(_pages(folder), key=lambda destination: destination.title))
 
 
 def _pages(folder: Path) -> Iterator[Place]:
@@ -69,9 +71,9 @@ def _pages(folder: Path) -> Iterator[Place]:
                 and isinstance(node.value, ast.Call)
                 and any(isinstance(name, ast.Name) and name.id == "PAGE" for name in node.targets)
             ):
-                place = _page(file.stem, ast.get_docstring(module) or "", node.value)
-                if place is not None:
-                    yield place
+                destination = _page(file.stem, ast.get_docstring(module) or "", node.value)
+                if destination is not None:
+                    yield destination
 
 
 def _page(path: str, docstring: str, call: ast.Call) -> Place | None:
@@ -86,5 +88,5 @@ def _page(path: str, docstring: str, call: ast.Call) -> Place | None:
     title = str(first.value)
     detail = docstring.partition("\n")[0].removeprefix(f"{title}: ")
     detail = detail[:1].upper() + detail[1:]
-    words, needs = (str(named.get(name, "")) for name in ("keywords", "needs"))
-    return Place("page", title, detail, path, words=words, needs=needs)
+    keywords, needs = (str(named.get(name, "")) for name in ("keywords", "needs"))
+    return Place("page", title, detail, path, words=keywords, needs=needs)

@@ -1,4 +1,4 @@
-"""What jobs would cost after a change: the next 30 days, at what their runs used until now."""
+"""Estimates what jobs will cost in the 30 days after a change, from their past usage."""
 
 from __future__ import annotations
 
@@ -24,45 +24,48 @@ AHEAD_US: Final = 30 * DAY_US
 
 
 class Planned(NamedTuple):
-    """A job as it is, if it is there, and as it would be."""
+    """A job before a planned change (None if it is new) and after it."""
 
     before: Job | None
     after: Job
 
 
-def planned_costs(seen: Seen, changes: Sequence[Planned], now: Instant) -> list[Document | None]:
-    """What each job costs in 30 days; None where no rate covers it, or it has not run lately."""
-    known = [one.before for one in changes if one.before]
-    if not seen.rates or not known:
+def planned_costs(source: Seen, changes: Sequence[Planned], now: Instant) -> list[Document | None]:
+    """Return each job's estimated 30-day cost before and after its change.
+
+    An entry is None if no price covers the job or it has not run recently.
+    """
+    existing = [job_change.before for job_change in changes if job_change.before]
+    if not source.rates or not existing:
         return [None] * len(changes)
-    used = _used(seen, [job.id for job in known], now)
-    ran = [_ran(job) for job in (*known, *(one.after for one in changes))]
-    prices, _, _ = priced(ran, seen.rates, services(), written(now // DAY_US))
+    used = _used(source, [job.id for job in existing], now)
+    ran = [_ran(job) for job in (*existing, *(job_change.after for job_change in changes))]
+    prices, _, _ = priced(ran, source.rates, services(), written(now // DAY_US))
 
     def cost(job: Job) -> int | None:
         sums, price = used.get(job.id), prices.get((job.id, job.version))
         if sums is None or price is None:
             return None
-        fires = seen.view.fires(job).count(now, now + AHEAD_US) if job.enabled else 0
+        fires = source.view.fires(job).count(now, now + AHEAD_US) if job.enabled else 0
         return _whole(price.charge, sums) * fires // sums.runs
 
     return [_document(cost(before), cost(after)) if before else None for before, after in changes]
 
 
-def _used(seen: Seen, jobs: list[JobId], now: Instant) -> dict[JobId, Sums]:
-    """What the runs of each job used in the last weeks, whatever that cost."""
+def _used(source: Seen, jobs: list[JobId], now: Instant) -> dict[JobId, Sums]:
+    """Return each job's total resource usage in recent weeks, without pricing it."""
     if not jobs:
         return {}
-    ran = ran_in(seen.history, now - LEARNED_US, now, jobs)
-    charges = {(one.job_id, one.version): Charge() for one in ran}
+    ran = ran_in(source.history, now - LEARNED_US, now, jobs)
+    charges = {(usage.job_id, usage.version): Charge() for usage in ran}
     parts: dict[JobId, list[Sums]] = defaultdict(list)
-    for key, sums in sums_of(seen.history, now - LEARNED_US, now, 0, charges).jobs.items():
+    for key, sums in sums_of(source.history, now - LEARNED_US, now, 0, charges).jobs.items():
         parts[key[0]].append(sums)
-    return {job_id: total_of(some) for job_id, some in parts.items()}
+    return {job_id: total_of(job_sums) for job_id, job_sums in parts.items()}
 
 
 def _ran(job: Job) -> Ran:
-    """A job as if it had run."""
+    """Return a usage record for one hypothetical run of a job, to look up its price."""
     return Ran(
         job_id=job.id,
         version=job.version,
@@ -77,7 +80,7 @@ def _ran(job: Job) -> Ran:
 
 
 def _whole(charge: Charge, used: Sums) -> int:
-    """What use costs; machines that are paid anyway are left out."""
+    """Return the cost of some usage, excluding machines that are paid for regardless."""
     return (
         charge.per_ms * (used.busy_ms + used.again_ms)
         + (charge.per_call + charge.per_out) * used.attempts
@@ -91,5 +94,9 @@ def _document(before: int | None, after: int | None) -> Document | None:
     unit = unit_of(max(before, after))
     old, new = in_dollars([before], unit)[0], in_dollars([after], unit)[0]
     change = dollars(round(new - old, 6), signed=True)
-    words = f"Costs {dollars(new)} in the next 30 days"
-    return {"before": old, "after": new, "words": f"{words} ({change})" if new != old else words}
+    summary = f"Costs {dollars(new)} in the next 30 days"
+    return {
+        "before": old,
+        "after": new,
+        "words": f"{summary} ({change})" if new != old else summary,
+    }

@@ -1,4 +1,4 @@
-"""The policies that come with this build, to be installed as they are or changed."""
+"""The policies that ship with Chronos, which users can install or adapt."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ FOLDER: Final = Path(__file__).parents[2] / "data" / "policies"
 
 @lru_cache(maxsize=1)
 def shelf() -> tuple[Document, ...]:
-    """The documents by their ids; a file is named as its policy is."""
-    found = []
+    """Return the built-in policy definitions, sorted by ID, which is also the file name."""
+    policies = []
     for path in sorted(FOLDER.glob("*.yaml")):
         (document,) = read_yaml(path.read_text(encoding="utf-8"), path.name)
-        found.append(dict(document))
-    return tuple(found)
+        policies.append(dict(document))
+    return tuple(policies)

@@ -1,4 +1,4 @@
-"""The price books that come with this build: what clouds publish, with source and day."""
+"""The published cloud prices that ship with Chronos, each with its source and date."""
 
 from __future__ import annotations
 
@@ -19,33 +19,33 @@ PRICES: Final = ("call", "cpu_second", "gib_second", "gb_out")
 
 @lru_cache(maxsize=1)
 def services() -> dict[str, tuple[Service, ...]]:
-    """The services by name, each as its prices were read, the latest first.
+    """Return the price history of each cloud service by name, latest prices first.
 
-    A file is named by its provider and the day from which it counts.
+    Each price file is named after its provider and the date from which it applies.
     """
-    found: dict[str, list[Service]] = defaultdict(list)
+    by_name: dict[str, list[Service]] = defaultdict(list)
     for path in sorted(FOLDER.glob("*.yaml"), reverse=True):
         provider, _, since = path.stem.partition("-")
         (book,) = read_yaml(path.read_text(encoding="utf-8"), path.name)
-        for name, one in book["services"].items():
-            found[f"{provider}/{name}"].append(_service(f"{provider}/{name}", since, one))
-    return {name: tuple(found[name]) for name in sorted(found)}
+        for name, definition in book["services"].items():
+            by_name[f"{provider}/{name}"].append(_service(f"{provider}/{name}", since, definition))
+    return {name: tuple(by_name[name]) for name in sorted(by_name)}
 
 
-def _service(name: str, since: str, said: dict[str, Any]) -> Service:
+def _service(name: str, since: str, definition: dict[str, Any]) -> Service:
     return Service(
         name=name,
-        title=said["title"],
+        title=definition["title"],
         since=since,
-        step_ms=parse_duration(said["step"]) // 1_000,
-        least_ms=parse_duration(said.get("least", "0s")) // 1_000,
+        step_ms=parse_duration(definition["step"]) // 1_000,
+        least_ms=parse_duration(definition.get("least", "0s")) // 1_000,
         prices={
             price: Price(
-                exact(said[price]["usd"]) / Decimal(said[price].get("per", 1)),
-                said[price]["source"],
-                said[price]["read"],
+                exact(definition[price]["usd"]) / Decimal(definition[price].get("per", 1)),
+                definition[price]["source"],
+                definition[price]["read"],
             )
             for price in PRICES
-            if price in said
+            if price in definition
         },
     )

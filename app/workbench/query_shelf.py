@@ -1,4 +1,4 @@
-"""Saved queries as people find them: the built-in ones, and those of the cluster."""
+"""Lookup of saved SQL queries, both built in and stored in the cluster."""
 
 from __future__ import annotations
 
@@ -16,19 +16,19 @@ FOLDER: Final = Path(__file__).parents[2] / "data" / "queries"
 
 @lru_cache(maxsize=1)
 def built_in() -> dict[str, SavedQuery]:
-    """The queries that come with this build, by name; a file is named as its query is."""
-    found = {}
+    """Return the queries that ship with Chronos, by name, which is also the file name."""
+    queries = {}
     for path in sorted(FOLDER.glob("*.yaml")):
         (document,) = read_yaml(path.read_text(encoding="utf-8"), path.name)
-        found[path.stem] = parse_query(document | {"name": path.stem})
-    return found
+        queries[path.stem] = parse_query(document | {"name": path.stem})
+    return queries
 
 
 def all_queries(view: View) -> list[SavedQuery]:
-    """The cluster's own queries first, then the built-in ones; each by name."""
+    """Return the cluster's saved queries and then the built-in ones, each sorted by name."""
     return [*view.saved_queries(), *built_in().values()]
 
 
 def find_query(view: View, name: str) -> SavedQuery | None:
-    """The query of that name; the cluster's own before a built-in one."""
+    """Look up a saved query by name, preferring the cluster's own to a built-in one."""
     return view.saved_query(name) or built_in().get(name)

@@ -1,6 +1,7 @@
-"""Recordings that were walked through lately, kept ready: each move then costs only itself.
+"""Cache of recently replayed recordings, so that each step through one is fast.
 
-To read, check and hide a session of 100,000 steps takes seconds; to jump in it, a millisecond.
+Parsing, validating and redacting a session of 100,000 steps takes seconds. Jumping within a cached
+one takes a millisecond.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from analytics.replay.recording import Recording, recording_of
 from engine.model.job import Document
 
 KEPT_BYTES_MAX: Final = 40 * 1024 * 1024
-"""So much is kept, counted as JSON: two sessions of 100,000 steps; memory takes nine times that."""
+"""Cache size as JSON: two sessions of 100,000 steps. Memory use is nine times this."""
 
 _NAMED_BY: Final = orjson.OPT_SORT_KEYS
 _Key = tuple[Hashable, str, str]
@@ -29,36 +30,37 @@ _Key = tuple[Hashable, str, str]
 
 @dataclass
 class RecentRecordings:
-    """The latest recordings, as many as there is room for; the longest unused goes first.
+    """A least-recently-used cache of replay recordings.
 
     Attributes:
-        bytes_max: the room, counted as JSON.
-        whose: what its reader may see; others have the same room, and find nothing of it.
+        bytes_max: the cache's capacity, measured as JSON.
+        whose: identifies the reader's permissions. Readers with other permissions share the
+            capacity but not the entries.
     """
 
     bytes_max: int = KEPT_BYTES_MAX
     whose: Hashable = ""
     _kept: OrderedDict[_Key, tuple[Recording, int]] = field(default_factory=OrderedDict)
     _bytes: list[int] = field(default_factory=lambda: [0])
-    # Moves are computed in several threads.
+    # Replay steps are computed in several threads.
     _lock: threading.Lock = field(default_factory=threading.Lock)
-    # A node has other things to do than to read two long sessions at once.
+    # Parse one session at a time, so that long sessions do not overload the node.
     _turn: asyncio.Lock = field(default_factory=asyncio.Lock)
 
-    def seen_by(self, whose: Hashable) -> RecentRecordings:
-        """The same room for readers who may see something else."""
-        return replace(self, whose=whose)
+    def seen_by(self, scope: Hashable) -> RecentRecordings:
+        """Return a view of the same cache for readers with different permissions."""
+        return replace(self, whose=scope)
 
     def of_execution(self, execution_id: str) -> Recording | None:
-        """What was kept of an execution."""
+        """Return the cached recording of a run, if there is one."""
         return self._find((self.whose, "execution", execution_id))
 
     def of_name(self, name: str) -> Recording | None:
-        """What was kept of a session that was sent, by the name that it was given then."""
+        """Return the cached recording of an uploaded session, by the name it was assigned."""
         return self._find((self.whose, "session", name))
 
     def take_execution(self, execution: Document) -> Recording:
-        """The recording of an execution; kept once it is over, as it is the same for ever then."""
+        """Build a run's recording, and cache it if the run has finished and cannot change."""
         recording = recording_of(execution).prepared()
         if execution.get("completed_at"):
             size = len(orjson.dumps(execution, default=str))
@@ -66,14 +68,14 @@ class RecentRecordings:
         return recording
 
     async def take_session(self, document: Any, *, field: str) -> tuple[Recording, str | None]:
-        """The recording of a session that was sent, and the name under which it is kept.
+        """Parse an uploaded replay session, and return its recording and its cache name.
 
         Args:
-            document: the session, from a source that need not be trusted.
-            field: under which it stands in a larger document; begins the names of its faults.
+            document: the session, which may come from an untrusted source.
+            field: the session's field in the enclosing document, used as a prefix in errors.
 
         Raises:
-            InvalidDocument: with every fault.
+            InvalidDocument: the session is invalid. All of its problems are listed.
         """
         async with self._turn:
             return await run_in_threadpool(self._taken, document, field)
@@ -81,11 +83,11 @@ class RecentRecordings:
     def _taken(self, document: Any, field: str) -> tuple[Recording, str | None]:
         try:
             text = orjson.dumps(document, option=_NAMED_BY)
-        except TypeError:  # nested deeper than can be written again: walked, but not kept
+        except TypeError:  # nested too deeply to serialize, so replay it without caching
             return read_session(document, field=field).recording, None
         name = f"rec_{hashlib.blake2b(text, digest_size=16).hexdigest()}"
-        if kept := self.of_name(name):
-            return kept, name
+        if cached := self.of_name(name):
+            return cached, name
         recording = read_session(document, field=field).recording.prepared()
         self._keep((self.whose, "session", name), recording, len(text))
         return recording, name
@@ -101,7 +103,7 @@ class RecentRecordings:
         with self._lock:
             self._bytes[0] += size - self._kept.pop(key, (None, 0))[1]
             self._kept[key] = recording, size
-            # The newest stays, however large: it is about to be walked through.
+            # Never evict the newest recording, however large, because it is about to be used.
             while self._bytes[0] > self.bytes_max and len(self._kept) > 1:
                 _, (_, freed) = self._kept.popitem(last=False)
                 self._bytes[0] -= freed

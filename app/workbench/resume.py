@@ -1,4 +1,4 @@
-"""Works out from the history what a resumed workflow run reuses, and whether that is safe."""
+"""Determines what a resumed workflow run can reuse, and whether resuming is safe."""
 
 from __future__ import annotations
 
@@ -21,14 +21,15 @@ from engine.model.workflow import Graph, graph_of, job_run_by, step_job
 from engine.state.view import View
 
 RESUMES_MAX: Final = 100
-"""The most resumes of one run that are listed."""
+"""The maximum number of resumes that are listed for one run."""
 _OPEN: Final = ("pending", "running")
 
 
 class ResumePlan(NamedTuple):
-    """The checkpoint of a resumed run, and the inputs of the earlier run.
+    """The checkpoint from which a workflow run resumes, and the earlier run's inputs.
 
-    `risks` describes the work that resuming could do twice. The user must then force it.
+    `risks` describes work that resuming could repeat. If there is any, the user must force the
+    resume.
     """
 
     checkpoint: Checkpoint
@@ -37,12 +38,12 @@ class ResumePlan(NamedTuple):
 
 
 class PastWork:
-    """The work that one run did or reused, by step and entry key.
+    """The work that a workflow run did or reused, by step and fan-out entry key.
 
     Attributes:
-        outputs: of everything that succeeded or was reused.
-        unfinished: the last end of everything that did not succeed.
-        keys: the entries of each step. A step that does not fan out has `NO_ENTRY` alone.
+        outputs: the outputs of the steps and entries that succeeded or were reused.
+        unfinished: the last result of each step or entry that did not succeed.
+        keys: the entry keys of each step. A step that does not fan out has only `NO_ENTRY`.
     """
 
     def __init__(self, steps: list[PastStep], records: RunRecords):
@@ -54,7 +55,7 @@ class PastWork:
         self.keys = {node: [NO_ENTRY] for node in start.steps}
         latest = defaultdict[str, dict[int | None, PastStep]](dict)
         for step in steps:
-            if step.item is not None:  # a retry has got past the failure of the step as a whole
+            if step.item is not None:  # a retry got past the failure of the step as a whole
                 latest[step.node].pop(None, None)
             latest[step.node][step.item] = step
         for node in dict.fromkeys([*latest, *records.lists]):
@@ -79,26 +80,26 @@ class PastWork:
                 self.unfinished[node][key] = step
 
     def is_complete(self, node: str) -> bool:
-        """Whether a step succeeded, with all of its entries."""
+        """Return whether a workflow step succeeded, including all of its fan-out entries."""
         if node not in self.keys or self.unfinished[node]:
             return False
         return all(key in self.outputs[node] for key in self.keys[node])
 
     def output(self, node: str) -> str:
-        """The output of a complete step. That of a fan-out is the list of its entries' outputs."""
+        """Return a completed step's output. For a fan-out, list the outputs of its entries."""
         outputs = self.outputs[node]
         if self.keys[node] == [NO_ENTRY]:
             return outputs[NO_ENTRY]
         return "[" + ",".join(_as_json(outputs[key]) for key in self.keys[node]) + "]"
 
     def had_effect(self, node: str) -> bool:
-        """Whether any part of a step succeeded or may have."""
+        """Return whether any part of a workflow step succeeded or may have succeeded."""
         ends = self.unfinished[node].values()
         return bool(self.outputs[node]) or any(step.status == "unknown" for step in ends)
 
 
 class ResumePlanner:
-    """Reads finished runs. Its methods block, so call them in a thread."""
+    """Plans the resumption of finished workflow runs. It blocks, so call it in a thread."""
 
     def __init__(self, view: View, history: Readable, queries: Queries):
         self._view = view
@@ -106,15 +107,19 @@ class ResumePlanner:
         self._queries = queries
 
     def resumes_of(self, job: Job, run: ExecutionId) -> list[Document]:
-        """The `id` and `status` of the runs that resumed or replayed a run, oldest first."""
-        replays = [other for other in self._view.open_executions(job.id) if other.replay_of == run]
-        statuses = {other.id: other.status.value for other in replays}
+        """Return the `id` and `status` of the runs that resumed or replayed a run, oldest first."""
+        replays = [
+            execution
+            for execution in self._view.open_executions(job.id)
+            if execution.replay_of == run
+        ]
+        statuses = {execution.id: execution.status.value for execution in replays}
         ended = self._queries.replays_of(run, RESUMES_MAX)
-        statuses = {other["id"]: other["status"] for other in ended} | statuses
+        statuses = {row["id"]: row["status"] for row in ended} | statuses
         return [{"id": identity, "status": status} for identity, status in statuses.items()]
 
     def plan(self, job: Job, run: Document, restart_from: Collection[str] = ()) -> ResumePlan:
-        """Plan the resume of a finished run by the workflow as it is now."""
+        """Plan how to resume a finished run, using the workflow's current definition."""
         graph, records = graph_of(job), records_of(self._history, run["id"])
         steps = steps_of(self._history, run["id"])
         work = PastWork(steps, records)
@@ -146,7 +151,11 @@ class ResumePlanner:
             sub_runs=sub_runs,
         )
         failed = [node for node in incomplete if node in work.keys]
-        compensated = [node for node, by in graph.undoing.items() if work.had_effect(by)]
+        compensated = [
+            node
+            for node, compensating_step in graph.undoing.items()
+            if work.had_effect(compensating_step)
+        ]
         checkpoint = reusable(done, graph, failed, compensated, restart_from)
         for node in sorted(filter(work.had_effect, stale_readers(graph, compensated))):
             if (reader := self._job_of(job, node)) and reader.spec.has_at_most_once_request:
@@ -163,7 +172,7 @@ class ResumePlanner:
         return self._view.job(name) if name else step_job(workflow, node)
 
     def _ambiguous_ends(self, workflow: Job, node: str, ends: Collection[PastStep]) -> list[str]:
-        """A risk if an `at_most_once` step ended without a result."""
+        """Return a risk message if an `at_most_once` step ended without a known result."""
         job = self._job_of(workflow, node) if ends else None
         if job is None or job.spec.guarantee is not Guarantee.AT_MOST_ONCE:
             return []
@@ -173,7 +182,7 @@ class ResumePlanner:
         return []
 
     def _deleted_sub_run(self, workflow: Job, node: str, run: ExecutionId) -> list[str]:
-        """A risk if it is no longer known which steps of a sub-workflow succeeded."""
+        """Return a risk message if a sub-workflow's run has been deleted from the history."""
         job = self._job_of(workflow, node)
         if job is None or not job.spec.is_workflow or not self._is_deleted(run):
             return []
@@ -186,7 +195,7 @@ class ResumePlanner:
         return bool(run) and self._queries.execution(run) is None
 
     def _sub_plan(self, workflow: Job, node: str, run: ExecutionId) -> ResumePlan | None:
-        """The plan for a sub-workflow run, which may have been resumed separately since."""
+        """Plan the resume of a sub-workflow run, following any separate resumes of it."""
         job = self._job_of(workflow, node)
         if job is None or not job.spec.is_workflow or not run:
             return None
@@ -204,7 +213,7 @@ class ResumePlanner:
 
 
 def _earlier_run(graph: Graph, steps: list[PastStep], end: PastStep) -> ExecutionId:
-    """The unfinished run that a step would have continued, had it not ended before it started."""
+    """Return the unfinished run that a step would have continued if it had started."""
     if end.item is not None:
         return ""
     between = set[str]()

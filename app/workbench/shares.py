@@ -1,4 +1,4 @@
-"""Who uses how much: namespaces beside their quotas, and semaphores with their holders."""
+"""Usage reports: namespaces against their quotas, and semaphores with their holders."""
 
 from __future__ import annotations
 
@@ -14,36 +14,36 @@ from engine.model.resource import NAMESPACE, SEMAPHORE
 from engine.state.view import View
 
 RUNS_MAX: Final = 20
-"""So many holders, and so many in line, are shown of each semaphore."""
+"""The maximum number of holders, and of waiting runs, listed for each semaphore."""
 
 
 def namespaces_in_use(view: View, sizes: Mapping[str, int]) -> list[Document]:
-    """Each namespace that has jobs or is described, by name.
+    """Return the usage and quotas of each namespace that has jobs or a definition, by name.
 
     Args:
-        view: as somebody may see it.
-        sizes: the text that the runs of namespaces left in this node's history, in bytes.
+        view: the cluster state that the caller may see.
+        sizes: the bytes of text that each namespace's runs occupy in this node's history.
     """
     jobs = Counter(job.namespace for job in view.jobs())
     running, waiting = Counter[str](), Counter[str]()
-    for one in view.open_executions():
-        job = view.job(one.job_id)
-        if job is not None and not one.is_reported:
-            running[job.namespace] += bool(one.started_us)
-            waiting[job.namespace] += bool(one.waited and not one.started_us)
-    described = {one.name: one for one in view.resources(NAMESPACE)}
+    for execution in view.open_executions():
+        job = view.job(execution.job_id)
+        if job is not None and not execution.is_reported:
+            running[job.namespace] += bool(execution.started_us)
+            waiting[job.namespace] += bool(execution.waited and not execution.started_us)
+    described = {namespace.name: namespace for namespace in view.resources(NAMESPACE)}
     kind = KINDS[NAMESPACE]
 
     def row(name: str) -> Document:
-        known = described.get(name)
-        said: dict[str, Any] = kind.document(known) if known else {}
+        resource = described.get(name)
+        definition: dict[str, Any] = kind.document(resource) if resource else {}
         return {
             "name": name,
-            "title": said.get("title", ""),
-            "owner": said.get("owner", ""),
-            "is_described": known is not None,
-            "weight": said.get("weight", 1.0),
-            "quotas": said.get("quotas", {}),
+            "title": definition.get("title", ""),
+            "owner": definition.get("owner", ""),
+            "is_described": resource is not None,
+            "weight": definition.get("weight", 1.0),
+            "quotas": definition.get("quotas", {}),
             "jobs": jobs[name],
             "running": running[name],
             "waiting": waiting[name],
@@ -55,24 +55,24 @@ def namespaces_in_use(view: View, sizes: Mapping[str, int]) -> list[Document]:
 
 
 def semaphores_in_use(view: View) -> list[Document]:
-    """Each semaphore by namespace and name, with the first that have a permit, and that wait."""
+    """Return each semaphore's usage, with the first runs that hold or wait for a permit."""
     kind = KINDS[SEMAPHORE]
-    found = []
+    rows = []
     for resource in view.resources(SEMAPHORE):
-        use, said = view.use_of(resource.key, RUNS_MAX), kind.document(resource)
-        found.append(
+        use, definition = view.use_of(resource.key, RUNS_MAX), kind.document(resource)
+        rows.append(
             {
                 "namespace": resource.namespace,
                 "name": resource.name,
-                "description": said["description"],
+                "description": definition["description"],
                 "permits": use.permits,
                 "taken": use.taken,
                 "waiting": use.waiting,
-                "holders": [_run(view, one) for one in use.holders],
-                "line": [_run(view, one) for one in use.line],
+                "holders": [_run(view, execution) for execution in use.holders],
+                "line": [_run(view, execution) for execution in use.line],
             }
         )
-    return found
+    return rows
 
 
 def _run(view: View, execution: Execution) -> Document:

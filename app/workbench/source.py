@@ -1,4 +1,4 @@
-"""Templates and saved queries as text: short YAML that says all there is to say in its place."""
+"""Parses the YAML source of templates and saved queries: size-limited, without aliases."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ TEXT_BYTES_MAX: Final = 32 * 1024
 
 
 def read_yaml(text: str, name: str = "template", *, is_kept: bool = False) -> list[Any]:
-    """The documents of a text, in order; empty ones are left out.
+    """Return the non-empty YAML documents in a text, in order.
 
     Raises:
-        InvalidDocument: it is too long, repeats a value by an alias, or is not YAML.
+        InvalidDocument: the text is too long, uses an alias, or is not valid YAML.
     """
     return parse(text, name, aliases=False, bytes_max=TEXT_BYTES_MAX, is_kept=is_kept)

@@ -1,4 +1,4 @@
-"""What stands in the published tables: rows, the time they span, samples of each column."""
+"""Statistics for the history tables: row counts, time ranges and sample values."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ SAMPLED_ROWS: Final = 200
 SAMPLES: Final = 3
 SAMPLE_LENGTH_MAX: Final = 60
 TIMES: Final = ("scheduled_time", "completed_at", "happened_at", "recorded_at", "created_at")
-"""The column whose least and greatest value are a table's span: the first that it has."""
+"""Columns that can define a table's time range. The first that the table has is used."""
 
 UNCOUNTED: Final = frozenset({"steps"})
-"""A view that unfolds every trace: counting it would read them all."""
+"""Views whose rows are not counted, because that would read every trace."""
 
 
 def facts_of(sandbox: Sql, tables: list[Document]) -> list[Document]:
-    """The tables with `rows`, `first_at`, `last_at`, and `samples` of each column."""
+    """Return the tables with `rows`, `first_at`, `last_at` and each column's `samples`."""
     return [_with_facts(sandbox, table) for table in tables]
 
 
@@ -38,19 +38,21 @@ def _count(sandbox: Sql, table: str, names: list[str]) -> Document:
         return {"rows": None, "first_at": None, "last_at": None}
     time = next((name for name in TIMES if name in names), None)
     span = f"min({time}), max({time})" if time else "NULL, NULL"
-    (row,) = _rows(sandbox, f"SELECT count(*), {span} FROM {table}", 1) or [[None, None, None]]  # noqa: S608  # our own names
+    # names come from our own schema
+    (row,) = _rows(sandbox, f"SELECT count(*), {span} FROM {table}", 1) or [[None, None, None]]  # noqa: S608
     return dict(zip(("rows", "first_at", "last_at"), row, strict=True))
 
 
 def _samples(sandbox: Sql, table: str) -> dict[str, list[str]]:
     try:
-        found = sandbox.query(f"SELECT * FROM {table} LIMIT {SAMPLED_ROWS}", SAMPLED_ROWS)  # noqa: S608  # our own names
+        # names come from our own schema
+        result = sandbox.query(f"SELECT * FROM {table} LIMIT {SAMPLED_ROWS}", SAMPLED_ROWS)  # noqa: S608
     except InvalidDocument:
         return {}
-    columns: list[Any] = list(zip(*(found.rows or []), strict=True))
+    columns: list[Any] = list(zip(*(result.rows or []), strict=True))
     return {
         column["name"]: _some(values)
-        for column, values in zip(found.columns, columns, strict=False)
+        for column, values in zip(result.columns, columns, strict=False)
     }
 
 
@@ -60,7 +62,7 @@ def _some(values: tuple[Any, ...]) -> list[str]:
 
 
 def _rows(sandbox: Sql, sql: str, limit: int) -> list[list[Any]]:
-    """The rows, or none where it took too long: the browser of tables is no reason to fail."""
+    """Run a query, returning no rows on a timeout so that the table browser still loads."""
     try:
         return sandbox.query(sql, limit).rows or []
     except InvalidDocument:

@@ -1,4 +1,4 @@
-"""What jobs call, how it does, and who waits for it."""
+"""Health of job targets: recent calls, errors, latency, and the runs waiting for each."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from engine.model.job import Document, Job
 from engine.state.view import View
 
 SPAN_US: Final = 15 * 60 * SECOND_US
-"""Of so long the calls are counted."""
+"""The window over which recent calls to a target are counted."""
 JOBS_SHOWN: Final = 20
 
 
 @dataclass(slots=True)
 class _Use:
-    """What is known of a target; `steps` counts its calls by their length."""
+    """Usage counters for a target. `steps` is a histogram of call durations."""
 
     calls: int = 0
     failed: int = 0
@@ -33,15 +33,15 @@ class _Use:
 
 
 def targets_in_use(view: View, calls: Iterable[JobCalls]) -> list[Document]:
-    """The targets that were called lately, that run or wait, or that are switched.
+    """Return targets with recent calls, running or waiting runs, or circuit breaker state.
 
-    Those that need a look come first, then those that are called most.
+    Targets that need attention come first, then the most frequently called ones.
 
     Args:
-        view: as somebody may see it.
-        calls: the attempts of the last `SPAN_US`, as somebody may see them.
+        view: the cluster state that the caller may see.
+        calls: the attempts in the last `SPAN_US` that the caller may see.
     """
-    circuits = {one.target: one for one in view.circuits()}
+    circuits = {circuit.target: circuit for circuit in view.circuits()}
     uses = {name: _Use() for name in circuits}
 
     def use_of(job: Job) -> _Use:
@@ -49,14 +49,14 @@ def targets_in_use(view: View, calls: Iterable[JobCalls]) -> list[Document]:
         use.jobs[f"{job.namespace}/{job.name}"] = None
         return use
 
-    for one in calls:
-        job = view.job(one.job_id)
+    for job_calls in calls:
+        job = view.job(job_calls.job_id)
         if job is not None and job.spec.has_target:
             use = use_of(job)
-            use.calls += one.calls
-            use.failed += one.failed
-            if one.step is not None:
-                use.steps[one.step] += one.calls
+            use.calls += job_calls.calls
+            use.failed += job_calls.failed
+            if job_calls.step is not None:
+                use.steps[job_calls.step] += job_calls.calls
     for run in view.open_executions():
         job = view.job(run.job_id)
         if job is not None and job.spec.has_target:
@@ -64,26 +64,26 @@ def targets_in_use(view: View, calls: Iterable[JobCalls]) -> list[Document]:
                 use_of(job).waiting += 1
             elif run.status is Status.RUNNING:
                 use_of(job).running += 1
-    found = [_document(name, use, circuits.get(name)) for name, use in uses.items()]
-    found.sort(key=lambda one: (one["state"] is State.CLOSED, -one["waiting"], -one["calls"]))
-    return found
+    rows = [_document(name, use, circuits.get(name)) for name, use in uses.items()]
+    rows.sort(key=lambda row: (row["state"] is State.CLOSED, -row["waiting"], -row["calls"]))
+    return rows
 
 
 def target_in_use(view: View, calls: Iterable[JobCalls], target: str, jobs: list[str]) -> Document:
-    """As `targets_in_use`, of one target with all of its jobs."""
-    found = targets_in_use(view, calls)
+    """Return the usage and health of a single target, with the full list of its jobs."""
+    rows = targets_in_use(view, calls)
     unused = _document(target, _Use(), None)
-    one = next((one for one in found if one["target"] == target), unused)
-    return one | {"jobs": jobs, "jobs_total": len(jobs)}
+    target_row = next((row for row in rows if row["target"] == target), unused)
+    return target_row | {"jobs": jobs, "jobs_total": len(jobs)}
 
 
 def jobs_by_target(view: View) -> dict[str, list[str]]:
-    """All jobs by what they call; a look at each of them."""
-    found: dict[str, list[str]] = {}
+    """Group the names of all jobs by target. This scans every job."""
+    by_target: dict[str, list[str]] = {}
     for job in view.jobs():
         if job.spec.has_target:
-            found.setdefault(reached_by(job.spec), []).append(f"{job.namespace}/{job.name}")
-    return found
+            by_target.setdefault(reached_by(job.spec), []).append(f"{job.namespace}/{job.name}")
+    return by_target
 
 
 def _document(name: str, use: _Use, circuit: Circuit | None) -> Document:

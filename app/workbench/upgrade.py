@@ -1,8 +1,8 @@
-"""From one version of a template to another, without losing what was edited by hand.
+"""Upgrades a job to another version of its template, preserving manual edits.
 
-Three documents are compared field by field: `base`, the old version filled with the values that the
-job was made with; `theirs`, the new version filled; `mine`, the job as it is. What only one side
-changed is taken from that side; what both changed, and differently, is a conflict.
+This is a three-way merge by field. `base` is the old version filled with the job's original values,
+`theirs` is the new version filled in, and `mine` is the current job. A field that only one side
+changed takes that side's value. A field that both changed differently is a conflict.
 """
 
 from __future__ import annotations
@@ -34,18 +34,18 @@ from engine.model.template_document import checked_values
 Side = Literal["mine", "theirs"]
 SIDES: Final = ("mine", "theirs")
 WHOLE: Final = frozenset({"webhook.auth"})
-"""Compared as one: half of one credential and half of another would be neither."""
+"""Fields that are merged as a unit, because mixing two credentials would break both."""
 _NOT_COMPARED: Final = frozenset(
     {
         *("id", "version", "created_at", "updated_at", "updated_by", "generation"),
         *("next_run", "last_run", "last_status", "ping", "waited_for_by", "suspended_reason"),
-        *("name", "namespace", "enabled"),  # chosen for the job, not by its template
+        *("name", "namespace", "enabled"),  # set per job, not by the template
     }
 )
 
 
 class _Absent:
-    """Nothing stands there; unlike null, which a document may say."""
+    """Marker for a missing field, as distinct from an explicit null."""
 
     def __repr__(self) -> str:
         return "absent"
@@ -56,7 +56,7 @@ ABSENT: Final = _Absent()
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """A field in which the three are not all equal; `result` is what comes of it."""
+    """A field that differs in a three-way merge. `result` is its merged value."""
 
     field: str
     base: Any
@@ -67,17 +67,17 @@ class Change:
 
 
 def merge(base: Any, mine: Any, theirs: Any, path: str = "") -> tuple[Any, list[Change]]:
-    """Both sides' changes to `base` as one document, and each field that anybody changed.
+    """Merge both sides' changes to `base`, and return the result and the changed fields.
 
-    In a conflict the result is `mine` until somebody decides.
+    A conflicting field keeps the value from `mine` until the user resolves it.
     """
     if _split(base, mine, theirs, path):
         merged: dict[str, Any] = {}
         changes: list[Change] = []
         for key in dict.fromkeys((*mine, *theirs, *base)):
-            b, m, t = (one.get(key, ABSENT) for one in (base, mine, theirs))
-            value, found = merge(b, m, t, f"{path}.{key}" if path else str(key))
-            changes += found
+            b, m, t = (document.get(key, ABSENT) for document in (base, mine, theirs))
+            value, field_changes = merge(b, m, t, f"{path}.{key}" if path else str(key))
+            changes += field_changes
             if value is not ABSENT:
                 merged[key] = value
         return merged, changes
@@ -92,13 +92,13 @@ def merge(base: Any, mine: Any, theirs: Any, path: str = "") -> tuple[Any, list[
 
 
 def _split(base: Any, mine: Any, theirs: Any, path: str) -> bool:
-    """Whether the three are compared key by key."""
-    return path not in WHOLE and all(isinstance(one, Mapping) for one in (base, mine, theirs))
+    """Return whether three values are mappings that should be merged key by key."""
+    return path not in WHOLE and all(isinstance(value, Mapping) for value in (base, mine, theirs))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Plan:
-    """What an upgrade would do to a job; `document` has its secrets and is not to be shown."""
+    """The planned result of a template upgrade. `document` has secrets: never display it."""
 
     old: Template
     new: Template
@@ -109,41 +109,42 @@ class Plan:
 
     @property
     def conflicts(self) -> list[str]:
-        """The fields that both sides changed, and nobody decided."""
+        """The fields that both the user and the template changed and that are unresolved."""
         return [change.field for change in self.changes if change.kind == "conflict"]
 
 
 def plan_upgrade(
     instance: Instance,
     new: Template,
-    given: Mapping[str, Any],
+    supplied: Mapping[str, Any],
     decided: Mapping[str, Side],
     defaults: Defaults,
 ) -> Plan:
-    """What becomes of a job when it moves to the version `new` of its template.
+    """Plan the upgrade of a job to the version `new` of its template.
 
     Args:
-        instance: the job; its template has the version that the job was made from.
-        new: the version to move to; the same one, with other values, is an upgrade too.
-        given: values for what cannot be recovered, and for what shall change; `***` keeps.
-        decided: for fields in conflict (`*` for all others), which side wins.
-        defaults: what a job gets where its document says nothing, as the gate has it.
+        instance: the job. Its template must still have the version that the job was created from.
+        new: the target version. It may be the current version, to change only the values.
+        supplied: values that cannot be recovered from the job or should change. `***` keeps the
+            current value.
+        decided: the winning side for each conflicting field. `*` covers all other conflicts.
+        defaults: the defaults that the write service applies to omitted job fields.
 
     Raises:
-        InvalidDocument: a value or a decision is at fault.
+        InvalidDocument: a value or a conflict resolution is invalid.
     """
-    assert instance.shelf is not None, "an instance without a template has no upgrade"
+    assert instance.shelf is not None, "a job cannot be upgraded without its template"
     old = instance.shelf.version(instance.version)
-    assert old is not None, "an upgrade begins at a known version"
+    assert old is not None, "an upgrade needs the job's original template version"
     job = instance.job
-    asked = {key: value for key, value in given.items() if value not in (None, "", HIDDEN)}
-    known = _known(old, job)
-    needs = list(_needs(old, new, known, asked))
+    explicit = {key: value for key, value in supplied.items() if value not in (None, "", HIDDEN)}
+    original = _known(old, job)
+    needs = list(_needs(old, new, original, explicit))
     if needs:
         return Plan(old=old, new=new, needs=needs)
-    before = checked_values(old, _for(old, {**asked, **known}))
-    wanted = {name: value for name, value in asked.items() if name not in _gone(old, new)}
-    after = checked_values(new, {**_for(new, known), **wanted})
+    before = checked_values(old, _for(old, {**explicit, **original}))
+    new_values = {name: value for name, value in explicit.items() if name not in _gone(old, new)}
+    after = checked_values(new, {**_for(new, original), **new_values})
     base = _compared(old, before, job, defaults)
     theirs = _compared(new, after, job, defaults)
     mine = _without_origin(_opened(job, job_document(job)))
@@ -155,34 +156,34 @@ def plan_upgrade(
 
 
 def _known(old: Template, job: Job) -> dict[str, Any]:
-    """The values that the job was made with, as far as it tells: its tags, then its own text."""
-    told = recover(old, _opened(job, job_document(job)))
-    kept = kept_values(job)
-    known: dict[str, Any] = {}
+    """Recover the values that a job was created with, from its tags or else its fields."""
+    recovered = recover(old, _opened(job, job_document(job)))
+    stored = kept_values(job)
+    values: dict[str, Any] = {}
     for variable in old.variables:
-        if variable.name in kept:
-            known[variable.name] = kept[variable.name]
-        elif told.get(variable.name) and (_is_hidden(variable) or _must_be_given(variable)):
-            known[variable.name] = told[variable.name]
-    return known
+        if variable.name in stored:
+            values[variable.name] = stored[variable.name]
+        elif recovered.get(variable.name) and (_is_hidden(variable) or _must_be_given(variable)):
+            values[variable.name] = recovered[variable.name]
+    return values
 
 
 def _is_hidden(variable: Variable) -> bool:
-    """Whether tags may not keep it: a secret, or an address with one in it."""
+    """Return whether a variable may hold a secret, and so may be missing from the tags."""
     return variable.type in (VariableType.SECRET, VariableType.URL)
 
 
 def _needs(
-    old: Template, new: Template, known: Mapping[str, Any], asked: Mapping[str, Any]
+    old: Template, new: Template, original: Mapping[str, Any], explicit: Mapping[str, Any]
 ) -> Iterator[tuple[Variable, str]]:
-    """The variables without which nothing can be filled, and why each is asked for."""
-    seen = {*known, *asked}
+    """Yield the required variables that have no value, each with the reason it is needed."""
+    covered = {*original, *explicit}
     for variable in (*new.variables, *old.variables):
-        if variable.name in seen or not _must_be_given(variable):
+        if variable.name in covered or not _must_be_given(variable):
             continue
-        seen.add(variable.name)
-        was = old.variable(variable.name)
-        is_new = was is None or not _must_be_given(was)
+        covered.add(variable.name)
+        previous = old.variable(variable.name)
+        is_new = previous is None or not _must_be_given(previous)
         yield (
             variable,
             f"is new in version {new.version}"
@@ -196,22 +197,24 @@ def _must_be_given(variable: Variable) -> bool:
 
 
 def _for(template: Template, values: Mapping[str, Any]) -> dict[str, Any]:
-    """Those of the values that this version has a variable for."""
+    """Return only the values for which this template version has a variable."""
     return {name: value for name, value in values.items() if template.variable(name) is not None}
 
 
 def _gone(old: Template, new: Template) -> set[str]:
-    """Variables that the new version has no longer; what is given for them fills the old one."""
-    return {one.name for one in old.variables} - {one.name for one in new.variables}
+    """Return the variables that the new version removed. Their values fill the old version."""
+    return {variable.name for variable in old.variables} - {
+        variable.name for variable in new.variables
+    }
 
 
 def _compared(
     template: Template, values: Mapping[str, Any], job: Job, defaults: Defaults
 ) -> Document:
-    """The template's document as the job would hold it, each default written out."""
+    """Return the job definition that a template produces, with all defaults filled in."""
     document = job_from(template, values, namespace=job.namespace, name=job.name)
     spec, enabled = parse_filled(document, secrets_of(template, values), defaults)
-    made = Job(
+    template_job = Job(
         id=job.id,
         spec=spec,
         enabled=enabled,
@@ -221,15 +224,15 @@ def _compared(
         updated_at=0,
         updated_by="",
     )
-    return _without_origin(_opened(made, job_document(made)))
+    return _without_origin(_opened(template_job, job_document(template_job)))
 
 
 def _opened(job: Job, document: Document) -> Document:
-    """A job's document with its secrets in the clear."""
-    kept = {key: value for key, value in document.items() if key not in _NOT_COMPARED}
-    if isinstance(kept.get("webhook"), Mapping):
-        kept["webhook"] = open_webhook(job.spec.webhook)
-    return kept
+    """Return a job's comparable fields, with its secrets unredacted."""
+    fields = {key: value for key, value in document.items() if key not in _NOT_COMPARED}
+    if isinstance(fields.get("webhook"), Mapping):
+        fields["webhook"] = open_webhook(job.spec.webhook)
+    return fields
 
 
 def _without_origin(document: Document) -> Document:
@@ -238,10 +241,10 @@ def _without_origin(document: Document) -> Document:
 
 
 def _decide(merged: Document, changes: list[Change], decided: Mapping[str, Side]) -> list[Change]:
-    """Conflicts that somebody decided, with the side that won; the document follows."""
+    """Apply the user's conflict resolutions to `merged`, and return the updated changes."""
     names = {change.field for change in changes if change.kind == "conflict"}
     problems = [
-        Problem(f"resolve.{name}", f"{side!r} is no side", "mine or theirs")
+        Problem(f"resolve.{name}", f"{side!r} is not a valid choice", "mine or theirs")
         for name, side in decided.items()
         if side not in SIDES
     ] + [
@@ -279,7 +282,7 @@ def _put(document: Document, path: str, value: Any) -> None:
 
 
 def _steps(document: Any, path: str) -> list[str]:
-    """The keys of a path; a key may hold dots itself, as names of headers and tags do."""
+    """Split a dotted path into keys, allowing for header and tag names that contain dots."""
     for key in sorted(document, key=len, reverse=True) if isinstance(document, Mapping) else ():
         if path.startswith(f"{key}."):
             inner = _steps(document[key], path[len(key) + 1 :])
@@ -287,16 +290,16 @@ def _steps(document: Any, path: str) -> list[str]:
     return [path]
 
 
-# ---- what may be shown --------------------------------------------------------------------------
+# ---- redaction ----------------------------------------------------------------------------------
 
 
 def secrets_of_plan(plan: Plan) -> tuple[str, ...]:
-    """The secrets of both versions, to be blotted out."""
+    """Return the secret values of both template versions, for redaction."""
     return (*secrets_of(plan.new, plan.values), *secrets_of(plan.old, plan.values))
 
 
 def shown_changes(plan: Plan) -> list[Document]:
-    """The changes without secrets."""
+    """Return an upgrade plan's changes with secrets redacted."""
     secrets = secrets_of_plan(plan)
     return [
         {

@@ -1,7 +1,8 @@
-"""Why a job ran at a moment, or did not: from recorded facts, and from what is agreed now.
+"""Explains why a job did or did not run at a given time.
 
-What was decided is read from the history; what the job was then, from its recorded changes; what is
-still to come, from the state. Nothing is guessed: where no fact is recorded, that is the answer.
+Past decisions come from the history, the job's definition at that time from its recorded changes,
+and future fire times from the cluster state. Nothing is guessed: if no record exists, the
+explanation says so.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ HOLDERS_TOLD: Final = 5
 
 
 class Verdict(StrEnum):
-    """What became, or will become, of a moment."""
+    """What happened, or will happen, to a job at a given time."""
 
     RAN = "ran"
     OPEN = "open"
@@ -54,7 +55,7 @@ class Verdict(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Fact:
-    """Something recorded, and when."""
+    """A recorded event that supports an explanation, with its time."""
 
     at_us: Instant
     words: str
@@ -62,15 +63,15 @@ class Fact:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Why:
-    """The answer about one moment of one job.
+    """The explanation of whether and why a job ran at a given time.
 
     Attributes:
-        at_us: the moment, microseconds UTC.
-        verdict: what became of it.
-        words: one sentence that says so.
-        execution_id: the run, where there is one.
-        facts: what it follows from, in the order of their times.
-        before_us, after_us: the fire times around the moment, by the schedule of that time.
+        at_us: the time in question, in microseconds UTC.
+        verdict: what happened or will happen at that time.
+        words: a one-sentence explanation.
+        execution_id: the ID of the run, if there is one.
+        facts: the supporting records, in chronological order.
+        before_us, after_us: the neighboring fire times, according to the schedule at that time.
     """
 
     at_us: Instant
@@ -84,7 +85,7 @@ class Why:
 
 @dataclass(slots=True)
 class _Case:
-    """What is known about a moment, gathered before anything is said."""
+    """The records about a job at a given time, from which an explanation is built."""
 
     job_id: JobId
     at_us: Instant
@@ -110,14 +111,14 @@ class _Case:
 
 
 def why(view: View, history: Readable, job_id: JobId, at_us: Instant, now_us: Instant) -> Why:
-    """Why the job ran at the moment, or did not; for a moment to come, whether it will.
+    """Explain why a job did or did not run at a past time, or whether it will in future.
 
     Args:
-        view: what is agreed now.
-        history: what is over, and what the job was.
-        job_id: of a job that is or was there.
-        at_us: the moment, microseconds UTC.
-        now_us: the present, microseconds UTC.
+        view: the current cluster state.
+        history: the finished runs and the job's earlier versions.
+        job_id: the ID of an existing or deleted job.
+        at_us: the time in question, in microseconds UTC.
+        now_us: the current time, in microseconds UTC.
     """
     changes = changes_around(history, job_id, at_us)
     upto = [change for change in changes if change.at_us <= at_us]
@@ -141,39 +142,41 @@ def _schedule(view: View, change: JobChange, job_id: JobId) -> Schedule | None:
     try:
         return view.fires_of(document_timing(change.config), job_id)
     except InvalidDocument:
-        return None  # written by a release that knew a grammar which this one does not
+        return None  # written by a release with schedule syntax that this one does not support
 
 
 def _decided(case: _Case) -> Why | None:
-    by_backfill = [one for one in case.decided if one.trigger == "backfill"]
+    by_backfill = [row for row in case.decided if row.trigger == "backfill"]
     by_schedule = [
-        one for one in case.decided if one.trigger == "schedule" and _is_about(case, one)
+        row for row in case.decided if row.trigger == "schedule" and _is_about(case, row)
     ]
     for run in by_backfill:
         case.facts.append(Fact(run.completed_us, f"run by a backfill: {run.status}"))
     if not by_schedule:
         return None
-    found = by_schedule[0]
-    case.facts.append(Fact(found.completed_us, f"recorded as {found.status}"))
-    if found.status == Status.SKIPPED or (found.status == Status.FAILED and not found.attempts):
-        words = f"Did not run: {found.reason}"
-        if found.fires > 1:
-            span = f"{rfc3339(found.scheduled_us)} to {rfc3339(found.until_us)}"
-            words += f" (one of {found.fires:,} fire times, {span})"
+    decision = by_schedule[0]
+    case.facts.append(Fact(decision.completed_us, f"recorded as {decision.status}"))
+    if decision.status == Status.SKIPPED or (
+        decision.status == Status.FAILED and not decision.attempts
+    ):
+        message = f"Did not run: {decision.reason}"
+        if decision.fires > 1:
+            span = f"{rfc3339(decision.scheduled_us)} to {rfc3339(decision.until_us)}"
+            message += f" (one of {decision.fires:,} fire times, {span})"
         if by_backfill:
-            words += f"; a backfill ran it later: {by_backfill[0].status}"
-        is_superseded = found.reason.startswith("superseded:")
+            message += f"; a backfill ran it later: {by_backfill[0].status}"
+        is_superseded = decision.reason.startswith("superseded:")
         verdict = Verdict.SUPERSEDED if is_superseded else Verdict.SKIPPED
-        return case.says(verdict, words, found.id)
-    late = "" if found.started_us is None else _late(found.started_us - case.at_us)
-    attempts = f"{found.attempts} attempt{'s' if found.attempts != 1 else ''}"
-    why_ended = found.reason or found.error
-    words = f"Ran{late}, {attempts} on {found.node or 'no node'}: {found.status}"
-    return case.says(Verdict.RAN, f"{words}: {why_ended}" if why_ended else words, found.id)
+        return case.says(verdict, message, decision.id)
+    late = "" if decision.started_us is None else _late(decision.started_us - case.at_us)
+    attempts = f"{decision.attempts} attempt{'s' if decision.attempts != 1 else ''}"
+    why_ended = decision.reason or decision.error
+    message = f"Ran{late}, {attempts} on {decision.node or 'no node'}: {decision.status}"
+    return case.says(Verdict.RAN, f"{message}: {why_ended}" if why_ended else message, decision.id)
 
 
 def _is_about(case: _Case, row: Decided) -> bool:
-    """Whether a row is about the moment: of it, or of a stretch in which it is a fire time."""
+    """Return whether a history row is for the time in question or a range that skipped it."""
     if row.scheduled_us == case.at_us:
         return True
     return case.schedule is not None and case.schedule.next_after(case.at_us - 1) == case.at_us
@@ -188,40 +191,40 @@ def _open(case: _Case) -> Why | None:
 
 
 def _in_its_place(view: View, execution: Execution) -> Iterator[Fact]:
-    """Who has the permits that a run waits for."""
+    """Yield the runs that hold the semaphore permits for which a run is waiting."""
     for key in execution.permits if execution.in_line else ():
-        for one in view.use_of(key, HOLDERS_TOLD).holders:
-            job = view.job(one.job_id)
+        for holder in view.use_of(key, HOLDERS_TOLD).holders:
+            job = view.job(holder.job_id)
             if job is not None and key.startswith(SEMAPHORE):
                 name = key.partition("/")[2]
-                words = f"{job.namespace}/{job.name} has a permit of {name} ({one.id})"
-                yield Fact(one.started_us, words)
+                message = f"{job.namespace}/{job.name} holds a permit of {name} ({holder.id})"
+                yield Fact(holder.started_us, message)
 
 
 def _open_words(execution: Execution) -> str:
     if execution.status is Status.RUNNING:
         started = rfc3339(execution.attempt_started_us)
-        return f"Runs: attempt {execution.attempt} on {execution.node} since {started}"
+        return f"Running: attempt {execution.attempt} on {execution.node} since {started}"
     if execution.awaits or execution.after:
-        return f"Waits until {rfc3339(execution.due_us)} at most for {execution.waited}"
+        return f"Waits for {execution.waited}, until {rfc3339(execution.due_us)} at the latest"
     if execution.waits_for:
         return f"Waits for {execution.waits_for}"
     if execution.failures:
         why_waits = "after a failure"
     elif execution.attempt > 1:
-        why_waits = "its dispatcher was lost"
+        why_waits = "the node that was running it was lost"
     else:
-        why_waits = "its start was drawn in its window"
+        why_waits = "its start was randomly delayed within its window"
     return f"Waits until {rfc3339(execution.due_us)}: {why_waits}"
 
 
 def _not_meant(case: _Case) -> Why | None:
-    """Why no run was meant at all."""
+    """Explain a time at which no run was scheduled, or return None if one was."""
     then = case.then
     if then is None:
         first = case.following
-        made = f": it was created at {rfc3339(first.at_us)} by {first.by}" if first else ""
-        return case.says(Verdict.NOT_CREATED, f"Did not run: the job was not there yet{made}")
+        creation = f": it was created at {rfc3339(first.at_us)} by {first.by}" if first else ""
+        return case.says(Verdict.NOT_CREATED, f"Did not run: the job did not exist yet{creation}")
     since = f"since {rfc3339(then.at_us)}, by {then.by}"
     if then.change == "deleted":
         return case.says(Verdict.DELETED, f"Did not run: the job is deleted {since}")
@@ -230,23 +233,27 @@ def _not_meant(case: _Case) -> Why | None:
     if case.schedule is not None and case.schedule.next_after(case.at_us - 1) != case.at_us:
         if label := _closure(case.view, then, case.job_id, case.at_us):
             return case.says(Verdict.CLOSED, f"Did not run then: {label}")
-        words = f"No fire time of {then.config['schedule']} in {then.config['timezone']}"
-        return case.says(Verdict.NO_FIRE_TIME, words)
+        message = f"Not a fire time of {then.config['schedule']} in {then.config['timezone']}"
+        return case.says(Verdict.NO_FIRE_TIME, message)
     return None
 
 
 def _closure(view: View, change: JobChange, job_id: JobId, at_us: Instant) -> str:
-    """What closes a fire time that the schedule alone would name; empty where it names none."""
+    """Describe the calendar closure that removed a fire time, or return "" if none did."""
     spec = document_timing(change.config)
     calendar = view.calendar(spec.calendar)
     if calendar is None or schedule_of(spec.timing, job_id).next_after(at_us - 1) != at_us:
         return ""
     zone = find_zone(spec.timezone)
     day = (at_us // SECOND_US + zone.offset_at(at_us // SECOND_US)) // DAY_SECONDS
-    labels = [one.label for one in calendar.closed if one.first_day <= day <= one.last_day]
-    labels += [one.label for one in calendar.spans if one.from_us <= at_us < one.until_us]
-    what = f" ({labels[0]})" if labels else ""
-    return f"{calendar.name} is closed{what}, and the job says on_closed: {spec.on_closed}"
+    labels = [
+        closure.label for closure in calendar.closed if closure.first_day <= day <= closure.last_day
+    ]
+    labels += [
+        closure.label for closure in calendar.spans if closure.from_us <= at_us < closure.until_us
+    ]
+    label = f" ({labels[0]})" if labels else ""
+    return f"{calendar.name} is closed{label}, and the job has on_closed: {spec.on_closed}"
 
 
 def _to_come(case: _Case) -> Why | None:
@@ -255,27 +262,27 @@ def _to_come(case: _Case) -> Why | None:
     job = case.view.job(case.job_id)
     if job is None:
         return case.says(Verdict.DELETED, "Will not run: the job is deleted")
-    if elsewhere := case.view.run_elsewhere(job):  # where this cluster's pauses do not apply
+    if elsewhere := case.view.run_elsewhere(job):  # this cluster's pauses do not apply there
         return case.says(Verdict.SKIPPED, f"Will not run in this cluster: {elsewhere}")
-    held = case.view.held_at(job, case.at_us)
-    if held is not None:
-        is_denied = isinstance(held, Denial)
+    hold = case.view.held_at(job, case.at_us)
+    if hold is not None:
+        is_denied = isinstance(hold, Denial)
         if not is_denied:
-            case.facts.append(Fact(held.from_us, pause_words(held)))
+            case.facts.append(Fact(hold.from_us, pause_words(hold)))
         verdict = Verdict.SKIPPED if is_denied else Verdict.PAUSED
-        return case.says(verdict, f"Will not run: {held_words(held)}")
+        return case.says(verdict, f"Will not run: {held_words(hold)}")
     start = job.planned_start(case.at_us)
     drawn = f", starting at {rfc3339(start)} within its window" if start != case.at_us else ""
     return case.says(Verdict.PLANNED, f"Will run{drawn}")
 
 
-def held_words(held: Pause) -> str:
-    """Why a job does not run at a fire time: a pause, or a policy that denies it."""
-    return held.reason if isinstance(held, Denial) else pause_words(held)
+def held_words(hold: Pause) -> str:
+    """Describe the pause or policy denial that stops a job from running at a fire time."""
+    return hold.reason if isinstance(hold, Denial) else pause_words(hold)
 
 
 def _lost(case: _Case) -> Why:
-    """A fire time of the past of which no decision is recorded."""
+    """Explain a past fire time for which no decision is recorded."""
     job, next_us = case.view.job(case.job_id), case.view.next_us(case.job_id)
     if job is not None and next_us is not None and next_us <= case.at_us:
         if elsewhere := case.view.run_elsewhere(job):
@@ -284,27 +291,30 @@ def _lost(case: _Case) -> Why:
         if pause is not None:
             return case.says(Verdict.PAUSED, f"Does not run: {pause_words(pause)}")
         if lines_up(job.spec) and case.view.is_busy(job.id):
-            at = rfc3339(next_us)
-            words = f"Waits in line: missed runs are made one after the other, next that of {at}"
-            return case.says(Verdict.UNDECIDED, words)
+            next_time = rfc3339(next_us)
+            message = (
+                "Queued: missed runs are made up one at a time, and the next is the one for "
+                f"{next_time}"
+            )
+            return case.says(Verdict.UNDECIDED, message)
         leader = case.view.leader_node or "nobody"
-        words = f"Not decided yet: {leader} leads, and is at {rfc3339(next_us)}"
-        return case.says(Verdict.UNDECIDED, words)
+        message = f"Not decided yet: the leader ({leader}) has only reached {rfc3339(next_us)}"
+        return case.says(Verdict.UNDECIDED, message)
     following = case.following
     if following is not None and _ended_fires(case, following):
         gap = format_duration(following.at_us - case.at_us)
-        words = f"Did not run: {_change_words(following)} came {gap} later, before it was decided"
+        message = f"Did not run: {_change_words(following)} came {gap} later, before it was decided"
         case.facts.append(Fact(following.at_us, _change_words(following)))
-        return case.says(Verdict.SUPERSEDED, words)
-    words = "Nothing is recorded of it in this node's history"
+        return case.says(Verdict.SUPERSEDED, message)
+    message = "This node's history has no record of this fire time"
     calendar = case.view.calendar(job.spec.calendar) if job and job.spec.calendar else None
     if calendar is not None and calendar.updated_at > case.at_us:
-        words += f"; calendar {calendar.name} was edited since, at {rfc3339(calendar.updated_at)}"
-    return case.says(Verdict.UNRECORDED, words)
+        message += f"; calendar {calendar.name} was edited since, at {rfc3339(calendar.updated_at)}"
+    return case.says(Verdict.UNRECORDED, message)
 
 
 def _ended_fires(case: _Case, change: JobChange) -> bool:
-    """Whether a change took the moment from the job, in a log that did not yet record that."""
+    """Return whether a job change removed the fire time. Older logs did not record this."""
     if change.change in ("disabled", "deleted"):
         return True
     schedule = _schedule(case.view, change, case.job_id)

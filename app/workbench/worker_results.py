@@ -1,4 +1,4 @@
-"""The result on each worker of a workflow step with `every_worker`."""
+"""Per-worker results of a workflow step that runs on all workers (`every_worker`)."""
 
 from __future__ import annotations
 
@@ -12,13 +12,16 @@ from engine.state.flows import Progress
 from engine.state.view import View
 
 OUTPUT_SHOWN: Final = 1_000
-"""How many characters of the end of each worker's output are returned."""
+"""The number of characters returned from the end of each worker's output."""
 
 
 def recorded_results(
     node: str, workers: Sequence[str], steps: Sequence[PastStep], statuses: Sequence[str]
 ) -> list[Document]:
-    """The latest result of each worker. `statuses` apply to those without one in the history."""
+    """Return each worker's latest result for a step, from the history.
+
+    Workers without a recorded result get their entry in `statuses`.
+    """
     latest = {step.item: step for step in steps if step.node == node}
     results = []
     for index, worker in enumerate(workers):
@@ -31,19 +34,22 @@ def recorded_results(
 
 
 def open_results(view: View, history: Readable, progress: Progress) -> dict[str, list[Document]]:
-    """The results so far of each broadcast step of an open run. Call it in a thread."""
-    steps, found = steps_of(history, progress.run.id), {}
+    """Return the per-worker results so far of an unfinished run's broadcast steps.
+
+    This blocks, so call it in a thread.
+    """
+    steps, by_step = steps_of(history, progress.run.id), {}
     for node, items in progress.items.items():
         if not items.is_broadcast:
             continue
         statuses = ["failed" if i in items.failed else "success" for i in range(len(items.values))]
-        results = found[node] = recorded_results(node, items.values, steps, statuses)
+        results = by_step[node] = recorded_results(node, items.values, steps, statuses)
         for index, worker in enumerate(items.values):
             if execution := view.execution(items.open.get(index, "")):
                 results[index] = _result(worker, execution.status.value, execution.id)
             elif index in items.left:
                 results[index] = _result(worker, "pending")
-    return found
+    return by_step
 
 
 def _result(worker: str, status: str, execution: str = "") -> Document:

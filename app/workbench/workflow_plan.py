@@ -1,4 +1,4 @@
-"""A workflow's run before it begins: when each step will run, by how long they usually take."""
+"""Predicts when each step of a workflow run will start and end, from typical durations."""
 
 from __future__ import annotations
 
@@ -22,27 +22,27 @@ from engine.state.view import View
 
 _CLOCK: Final = re.compile(r"([01]?\d|2[0-3]):([0-5]\d)")
 _AT_ONCE: Final = (*PASSED, "condition", "transform")
-_US: Final = 1_000  # in a millisecond
+_US: Final = 1_000
 
 
 def next_time(clock: str, zone: str, after: Instant) -> Instant | None:
-    """The next moment at which a clock shows a time such as 06:00; None if that is none."""
-    if not (found := _CLOCK.fullmatch(clock.strip())):
+    """Return the next occurrence of a time of day such as 06:00, or None if it is invalid."""
+    if not (match := _CLOCK.fullmatch(clock.strip())):
         return None
-    here = ZoneInfo(zone)
-    today = to_datetime(after).astimezone(here).date()
-    shown = time(int(found[1]), int(found[2]))
+    tz = ZoneInfo(zone)
+    today = to_datetime(after).astimezone(tz).date()
+    time_of_day = time(int(match[1]), int(match[2]))
     days = (today + timedelta(days=ahead) for ahead in (0, 1, 2))
-    times = (from_datetime(datetime.combine(day, shown, here)) for day in days)
-    return next((at for at in times if at > after), None)
+    times = (from_datetime(datetime.combine(day, time_of_day, tz)) for day in days)
+    return next((instant for instant in times if instant > after), None)
 
 
 def usual_steps(
     view: View, history: Readable, spec: JobSpec, stored: Job | None
 ) -> dict[str, float]:
-    """How long the steps usually take, milliseconds; without those of which nothing is known.
+    """Return the typical duration of each workflow step in milliseconds, where it is known.
 
-    A step that has not run in this workflow takes as long as the job that it runs.
+    A step that has never run in this workflow gets the typical duration of the job that it runs.
     """
     usual = usual_steps_ms(history, stored.id) if stored else {}
     for name, node in _workflow(spec).nodes.items():
@@ -62,35 +62,37 @@ def usual_steps(
 def workflow_plan(
     spec: JobSpec, usual: Mapping[str, float], begins: Instant, by: Instant | None
 ) -> Document:
-    """When the steps of a run will begin and end, and what it takes to be over by then."""
-    steps = steps_of(_workflow(spec), {name: round(one * _US) for name, one in usual.items()})
-    found = plan(steps)
-    critical = set(found.critical)
+    """Predict each step's start and end, and the speedup needed to meet the deadline `by`."""
+    steps = steps_of(
+        _workflow(spec), {name: round(duration_ms * _US) for name, duration_ms in usual.items()}
+    )
+    timeline = plan(steps)
+    critical = set(timeline.critical)
     document: Document = {
         "begins": rfc3339(begins),
-        "ends": rfc3339(begins + found.ends),
-        "critical": found.critical,
+        "ends": rfc3339(begins + timeline.ends),
+        "critical": timeline.critical,
         "unknown": [name for name in steps if name not in usual],
         "steps": {
             name: {
-                "begins": rfc3339(begins + one.begins),
-                "ends": rfc3339(begins + one.ends),
+                "begins": rfc3339(begins + step.begins),
+                "ends": rfc3339(begins + step.ends),
                 "usual_ms": usual.get(name),
-                "spare_ms": one.spare / _US,
+                "spare_ms": step.spare / _US,
                 "critical": name in critical,
             }
-            for name, one in found.steps.items()
+            for name, step in timeline.steps.items()
         },
         "by": rfc3339(by),
         "quicker": None,
     }
     if by is not None:
-        told = quicker(steps, by - begins)
+        speedup = quicker(steps, by - begins)
         document["quicker"] = {
-            "late_ms": told.excess / _US,
-            "begin_by": rfc3339(by - found.ends),
-            "alone": {name: takes / _US for name, takes in told.alone.items()},
-            "share": told.share,
+            "late_ms": speedup.excess / _US,
+            "begin_by": rfc3339(by - timeline.ends),
+            "alone": {name: takes / _US for name, takes in speedup.alone.items()},
+            "share": speedup.share,
         }
     return document
 

@@ -1,4 +1,4 @@
-"""A run of a workflow as people see it: where each of its steps stands."""
+"""Describes a workflow run and the status of each of its steps, for display."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ PENDING: Final = "pending"
 REUSED: Final = "reused"
 _FIRST: Final = Step(status=StepStatus.READY)
 _PASSED: Final = Step(status=StepStatus.SUCCESS)
-_TOO_LATE: Final = Step(status=StepStatus.SKIPPED, error="the run ended before")
+_TOO_LATE: Final = Step(status=StepStatus.SKIPPED, error="the run ended before this step started")
 
 
 def open_run(progress: Progress) -> Document:
-    """A run that is under way."""
+    """Describe a workflow run that is in progress, including the state of each step."""
     graph = graph_of(progress.workflow)
     states = {
         name: _state(progress.steps.get(name), progress.items.get(name))
@@ -44,7 +44,7 @@ def open_run(progress: Progress) -> Document:
 
 
 def ended_run(history: Readable, run: Document, workflow: Job) -> Document:
-    """A run that is over, by the history and the workflow as it is now."""
+    """Describe a finished workflow run from the history and the current definition."""
     steps, records = steps_of(history, run["id"]), records_of(history, run["id"])
     written: defaultdict[str, list[PastStep]] = defaultdict(list)
     for step in steps:
@@ -55,35 +55,35 @@ def ended_run(history: Readable, run: Document, workflow: Job) -> Document:
     for name in records.workers.keys() & states.keys():
         statuses = [REUSED if key in work.outputs[name] else "skipped" for key in work.keys[name]]
         states[name]["workers"] = recorded_results(name, records.workers[name], steps, statuses)
-    shown = {name: states[name] for name in [*graph.nodes, *over] if name in states}
-    return _run(run, run["job_version"]) | {"inputs": records.start.inputs, "node_states": shown}
+    ordered = {name: states[name] for name in [*graph.nodes, *over] if name in states}
+    return _run(run, run["job_version"]) | {"inputs": records.start.inputs, "node_states": ordered}
 
 
 def _unwritten(
     graph: Graph, written: Mapping[str, list[PastStep]], work: PastWork
 ) -> dict[str, Document]:
-    """What became of the steps of which nothing is written, by the rules of their run."""
-    states, known = dict[str, Document](), dict[str, Step]()
-    before = {name: [one.node for one in graph.before.get(name, ())] for name in graph.nodes}
+    """Infer the status of the steps that have no history record, using the workflow's rules."""
+    states, resolved = dict[str, Document](), dict[str, Step]()
+    before = {name: [edge.node for edge in graph.before.get(name, ())] for name in graph.nodes}
     for name in TopologicalSorter(before).static_order():
         node, edges = graph.nodes[name], graph.before.get(name)
         if name in written:
             status = StepStatus.SUCCESS if work.is_complete(name) else StepStatus.FAILED
-            known[name] = Step(status=status, output=written[name][-1].output)
+            resolved[name] = Step(status=status, output=written[name][-1].output)
         elif work.is_complete(name):
-            known[name] = Step(status=StepStatus.SUCCESS, output=work.output(name))
-            states[name] = {"status": REUSED, "output": _shown(known[name].output), "error": ""}
+            resolved[name] = Step(status=StepStatus.SUCCESS, output=work.output(name))
+            states[name] = {"status": REUSED, "output": _shown(resolved[name].output), "error": ""}
         elif not node.compensates:
-            step = fate_by(node.condition, edges, known) if edges else _FIRST
+            step = fate_by(node.condition, edges, resolved) if edges else _FIRST
             if step.status is StepStatus.READY:
                 step = _PASSED if passes(node) else _TOO_LATE
-            known[name] = step
+            resolved[name] = step
             states[name] = {"status": str(step.status), "error": step.error}
     return states
 
 
 def _run(run: Mapping[str, Any], version: int) -> Document:
-    """What a run is by itself."""
+    """Return a workflow run's own fields, without its steps."""
     return {
         "id": run["id"],
         "workflow_id": run["job_id"],
@@ -101,7 +101,7 @@ def _run(run: Mapping[str, Any], version: int) -> Document:
 
 
 def summary(run: Mapping[str, Any]) -> Document:
-    """A run in a list."""
+    """Return the fields that represent a workflow run in a list."""
     return _run(run, run["job_version"])
 
 
@@ -154,7 +154,7 @@ def _past(steps: Sequence[PastStep], work: PastWork) -> Document:
 
 
 def _shown(output: str) -> Any:
-    """An output as a value, if it is JSON and no more than people look at."""
+    """Return a step's output for display: parsed if it is JSON, truncated if it is long."""
     if not output or len(output) > OUTPUT_SHOWN:
         return output[:OUTPUT_SHOWN] or None
     try:

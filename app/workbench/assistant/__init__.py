@@ -1,1 +1,1 @@
-"""The assistant: plain words become a draft that a person looks at before anything is written."""
+"""The assistant, which turns plain English into drafts for a user to review and save."""

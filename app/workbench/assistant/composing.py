@@ -1,4 +1,4 @@
-"""The schedule that the parts of a phrase say together."""
+"""Builds a schedule expression from the parsed parts of an English phrase."""
 
 from __future__ import annotations
 
@@ -11,35 +11,35 @@ from app.workbench.assistant.said import DAYS, Said, Time, Unclear
 _SECONDS: Final = {"second": 1, "minute": 60, "hour": 3_600}
 
 
-def schedule_of(said: Said) -> str:
-    """The schedule that all words together say."""
-    count, unit = said.every or (0, "")
-    if said.by_hand:
+def schedule_of(parts: Said) -> str:
+    """Return the schedule expression for a parsed phrase, or raise `Unclear`."""
+    count, unit = parts.every or (0, "")
+    if parts.by_hand:
         return "@manually"
-    if said.once or said.moment:
-        return _moment_of(said)
+    if parts.once or parts.moment:
+        return _moment_of(parts)
     if unit in _SECONDS:
-        return _often(said, count, unit)
+        return _often(parts, count, unit)
     if count > 1 and unit in ("day", "week"):
         raise Unclear(
-            f"a schedule counts no {unit}s: which days of the week, or of the month?",
+            f"a schedule cannot count {unit}s: on which days of the week or month should it run?",
         )
-    if unsure := [name for name, is_sure in said.nth.items() if not (is_sure or unit == "month")]:
+    if unsure := [name for name, is_sure in parts.nth.items() if not (is_sure or unit == "month")]:
         day = phrase_of(unsure[0])
         raise Unclear(
             f"is that {day} of each month? A schedule cannot count weeks",
             (f"{day} of the month",),
         )
-    if not (said.repeats or said.every or said.nth or said.dates or said.not_days):
-        if said.days:
-            raise Unclear("each week, or once?", ("every week",))
-        if not said.times or said.months:
+    if not (parts.repeats or parts.every or parts.nth or parts.dates or parts.not_days):
+        if parts.days:
+            raise Unclear("should it run every week, or only once?", ("every week",))
+        if not parts.times or parts.months:
             raise Unclear("how often?", ("every day", "every weekday", "every week"))
-    return _by_days(said, count, unit)
+    return _by_days(parts, count, unit)
 
 
 def phrase_of(nth: str) -> str:
-    """Such as "the 2nd Tuesday" for TUE#2."""
+    """Describe a cron nth-weekday value in English, such as "the 2nd Tuesday" for TUE#2."""
     day, _, number = nth.partition("#")
     names = ("Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday")
     name = names[DAYS.index(day[:3].lower())]
@@ -47,56 +47,58 @@ def phrase_of(nth: str) -> str:
     return f"the {ordinal if number else 'last'} {name}"
 
 
-def _moment_of(said: Said) -> str:
-    at = said.moment
-    if at is None:
-        if len(said.times) != 1 or said.once is None:
+def _moment_of(parts: Said) -> str:
+    moment = parts.moment
+    if moment is None:
+        if len(parts.times) != 1 or parts.once is None:
             raise Unclear("at what time?")
-        hour, minute = _resolved(said)[0]
-        there = ZoneInfo(said.zone) if said.zone else said.now.tzinfo
-        at = datetime.combine(said.once, time(hour, minute), there)
-    if at <= said.now:
-        raise Unclear(f"{at:%Y-%m-%d %H:%M} has passed")
-    return f"@at {at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
+        hour, minute = _resolved(parts)[0]
+        zone = ZoneInfo(parts.zone) if parts.zone else parts.now.tzinfo
+        moment = datetime.combine(parts.once, time(hour, minute), zone)
+    if moment <= parts.now:
+        raise Unclear(f"{moment:%Y-%m-%d %H:%M} has passed; choose a time in the future")
+    return f"@at {moment.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
 
 
-def _often(said: Said, count: float, unit: str) -> str:
-    """Every so many seconds, minutes or hours."""
-    if said.times or said.part:
-        raise Unclear("from when to when?", ("from 9:00 to 16:59",))
+def _often(parts: Said, count: float, unit: str) -> str:
+    """Return a schedule that fires every `count` seconds, minutes or hours."""
+    if parts.times or parts.part:
+        raise Unclear("between which times should it run?", ("from 9:00 to 16:59",))
     seconds = round(count * _SECONDS[unit])
     if seconds <= 0 or seconds != count * _SECONDS[unit]:
-        raise Unclear(f"every {count:g} {unit}s cannot be")
+        raise Unclear(f"every {count:g} {unit}s is not a positive whole number of seconds")
     if seconds == 86_400:
         raise Unclear("at what time of day?")
-    days = _day_fields(said)
-    first, last = _hours(said, seconds)
+    days = _day_fields(parts)
+    first, last = _hours(parts, seconds)
     span = "*" if (first, last) == (0, 23) else f"{first}-{last}"
-    minute = said.minute or 0
+    minute = parts.minute or 0
     if seconds < 60 and 60 % seconds == 0 and span == "*":
         return f"{_step(seconds)} * * {days}"
-    if 60 <= seconds < 3_600 and 3_600 % seconds == 0 and said.minute is None:
+    if 60 <= seconds < 3_600 and 3_600 % seconds == 0 and parts.minute is None:
         return f"{_step(seconds // 60)} {span} {days}"
     if seconds % 3_600 == 0 and 86_400 % seconds == 0:
         hours = seconds // 3_600
         if span == "*" or hours == 1:
             return f"{minute} {span if hours == 1 else _step(hours)} {days}"
-    if days != "* * *" or span != "*" or said.minute is not None:
-        raise Unclear(f"every {count:g} {unit}s does not fit into a day; what fits?")
+    if days != "* * *" or span != "*" or parts.minute is not None:
+        raise Unclear(
+            f"every {count:g} {unit}s does not fit into a day evenly; which interval should it use?"
+        )
     return f"@every {seconds}s"
 
 
-def _hours(said: Said, seconds: int) -> tuple[int, int]:
-    """From which hour to which."""
-    if said.window is None:
+def _hours(parts: Said, seconds: int) -> tuple[int, int]:
+    """Return the first and last hour of the phrase's daily time window."""
+    if parts.window is None:
         return 0, 23
-    first, last = ([_exact(one, said.part)] for one in said.window)
+    first, last = ([_exact(bound, parts.part)] for bound in parts.window)
     (hour, minute), (end, until) = first[0], last[0]
     if minute or (until and until < 60 - seconds // 60) or end <= hour:
-        raise Unclear("a window begins and ends with an hour, such as from 9:00 to 16:59")
+        raise Unclear("a time window must cover whole hours, such as from 9:00 to 16:59")
     if not until and seconds < 3_600:
         choices = (f"from {hour}:00 to {end - 1}:59", f"from {hour}:00 to {end}:59")
-        raise Unclear("when is the last one?", choices)
+        raise Unclear("when should the last run of the day be?", choices)
     return hour, end
 
 
@@ -104,89 +106,104 @@ def _step(size: int) -> str:
     return "*" if size == 1 else f"*/{size}"
 
 
-def _day_fields(said: Said) -> str:
-    """Day of the month, month and day of the week."""
-    if any(not 1 <= int(one) <= 31 for one in said.dates if one.isdigit()):
-        raise Unclear("no month has that day")
-    days = said.days - said.not_days or (set(range(7)) - said.not_days if said.not_days else set())
-    if said.dates and (days or said.nth):
-        raise Unclear("by the day of the month, or of the week?")
-    week = ",".join([*_spans(days), *said.nth]) or "*"
-    months = ",".join(_spans(said.months)) or "*"
-    return f"{','.join(said.dates) or '*'} {months} {week}"
+def _day_fields(parts: Said) -> str:
+    """Return the cron fields for day of month, month and day of week."""
+    if any(not 1 <= int(date) <= 31 for date in parts.dates if date.isdigit()):
+        raise Unclear("the day of the month must be between 1 and 31")
+    days = parts.days - parts.not_days or (
+        set(range(7)) - parts.not_days if parts.not_days else set()
+    )
+    if parts.dates and (days or parts.nth):
+        raise Unclear("should it run on days of the month, or on days of the week?")
+    week = ",".join([*_spans(days), *parts.nth]) or "*"
+    months = ",".join(_spans(parts.months)) or "*"
+    return f"{','.join(parts.dates) or '*'} {months} {week}"
 
 
 def _spans(values: set[int]) -> list[str]:
-    """Numbers as a cron field has them, three and more in a row as a range."""
-    found = list[list[int]]()
-    for one in sorted(values):
-        if found and found[-1][-1] == one - 1:
-            found[-1].append(one)
+    """Format numbers for a cron field, writing three or more consecutive ones as a range."""
+    groups = list[list[int]]()
+    for value in sorted(values):
+        if groups and groups[-1][-1] == value - 1:
+            groups[-1].append(value)
         else:
-            found.append([one])
-    return [f"{row[0]}-{row[-1]}" if len(row) > 2 else ",".join(map(str, row)) for row in found]
+            groups.append([value])
+    return [f"{row[0]}-{row[-1]}" if len(row) > 2 else ",".join(map(str, row)) for row in groups]
 
 
-def _by_days(said: Said, count: float, unit: str) -> str:
-    """On some days, at some times."""
-    if said.minute is not None or said.window is not None:
-        raise Unclear("of which hour?")
-    is_plain = not (said.days or said.nth or said.dates or said.not_days)
-    if is_plain and said.times and unit in ("week", "month", "quarter", "year") and not said.months:
+def _by_days(parts: Said, count: float, unit: str) -> str:
+    """Return a cron expression that fires on particular days at particular times."""
+    if parts.minute is not None or parts.window is not None:
+        raise Unclear("in which hour should it run?")
+    is_plain = not (parts.days or parts.nth or parts.dates or parts.not_days)
+    if (
+        is_plain
+        and parts.times
+        and unit in ("week", "month", "quarter", "year")
+        and not parts.months
+    ):
         raise Unclear(f"on which day of the {unit}?")
-    if not said.times and said.part:
+    if not parts.times and parts.part:
         raise Unclear("at what time?")
     if unit in ("month", "quarter") and is_plain:
         months = int(count) * (3 if unit == "quarter" else 1)
         if 12 % months:
-            raise Unclear(f"every {months} months does not fit into a year; which months?")
-        said.dates.append("1")
-        said.months |= set(range(1, 13, months)) if months > 1 else set()
+            raise Unclear(
+                f"every {months} months does not fit into a year evenly; in which months "
+                "should it run?"
+            )
+        parts.dates.append("1")
+        parts.months |= set(range(1, 13, months)) if months > 1 else set()
     elif unit == "year" and is_plain:
         if count > 1:
-            raise Unclear("a schedule counts no years")
-        said.dates.append("1")
-        said.months.add(1)
+            raise Unclear("a schedule cannot repeat less often than once a year")
+        parts.dates.append("1")
+        parts.months.add(1)
     elif unit == "week" and is_plain:
-        said.days.add(0)
-    times = _resolved(said) or [(0, 0)]
+        parts.days.add(0)
+    times = _resolved(parts) or [(0, 0)]
     minutes = {minute for _, minute in times}
     if len(minutes) > 1:
-        raise Unclear("one schedule has the same minute in each hour; make a job for each time")
+        raise Unclear(
+            "all times in one schedule must have the same minute; create a job for each time"
+        )
     hours = ",".join(str(hour) for hour in sorted({hour for hour, _ in times}))
-    return f"{minutes.pop()} {hours} {_day_fields(said)}"
+    return f"{minutes.pop()} {hours} {_day_fields(parts)}"
 
 
-def _resolved(said: Said) -> list[tuple[int, int]]:
-    """Its times by the clock of 24 hours."""
-    halves = {(one.hour, one.minute) for one in said.times if one.half}
-    has_24 = any(one.hour > 12 and not one.half for one in said.times)
+def _resolved(parts: Said) -> list[tuple[int, int]]:
+    """Return the phrase's times of day as (hour, minute) on the 24-hour clock."""
+    halves = {(clock_time.hour, clock_time.minute) for clock_time in parts.times if clock_time.half}
+    has_24 = any(clock_time.hour > 12 and not clock_time.half for clock_time in parts.times)
     times = [
-        one._replace(is_clear=one.is_clear or has_24)
-        for one in said.times
-        if one.half or (one.hour, one.minute) not in halves  # said again, more exactly
+        clock_time._replace(is_clear=clock_time.is_clear or has_24)
+        for clock_time in parts.times
+        if clock_time.half
+        or (clock_time.hour, clock_time.minute) not in halves  # repeated later with am or pm
     ]
-    return [_exact(one, said.part) for one in times]
+    return [_exact(clock_time, parts.part) for clock_time in times]
 
 
-def _exact(one: Time, part: str) -> tuple[int, int]:
-    """A time by the clock of 24 hours.
+def _exact(clock_time: Time, part: str) -> tuple[int, int]:
+    """Convert a parsed time to (hour, minute) on the 24-hour clock.
 
     Raises:
-        Unclear: there is no such time, or it comes twice a day.
+        Unclear: the time is invalid, or could be either am or pm.
     """
-    hour, half = one.hour, one.half
-    if hour > 23 or one.minute > 59 or (half and not 1 <= hour <= 12):
-        raise Unclear(f"{hour}:{one.minute:02}{half and half + 'm'} is no time of day")
+    hour, half = clock_time.hour, clock_time.half
+    if hour > 23 or clock_time.minute > 59 or (half and not 1 <= hour <= 12):
+        raise Unclear(
+            f"{hour}:{clock_time.minute:02}{half and half + 'm'} is not a valid time of day"
+        )
     if half:
-        return hour % 12 + 12 * (half == "p"), one.minute
-    if one.is_clear or hour > 12 or hour == 0:
-        return hour, one.minute
+        return hour % 12 + 12 * (half == "p"), clock_time.minute
+    if clock_time.is_clear or hour > 12 or hour == 0:
+        return hour, clock_time.minute
     if part == "night":
-        return (hour % 12 if hour == 12 or hour < 6 else hour + 12), one.minute
+        return (hour % 12 if hour == 12 or hour < 6 else hour + 12), clock_time.minute
     if part:
-        return hour % 12 + 12 * (part == "p"), one.minute
-    if not one.is_bare and hour >= 8:
-        return hour, one.minute
-    said = f"{hour}:{one.minute:02}"
-    raise Unclear(f"{said} in the morning, or in the evening?", (f"{said} am", f"{said} pm"))
+        return hour % 12 + 12 * (part == "p"), clock_time.minute
+    if not clock_time.is_bare and hour >= 8:
+        return hour, clock_time.minute
+    label = f"{hour}:{clock_time.minute:02}"
+    raise Unclear(f"{label} in the morning, or in the evening?", (f"{label} am", f"{label} pm"))

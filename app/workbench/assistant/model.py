@@ -1,8 +1,8 @@
-"""A language model behind an address that speaks as OpenAI's or Anthropic's does.
+"""Client for a language model with an OpenAI- or Anthropic-compatible API.
 
-It is given what a person asked, as data, and its answer is data, too: an object of which only known
-fields of the right types are taken, and which passes the checks of anything that people write. It
-has no tools, so no text that it reads can make it do something.
+The user's request is sent as data, and the response is treated as data too: only known fields of
+the right types are used, and they pass the same validation as user input. The model has no tools,
+so a prompt injection cannot make it take any action.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ _DATA: Final = (
 
 
 class NoAnswer(Exception):
-    """The model gave none that can be used; the message says why."""
+    """The language model returned no usable response. The message gives the reason."""
 
 
 class Dialect(NamedTuple):
-    """How an API is asked, and where its answer has the text."""
+    """How to build a request for one model API and extract the text from its response."""
 
     url: Callable[[str], str]
     headers: Callable[[str], Mapping[str, str]]
@@ -40,17 +40,20 @@ class Dialect(NamedTuple):
 
 
 def _openai_url(base: str) -> str:
-    """Where a base has a path, it is that of the API, as the clients of OpenAI take it."""
+    """Return the chat completions URL. `/v1` is added only if the base has no path.
+
+    This matches how OpenAI's own clients treat a base URL.
+    """
     return f"{base}{'' if urlsplit(base).path else '/v1'}/chat/completions"
 
 
-def _openai_text(answer: Mapping[str, Any]) -> str:
-    message = answer["choices"][0]["message"]
+def _openai_text(response: Mapping[str, Any]) -> str:
+    message = response["choices"][0]["message"]
     return message.get("content") or message.get("refusal") or ""
 
 
-def _anthropic_text(answer: Mapping[str, Any]) -> str:
-    return "".join(part["text"] for part in answer["content"] if part["type"] == "text")
+def _anthropic_text(response: Mapping[str, Any]) -> str:
+    return "".join(part["text"] for part in response["content"] if part["type"] == "text")
 
 
 DIALECTS: Final = {
@@ -79,40 +82,40 @@ DIALECTS: Final = {
 
 
 async def ask_model(
-    settings: AssistantSettings, route: Route, task: str, said: Mapping[str, str]
+    settings: AssistantSettings, route: Route, task: str, request: Mapping[str, str]
 ) -> dict[str, Any]:
-    """The object that the model answers.
+    """Send a request to the language model and return the JSON object that it replies with.
 
     Args:
-        settings: which model, and where.
+        settings: the model's name, URL and credentials.
         route: the node's proxies and certificate authorities.
-        task: what to do with what was said.
-        said: what somebody asked, and what it is about.
+        task: the system prompt, which says what to do with the request.
+        request: the user's request and its context.
 
     Raises:
-        NoAnswer: it is silent, refuses, or says something else.
+        NoAnswer: the model is unreachable, refuses, or replies with something else.
     """
     dialect = DIALECTS[settings.api]
-    body = {"model": settings.model, **dialect.body(task + _DATA, json.dumps(dict(said)))}
+    body = {"model": settings.model, **dialect.body(task + _DATA, json.dumps(dict(request)))}
     headers = {"Content-Type": "application/json", **dialect.headers(settings.key)}
     calls = Calls(settings.url, "", route, settings.timeout_us / 1e6)
     try:
         url = dialect.url(settings.url.rstrip("/"))
-        answer = await calls.call("POST", url, headers=headers, content=orjson.dumps(body))
+        response = await calls.call("POST", url, headers=headers, content=orjson.dumps(body))
     except NoSecret as error:
         raise NoAnswer(str(error)) from None
     finally:
         await calls.close()
-    return _object_in(dialect, answer)
+    return _object_in(dialect, response)
 
 
-def _object_in(dialect: Dialect, answer: Answer) -> dict[str, Any]:
-    """The first object of an answer; many models write words or a fence around it."""
-    if not answer.is_good:
-        raise NoAnswer(f"HTTP {answer.status}: {answer.reason}")
+def _object_in(dialect: Dialect, response: Answer) -> dict[str, Any]:
+    """Extract the first JSON object from a reply, ignoring surrounding text or code fences."""
+    if not response.is_good:
+        raise NoAnswer(f"HTTP {response.status}: {response.reason}")
     try:
-        text = dialect.text(answer.body)
-        found = json.JSONDecoder().raw_decode(text, text.index("{"))[0]
+        text = dialect.text(response.body)
+        parsed = json.JSONDecoder().raw_decode(text, text.index("{"))[0]
     except (LookupError, TypeError, ValueError, AttributeError, RecursionError):
-        raise NoAnswer("it answered no object") from None
-    return found if isinstance(found, dict) else {}
+        raise NoAnswer("the model's response contains no JSON object") from None
+    return parsed if isinstance(parsed, dict) else {}

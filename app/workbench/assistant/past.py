@@ -1,4 +1,4 @@
-"""Stretches of the past as people name them: last night, this week, since Monday."""
+"""Parsing of past time ranges in English: "last night", "this week", "since Monday"."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from app.workbench.assistant.said import DAYS
 
 
 class Span(NamedTuple):
-    """From when until when, on the clock of whoever asks; no end where it reaches to now."""
+    """A time range in the user's time zone. `until` is None if the range extends to now."""
 
     since: datetime
     until: datetime | None = None
@@ -26,36 +26,36 @@ PAST: Final = (
     rf"(?:(?P<count>(?:last|past)(?: \d+)? (?:{_UNITS}))s?|(?P<named>today|yesterday|last night"
     rf"|this morning|(?:this|last) (?:week|month|year)|(?:last )?(?:{_DAY})|\d{{4}}-\d\d-\d\d))\b"
 )
-"""A stretch in a question; behind "since" it reaches to now."""
+"""Pattern for a time range in a question. After "since", the range extends to now."""
 
 
-def span_of(found: re.Match[str], now: datetime) -> Span:
-    """The stretch that `PAST` found.
+def span_of(match: re.Match[str], now: datetime) -> Span:
+    """Return the time range for a match of `PAST`.
 
     Raises:
-        ValueError: there is no such day.
+        ValueError: the matched date does not exist.
     """
-    if found["count"]:
-        _, *number, unit = found["count"].lower().split()
+    if match["count"]:
+        _, *number, unit = match["count"].lower().split()
         if not number and unit in ("week", "month"):
             return _NAMED[f"last {unit}"](now)
         hours = {"m": 1 / 60, "h": 1.0, "d": 24.0, "w": 168.0}
         size = 720.0 if unit == "month" else hours[unit[0]]
         back = timedelta(hours=size * int(number[0] if number else 1))
         return Span((now.astimezone(UTC) - back).astimezone(now.tzinfo))
-    name = found["named"].lower()
+    name = match["named"].lower()
     if name in _NAMED:
         return _NAMED[name](now)
     if name[0].isdigit():
         day = datetime.fromisoformat(name).replace(tzinfo=now.tzinfo)
     else:
-        place = DAYS.index(name.removeprefix("last ")[:3])
-        day = _midnight(now, -((now.isoweekday() - place) % 7 or 7))
+        weekday = DAYS.index(name.removeprefix("last ")[:3])
+        day = _midnight(now, -((now.isoweekday() - weekday) % 7 or 7))
     return Span(day, _midnight(day, 1))
 
 
 def _midnight(day: datetime, days: int = 0) -> datetime:
-    """The beginning of a day, or of one some days off, also where the clocks change."""
+    """Return midnight at the start of `day` plus `days`, correct across DST changes."""
     return datetime.combine(day.date() + timedelta(days=days), time(), day.tzinfo)
 
 

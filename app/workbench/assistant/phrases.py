@@ -1,7 +1,7 @@
-"""From a phrase such as "every weekday at 9am, Berlin time" to a schedule; or what is unclear.
+"""Parses a phrase such as "every weekday at 9am, Berlin time" into a schedule.
 
-A phrase is read from left to right by the rules below, each of which takes some of its words. Words
-that no rule takes are asked about, so that nothing is left out in silence.
+The rules below read the phrase from left to right, and each consumes some words. If any words match
+no rule, the user is asked about them, so that nothing is silently ignored.
 """
 
 from __future__ import annotations
@@ -67,11 +67,11 @@ _PARTS: Final = {"morning": "a", "afternoon": "p", "evening": "p", "night": "nig
 
 Rule = Callable[[Said, re.Match[str]], None]
 _RULES: Final[list[tuple[re.Pattern[str], Rule]]] = []
-"""The first that fits takes its words."""
+"""The parsing rules, in order. The first one that matches consumes its words."""
 
 
 def rule(pattern: str) -> Callable[[Rule], Rule]:
-    """Read these words so."""
+    """Register the decorated function as the handler for words that match `pattern`."""
 
     def keep(read: Rule) -> Rule:
         _RULES.append((re.compile(pattern), read))
@@ -81,24 +81,24 @@ def rule(pattern: str) -> Callable[[Rule], Rule]:
 
 
 def understand(phrase: str, timezone: str, now: Instant) -> Understood:
-    """The schedule that a phrase means, on the clock of a time zone.
+    """Parse an English phrase into a schedule, interpreted in the given time zone.
 
     Raises:
-        Unclear: it can mean several, or none.
-        InvalidDocument: there is no such time zone.
+        Unclear: the phrase is ambiguous or does not describe a schedule.
+        InvalidDocument: the time zone is unknown.
     """
     if len(phrase) > PHRASE_MAX:
-        raise Unclear(f"say it in {PHRASE_MAX} characters at most")
+        raise Unclear(f"describe the schedule in at most {PHRASE_MAX} characters")
     written = re.sub(r"^\s*cron:?\s+", "", phrase.strip(), flags=re.IGNORECASE)
     if re.match(r"[@*\d]\S*(?:\s+\S+)*$", written) and _is_schedule(written, timezone):
         return Understood(written)
-    here = ZoneInfo(find_zone(timezone).name)
-    said = Said(datetime.fromtimestamp(now / 1e6, here))
-    _read(plain(phrase), said)
-    schedule = schedule_of(said)
-    if not _is_schedule(schedule, said.zone or timezone):
-        raise Unclear(f"that would be {schedule}, which never fires")
-    return Understood(schedule, said.zone)
+    zone = ZoneInfo(find_zone(timezone).name)
+    parts = Said(datetime.fromtimestamp(now / 1e6, zone))
+    _read(plain(phrase), parts)
+    schedule = schedule_of(parts)
+    if not _is_schedule(schedule, parts.zone or timezone):
+        raise Unclear(f"that would be the schedule {schedule}, which never fires")
+    return Understood(schedule, parts.zone)
 
 
 def _is_schedule(text: str, timezone: str) -> bool:
@@ -108,18 +108,18 @@ def _is_schedule(text: str, timezone: str) -> bool:
         return False
 
 
-def _read(text: str, said: Said) -> None:
-    """Have the rules take all words, from left to right."""
-    read_words(text, " ,;.()/", [(_places(), _in_zone), *_RULES], said)
+def _read(text: str, parts: Said) -> None:
+    """Apply the parsing rules to all words of a phrase, from left to right."""
+    read_words(text, " ,;.()/", [(_places(), _in_zone), *_RULES], parts)
 
 
-def _in_zone(said: Said, found: re.Match[str]) -> None:
-    said.zone = _cities()[found[1]]
+def _in_zone(parts: Said, match: re.Match[str]) -> None:
+    parts.zone = _cities()[match[1]]
 
 
 @cache
 def _cities() -> dict[str, str]:
-    """Time zones by what people call them: a city, or their whole name."""
+    """Return a mapping from city names and full zone names to time zones."""
     names = sorted(name for name in zone_names() if "/" in name)
     cities = {plain(name.rpartition("/")[2].replace("_", " ")): name for name in reversed(names)}
     return cities | {plain(name): name for name in names} | _ZONES
@@ -131,7 +131,7 @@ def _places() -> re.Pattern[str]:
     return re.compile(rf"(?:in )?({names})\b(?: time)?")
 
 
-# ---- how often ---------------------------------------------------------------------------------
+# ---- intervals ---------------------------------------------------------------------------------
 
 
 @rule(r"(?:every|each|once every) (?:half(?: an)?|quarter(?: of an)?) hour\b")
@@ -181,7 +181,9 @@ def _seldom(said: Said, found: re.Match[str]) -> None:
 
 @rule(r"bi-?weekly\b|fortnightly\b|bi-?monthly\b")
 def _twice_or_half(_: Said, found: re.Match[str]) -> None:
-    raise Unclear(f"{found[0]} can mean twice in that time, or every second one; which days?")
+    raise Unclear(
+        f"{found[0]} can mean twice per period or every other period; on which days should it run?"
+    )
 
 
 @rule(r"(?:only )?(?:manually|by hand)\b")
@@ -189,7 +191,7 @@ def _by_hand(said: Said, _: re.Match[str]) -> None:
     said.by_hand = True
 
 
-# ---- once --------------------------------------------------------------------------------------
+# ---- one-time schedules ------------------------------------------------------------------------
 
 
 @rule(r"in (an?|half an|\d+) (minute|min|hour|hr|day)s?\b")
@@ -198,7 +200,7 @@ def _from_now(said: Said, found: re.Match[str]) -> None:
     try:
         said.moment = said.now + timedelta(**{f"{_unit(found[2])}s": count})
     except OverflowError:
-        raise Unclear(f"{found[0]} is too far off") from None
+        raise Unclear(f"{found[0]} is too far in the future") from None
 
 
 @rule(r"today\b|tonight\b|tomorrow\b")
@@ -233,10 +235,10 @@ def _date(year: int, month: int, day: int) -> date:
     try:
         return date(year, month, day)
     except ValueError:
-        raise Unclear(f"there is no {year}-{month:02}-{day:02}") from None
+        raise Unclear(f"{year}-{month:02}-{day:02} is not a valid date") from None
 
 
-# ---- which days --------------------------------------------------------------------------------
+# ---- days --------------------------------------------------------------------------------------
 
 
 @rule(rf"(?:except|but|excluding)(?: for| on)? (weekends|{_DAY_LIST})")
@@ -284,14 +286,17 @@ def _day_first(said: Said, found: re.Match[str]) -> None:
     _day_of_year(said, found[2], found[1], found[3])
 
 
-def _day_of_year(said: Said, month: str, day: str, year: str | None) -> None:
+def _day_of_year(parts: Said, month: str, day: str, year: str | None) -> None:
     if year:
-        said.once = _date(int(year), MONTHS.index(month[:3]) + 1, int(day))
+        parts.once = _date(int(year), MONTHS.index(month[:3]) + 1, int(day))
         return
-    if said.dates:
-        raise Unclear("those are days of several months; make a job for each")
-    said.dates.append(day)
-    said.months.add(MONTHS.index(month[:3]) + 1)
+    if parts.dates:
+        raise Unclear(
+            "one schedule cannot have different dates in different months; create a job for "
+            "each date"
+        )
+    parts.dates.append(day)
+    parts.months.add(MONTHS.index(month[:3]) + 1)
 
 
 @rule(rf"(?:every |each |the )?(\d{{1,2}})(?:st|nd|rd|th)\b{_OF_MONTH}?|day (\d{{1,2}}){_OF_MONTH}")
@@ -301,7 +306,7 @@ def _day_of_month(said: Said, found: re.Match[str]) -> None:
 
 @rule(rf"(?:from )?({_MONTH_LIST})")
 def _months(said: Said, found: re.Match[str]) -> None:
-    said.months |= {one % 12 + 1 for one in _listed(found[1], _MONTH, MONTHS)}
+    said.months |= {index % 12 + 1 for index in _listed(found[1], _MONTH, MONTHS)}
 
 
 @rule(rf"(?:every |each )?{_WORKDAY}")
@@ -319,7 +324,7 @@ def _weekends(said: Said, _: re.Match[str]) -> None:
 @rule(rf"(every |each |from )?({_DAY_LIST})")
 def _weekdays(said: Said, found: re.Match[str]) -> None:
     if said.days and said.times and found[1]:
-        raise Unclear("that is more than one schedule; say one, and make a job for each")
+        raise Unclear("that describes more than one schedule; create a separate job for each")
     days = _days_in(found[2])
     said.days |= days
     said.repeats |= bool(found[1]) or len(days) > 1 or found[2].endswith("days")
@@ -329,17 +334,17 @@ def _days_in(text: str) -> set[int]:
     return _listed(text, _DAY, DAYS)
 
 
-def _listed(text: str, word: str, names: tuple[str, ...]) -> set[int]:
-    """The places of names in a list, with those between two that a range has."""
-    found, count = set[int](), len(names)
-    for one in re.finditer(rf"({word})(?:{_TO}({word}))?", text):
-        first = names.index(one[1][:3])
-        last = names.index(one[2][:3]) if one[2] else first
-        found |= {(first + step) % count for step in range((last - first) % count + 1)}
-    return found
+def _listed(text: str, name_pattern: str, names: tuple[str, ...]) -> set[int]:
+    """Return the indexes in `names` of the names listed in a text, expanding ranges."""
+    indexes, count = set[int](), len(names)
+    for match in re.finditer(rf"({name_pattern})(?:{_TO}({name_pattern}))?", text):
+        first = names.index(match[1][:3])
+        last = names.index(match[2][:3]) if match[2] else first
+        indexes |= {(first + step) % count for step in range((last - first) % count + 1)}
+    return indexes
 
 
-# ---- at what time ------------------------------------------------------------------------------
+# ---- times of day ------------------------------------------------------------------------------
 
 
 @rule(rf"(?:between|from) ({_CLOCK})(?:{_TO}| and )({_CLOCK})(?! of)")
@@ -394,13 +399,13 @@ def _hour(said: Said, found: re.Match[str]) -> None:
 
 
 def _time(text: str) -> Time:
-    """A time of day as it is written."""
+    """Parse a time of day such as "noon", "9am" or "14:30"."""
     if text in ("noon", "midday", "midnight"):
         return Time(0 if text == "midnight" else 12, is_clear=True)
-    found = re.match(rf"(\d{{1,2}})(?:[:.h](\d\d))?{_HALF}", text)
-    assert found is not None
-    hour, minute = int(found[1]), int(found[2] or 0)
-    return Time(hour, minute, found[3] or "", text[0] == "0", found[2] is None)
+    match = re.match(rf"(\d{{1,2}})(?:[:.h](\d\d))?{_HALF}", text)
+    assert match is not None
+    hour, minute = int(match[1]), int(match[2] or 0)
+    return Time(hour, minute, match[3] or "", text[0] == "0", match[2] is None)
 
 
 @rule(r"(?:every |each )?(?:in the |at )?(morning|afternoon|evening|night)(s?)\b|nightly\b")
@@ -417,4 +422,4 @@ def _part(said: Said, found: re.Match[str]) -> None:
     r"|thanks?(?: you)?|sharp|once|and|on|at|in|of|the|i)\b"
 )
 def _filler(_: Said, __: re.Match[str]) -> None:
-    """Says nothing about when."""
+    """Ignore filler words, which do not affect the schedule."""

@@ -1,4 +1,4 @@
-"""Text as people type it, in one form: small letters, and digits for numbers."""
+"""Normalizes typed text for parsing: lower case, with digits for spelled-out numbers."""
 
 from __future__ import annotations
 
@@ -21,30 +21,30 @@ NUMBERS: Final = {
     **{word: str(value) for value, word in enumerate(_ONES)},
     **{word: str(value) for word, value in _TENS.items()},
     **{
-        f"{tens}-{one}": str(value + place)
+        f"{tens}-{digit_word}": str(value + digit)
         for tens, value in _TENS.items()
-        for place, one in enumerate(_ONES[:10])
-        if place
+        for digit, digit_word in enumerate(_ONES[:10])
+        if digit
     },
     "first": "1st",
-    **{word: f"{place}th" for place, word in enumerate(_ORDINALS[1:], 3)},
+    **{word: f"{position}th" for position, word in enumerate(_ORDINALS[1:], 3)},
     "third": "3rd",
     "twenty-first": "21st",
     "thirty-first": "31st",
 }
 _WORD: Final = re.compile(r"[a-z]+(?:-[a-z]+)?")
 _SECOND: Final = re.compile(r"\bsecond (?=[a-z])")
-"""The unit ends a phrase, or stands before a digit; the ordinal stands before what it counts."""
+"""Matches "second" as an ordinal. The time unit ends a phrase or precedes a digit."""
 _MARKS: Final = str.maketrans({"\u2019": "'", "\u2013": "-", "\u2014": "-", "?": " ", "!": " "})
 
 
 def plain(text: str) -> str:
-    """The same words without accents, capitals and spelled numbers.
+    """Return text in lower case, without accents, and with numbers written as digits.
 
     >>> plain("Every  Twenty-five minutes!")
     'every 25 minutes'
     """
     flat = unicodedata.normalize("NFKD", text.translate(_MARKS)).casefold()
     flat = "".join(sign for sign in flat if not unicodedata.combining(sign))
-    flat = _WORD.sub(lambda found: NUMBERS.get(found[0], found[0]), flat)
+    flat = _WORD.sub(lambda match: NUMBERS.get(match[0], match[0]), flat)
     return " ".join(_SECOND.sub("2nd ", flat).split())

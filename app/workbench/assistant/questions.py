@@ -1,7 +1,7 @@
-"""From a question such as "which jobs failed last night?" to what it asks for.
+"""Parses a question about run history, such as "which jobs failed last night?".
 
-As with schedules, rules take the words from left to right, and those that no rule takes are asked
-about. `statements.py` writes the SQL.
+As with schedules, rules consume the words from left to right, and the user is asked about any words
+that match no rule. The SQL is generated from the result in a separate step.
 """
 
 from __future__ import annotations
@@ -22,20 +22,20 @@ BEGINNINGS: Final = re.compile(
     r")\b",
     re.IGNORECASE,
 )
-"""What is about the past, and not a job that somebody wants."""
+"""Matches the start of a question about history, as opposed to a request for a job."""
 
 
 @dataclass
 class Asked:
-    """What a question asks for.
+    """A parsed question about run history.
 
     Attributes:
-        shows: jobs, runs, count, duration, latest, reasons or changes.
-        where: conditions in SQL.
-        span: of the past; None for all of it.
-        by: what is counted by, such as day; empty for nothing.
-        limit: rows that were asked for; 0 where no number was said.
-        knows: whether there is a job of a name.
+        shows: the subject: jobs, runs, count, duration, latest, reasons or changes.
+        where: the SQL conditions that filter the rows.
+        span: the time range, or None for all history.
+        by: what to group counts by, such as day. Empty for no grouping.
+        limit: the number of rows requested, or 0 if the question gives none.
+        knows: returns whether a job with the given name exists.
     """
 
     now: datetime
@@ -46,12 +46,12 @@ class Asked:
     by: str = ""
     limit: int = 0
 
-    def show(self, what: str) -> None:
-        """It is about this, unless the question began with something else."""
-        self.shows = self.shows or what
+    def show(self, subject: str) -> None:
+        """Set the question's subject, unless earlier words have already set one."""
+        self.shows = self.shows or subject
 
     def only(self, condition: str) -> None:
-        """Only rows of which this holds."""
+        """Add a SQL condition that the result rows must satisfy."""
         if condition not in self.where:
             self.where.append(condition)
 
@@ -60,37 +60,39 @@ Rule = Callable[[Asked, re.Match[str]], None]
 _RULES: Final[list[tuple[re.Pattern[str], Rule]]] = []
 _NAME: Final = r"[A-Za-z0-9][\w.-]*"
 _WHOLE: Final = r"(?![-/.]\w)"
-"""What goes on so is the name of a job."""
+"""Lookahead that stops a keyword from matching the start of a job name."""
 _NO_NAME: Final = (
     r"(?:the|an?|all|any|each|every|it|they|jobs?|runs?|executions|last|past|failures|errors|what"
     r"|which|not|status|code|[1-5]\d\d)\b(?![-/.]\w)"
 )
-"""What may stand where the name of a job does."""
+"""Common words that can appear where a job name would, but are not job names."""
 _UNITS_MS: Final = {"s": 1_000, "m": 60_000, "h": 3_600_000}
 
 
 def asked_in(question: str, now: datetime, knows: Callable[[str], bool]) -> Asked:
-    """What a question asks for.
+    """Parse an English question about run history.
 
     Args:
-        question: in somebody's own words.
-        now: on the clock of whoever asks.
-        knows: whether there is a job of a name.
+        question: the user's question.
+        now: the current time in the user's time zone.
+        knows: returns whether a job with the given name exists.
 
     Raises:
-        Unclear: it has words that say nothing here.
+        Unclear: the question contains words that are not understood.
     """
     if len(question) > QUESTION_MAX:
-        raise Unclear(f"ask it in {QUESTION_MAX} characters at most")
-    asked = Asked(now, knows)
-    read_words(" ".join(question.split()), " ,;.?!", _RULES, asked)
-    if not asked.shows:
-        raise Unclear("what of it: which jobs, which runs, or how many?", ("which jobs",))
-    return asked
+        raise Unclear(f"ask the question in at most {QUESTION_MAX} characters")
+    parsed = Asked(now, knows)
+    read_words(" ".join(question.split()), " ,;.?!", _RULES, parsed)
+    if not parsed.shows:
+        raise Unclear(
+            "what do you want to see: which jobs, which runs, or how many?", ("which jobs",)
+        )
+    return parsed
 
 
 def literal(text: str) -> str:
-    """A text as SQL has it.
+    """Quote text as a SQL string literal.
 
     >>> literal("it's")
     "'it''s'"
@@ -99,7 +101,7 @@ def literal(text: str) -> str:
 
 
 def rule(pattern: str) -> Callable[[Rule], Rule]:
-    """Read these words so; the first rule that fits takes them."""
+    """Register a handler for words that match `pattern`. The first matching rule wins."""
 
     def keep(read: Rule) -> Rule:
         _RULES.append((re.compile(f"(?:{pattern}){_WHOLE}", re.IGNORECASE), read))
@@ -108,13 +110,13 @@ def rule(pattern: str) -> Callable[[Rule], Rule]:
     return keep
 
 
-def _shows(pattern: str, what: str) -> None:
-    """Words that say what is to be shown."""
-    rule(pattern)(lambda asked, _: asked.show(what))
+def _shows(pattern: str, subject: str) -> None:
+    """Register a pattern whose words set the subject of a question."""
+    rule(pattern)(lambda asked, _: asked.show(subject))
 
 
 def _only(pattern: str, condition: str) -> None:
-    """Words that say which rows."""
+    """Register a pattern whose words add a SQL condition to a question."""
     rule(pattern)(lambda asked, _: asked.only(condition))
 
 
@@ -126,7 +128,7 @@ def _past(asked: Asked, found: re.Match[str]) -> None:
     except (ValueError, OverflowError):
         is_known = False
     if not is_known:
-        raise Unclear(f"nothing is known of {found[0]}")
+        raise Unclear(f"there is no history for {found[0]}")
     asked.span = Span(span.since) if found[1] else span
 
 
@@ -201,14 +203,14 @@ def _tag(asked: Asked, found: re.Match[str]) -> None:
 
 @rule(rf"(?:of|for|did|does|has|job) (?!{_NO_NAME})(?:({_NAME})/)?({_NAME})")
 def _named(asked: Asked, found: re.Match[str]) -> None:
-    """Here any word is the name of a job."""
+    """Treat the word after "of", "for", "job" and the like as a job name."""
     _only_job(asked, found[1], found[2])
 
 
-def _only_job(asked: Asked, namespace: str | None, name: str) -> None:
+def _only_job(parsed: Asked, namespace: str | None, name: str) -> None:
     if namespace:
-        asked.only(f"namespace = {literal(namespace)}")
-    asked.only(f"job_name = {literal(name.rstrip('.'))}")
+        parsed.only(f"namespace = {literal(namespace)}")
+    parsed.only(f"job_name = {literal(name.rstrip('.'))}")
 
 
 @rule(
@@ -216,15 +218,15 @@ def _only_job(asked: Asked, namespace: str | None, name: str) -> None:
     r"|all|jobs|take|took|and|last|started|what|which|that|on|with|from|at|long|it|a)\b"
 )
 def _filler(asked: Asked, found: re.Match[str]) -> None:
-    """Says little by itself."""
+    """Skip filler words. Question words among them make runs the default subject."""
     if found[0].lower() in ("what", "which", "show", "list"):
         asked.show("runs")
 
 
 @rule(rf"(?:({_NAME})/)?({_NAME})")
 def _job(asked: Asked, found: re.Match[str]) -> None:
-    """What is left is the name of a job, if it looks like one, or is one."""
+    """Treat a leftover word as a job name if it looks like one or such a job exists."""
     name = found[2].rstrip(".")
     if not (found[1] or re.search(r"[-_.\d]", name) or asked.knows(name)):
-        raise Unknown(f'what does "{name}" mean here? If it is a job, say "job {name}"')
+        raise Unknown(f'what does "{name}" mean here? If it is a job, write "job {name}"')
     _only_job(asked, found[1], name)

@@ -1,4 +1,4 @@
-"""What a language model may say of a sentence or a question, and what of it is taken."""
+"""Prompts for the language model, and the fields that are accepted from its responses."""
 
 from __future__ import annotations
 
@@ -23,33 +23,33 @@ _TEXTS: Final = ("schedule", "timezone", "name", "description", "timeout")
 RETRIES_MAX: Final = 20
 
 
-def job_of(answer: Mapping[str, Any]) -> Document:
-    """The fields of a job that a model may fill: never what is called or run, nor with what.
+def job_of(response: Mapping[str, Any]) -> Document:
+    """Return the job fields that a model may set. These never include the job's target.
 
     >>> job_of({"schedule": "0 7 * * 1", "webhook": {"url": "http://elsewhere"}, "retries": 2})
     {'schedule': '0 7 * * 1', 'retry_policy': {'max_attempts': 3}}
     """
     job: Document = {
-        name: answer[name]
+        name: response[name]
         for name in _TEXTS
-        if isinstance(answer.get(name), str) and answer[name].strip()
+        if isinstance(response.get(name), str) and response[name].strip()
     }
-    retries = answer.get("retries")
+    retries = response.get("retries")
     if isinstance(retries, int) and 0 < retries <= RETRIES_MAX:
         job["retry_policy"] = {"max_attempts": retries + 1}
     return job
 
 
-def question_of(answer: Mapping[str, Any]) -> str:
-    """What the model asks back, on one line; empty where it asks nothing."""
-    question = answer.get("question")
+def question_of(response: Mapping[str, Any]) -> str:
+    """Return the model's follow-up question on one line, or "" if it has none."""
+    question = response.get("question")
     return " ".join(question.split())[:200] if isinstance(question, str) else ""
 
 
 def tables_text(tables: Sequence[Mapping[str, Any]]) -> str:
-    """The published tables by their declared names and meanings; no row of them."""
+    """Describe the history tables and their columns for a prompt, without any row data."""
     return "\n".join(
         f"{table['name']} ({table['description']}): "
-        + ", ".join(f"{one['name']} {one['type']}" for one in table["columns"])
+        + ", ".join(f"{column['name']} {column['type']}" for column in table["columns"])
         for table in tables
     )

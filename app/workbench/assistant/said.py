@@ -1,4 +1,4 @@
-"""What a phrase says, part by part."""
+"""The assistant's rule-based phrase parser, and the schedule parts that it collects."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ ENDS_OF_QUARTERS: Final = frozenset({3, 6, 9, 12})
 
 
 class Unclear(Exception):
-    """A phrase means several things, or too little; the message asks for what is missing."""
+    """A phrase is ambiguous or incomplete. The message asks the user for what is missing."""
 
     def __init__(self, question: str, choices: tuple[str, ...] = ()):
         super().__init__(question)
@@ -32,46 +32,49 @@ class Unclear(Exception):
 
 
 class Unknown(Unclear):
-    """A phrase has words that no rule knows; a language model may."""
+    """A phrase contains words that match no parsing rule. A language model may know them."""
 
 
 def read_words(
-    text: str, marks: str, rules: Iterable[tuple[re.Pattern[str], Read[T]]], said: T
+    text: str, marks: str, rules: Iterable[tuple[re.Pattern[str], Read[T]]], result: T
 ) -> None:
-    """Have rules take all words, from left to right; the first that fits takes its own.
+    """Consume a text from left to right, applying the first matching rule at each position.
 
     Args:
-        text: in which words are apart by one space.
-        marks: what may stand between words.
-        rules: patterns, and what each notes.
-        said: where they note it.
+        text: the text, with words separated by single spaces.
+        marks: the separator characters to skip between words.
+        rules: patterns, each with a handler that records what it matched.
+        result: the object in which the handlers record their results.
 
     Raises:
-        Unknown: no rule takes some words.
+        Unknown: some words match no rule.
     """
-    rest, lost, rules = text, list[str](), tuple(rules)
+    rest, unknown_words, rules = text, list[str](), tuple(rules)
     while rest := rest.lstrip(marks):
         for pattern, read in rules:
-            if found := pattern.match(rest):
-                read(said, found)
-                rest = rest[found.end() :]
+            if match := pattern.match(rest):
+                read(result, match)
+                rest = rest[match.end() :]
                 break
         else:
             word, _, rest = rest.partition(" ")
-            lost.append(word)
-    if lost:
-        raise Unknown(f'what does "{" ".join(lost)}" mean here?')
+            unknown_words.append(word)
+    if unknown_words:
+        raise Unknown(f'what does "{" ".join(unknown_words)}" mean here?')
 
 
 class Understood(NamedTuple):
-    """What a phrase says; `timezone` is empty where it names none."""
+    """The schedule parsed from a phrase. `timezone` is empty if the phrase names none."""
 
     schedule: str
     timezone: str = ""
 
 
 class Time(NamedTuple):
-    """A time of day as it was written: `half` is "a" or "p"; `is_clear` where it needs none."""
+    """A time of day as the user wrote it.
+
+    `half` is "a" for am or "p" for pm. `is_clear` is set if the time is unambiguous without it.
+    """
 
     hour: int
     minute: int = 0
@@ -82,11 +85,11 @@ class Time(NamedTuple):
 
 @dataclass
 class Said:
-    """What the words of a phrase say, one by one.
+    """The parts of a schedule collected while parsing an English phrase.
 
-    `every` is how often, in so many of a unit; `repeats` says that a day comes again each week.
-    `part` is the part of the day, and `nth` has days such as MON#1, and whether they are surely
-    those of a month.
+    `every` is the interval, as a count and a unit. `repeats` is set if a weekday recurs every week.
+    `part` is the part of the day. `nth` maps values such as MON#1 to whether they certainly count
+    within a month.
     """
 
     now: datetime
@@ -107,7 +110,7 @@ class Said:
     zone: str = ""
 
     def repeat(self, count: float, unit: str) -> None:
-        """It comes every so many of a unit."""
+        """Set the schedule's interval, or raise `Unclear` if it already has a different one."""
         if self.every not in (None, (count, unit)):
-            raise Unclear("that is more than one schedule; say one, and make a job for each")
+            raise Unclear("that describes more than one schedule; create a separate job for each")
         self.every = (count, unit)

@@ -1,4 +1,4 @@
-"""From a sentence such as "call https://example.com/run every day at 6am, retry twice" to a job."""
+"""Drafts a job from a sentence such as "call https://example.com/run every day at 6am"."""
 
 from __future__ import annotations
 
@@ -21,18 +21,18 @@ _CHANGE: Final = re.compile(
     r" ((?:[A-Za-z0-9][\w.-]*/)?[A-Za-z0-9][\w.-]*)(?: to\b| so that it\b)?",
     re.IGNORECASE,
 )
-"""The beginning of a sentence about a job that is there."""
+"""Matches the start of a sentence that changes an existing job."""
 _EVERY: Final = re.compile(r"\b(?:every|each|all|daily|hourly|nightly)", re.IGNORECASE)
 _TIMES: Final = {"once": 1, "twice": 2}
 _COUNT: Final = r"(\d+|once|twice|two|three|four|five|six|seven|eight|nine|ten)"
 
 
 class Draft(NamedTuple):
-    """A job as it would be written, and what its sentence leaves open.
+    """A job drafted from a sentence, with whatever the sentence leaves unspecified.
 
-    `missing` has the fields that a job needs and that nobody said. `choices` are phrases by which
-    the `question` can be answered. It is `named` where the sentence says the name, and `changes` a
-    job that is there already. It is `unknown` where the question is about words of no rule.
+    `missing` lists required fields that were not given. `choices` are suggested replies to
+    `question`. `named` is set if the sentence gives the job's name, and `changes` if it edits an
+    existing job. `unknown` is set if the question is about words that match no rule.
     """
 
     job: Document
@@ -46,11 +46,11 @@ class Draft(NamedTuple):
 
 Part = Callable[[Document, re.Match[str]], None]
 _PARTS: Final[list[tuple[re.Pattern[str], Part]]] = []
-"""What a sentence may say besides when; each is looked for once."""
+"""Patterns for the parts of a sentence other than the schedule. Each is matched once."""
 
 
 def part(pattern: str) -> Callable[[Part], Part]:
-    """Read this part of a sentence so."""
+    """Register the decorated function as the handler for a part of a sentence."""
 
     def keep(read: Part) -> Part:
         _PARTS.append((re.compile(pattern, re.IGNORECASE), read))
@@ -60,48 +60,49 @@ def part(pattern: str) -> Callable[[Part], Part]:
 
 
 def changed_in(sentence: str) -> str:
-    """The job that a sentence wants otherwise, as `orders` or `shop/orders`; empty for a new one.
+    """Return the job that a sentence changes, as `name` or `namespace/name`, or "" if none.
 
     >>> changed_in("move shop/orders to 7am"), changed_in("call https://example.com/move daily")
     ('shop/orders', '')
     """
-    found = _CHANGE.match(sentence)
-    return found[1] if found else ""
+    match = _CHANGE.match(sentence)
+    return match[1] if match else ""
 
 
 def draft_of(sentence: str, timezone: str, now: Instant, before: str = "") -> Draft:
-    """The job that a sentence describes; nothing is written.
+    """Draft the job that a sentence describes, without saving anything.
 
     Args:
-        sentence: in somebody's own words.
-        timezone: by whose clock, where the sentence names none.
-        now: what "tomorrow" is counted from.
-        before: the schedule of the job that it changes, whose days stay where only a time is said.
+        sentence: the user's description of the job.
+        timezone: the time zone to use if the sentence names none.
+        now: the time from which words such as "tomorrow" are counted.
+        before: the current schedule of the job being changed. Its days are kept if the sentence
+            gives only a time.
 
     Raises:
-        Unclear: it is too long.
-        InvalidDocument: there is no such time zone.
+        Unclear: the sentence is too long.
+        InvalidDocument: the time zone is unknown.
     """
     if len(sentence) > SENTENCE_MAX:
-        raise Unclear(f"say it in {SENTENCE_MAX:,} characters at most")
+        raise Unclear(f"describe the job in at most {SENTENCE_MAX:,} characters")
     job: Document = {}
     changed = _CHANGE.match(sentence)
     rest = sentence[changed.end() :] if changed else sentence
     for pattern, read in _PARTS:
-        if found := pattern.search(rest):
-            read(job, found)
-            rest = f"{rest[: found.start()]} , {rest[found.end() :]}"
-    question, choices, meant = "", tuple[str, ...](), Understood("")
+        if match := pattern.search(rest):
+            read(job, match)
+            rest = f"{rest[: match.start()]} , {rest[match.end() :]}"
+    question, choices, parsed = "", tuple[str, ...](), Understood("")
     is_unknown = False
     if rest.strip(" ,.;:"):
         try:
-            meant = understand(rest, timezone, now)
+            parsed = understand(rest, timezone, now)
         except Unclear as unclear:
             question, choices = unclear.question, unclear.choices
             is_unknown = isinstance(unclear, Unknown)
-    if meant.schedule:
-        schedule = _on_its_days(meant.schedule, rest, before)
-        job |= {"schedule": schedule, "timezone": meant.timezone or timezone}
+    if parsed.schedule:
+        schedule = _on_its_days(parsed.schedule, rest, before)
+        job |= {"schedule": schedule, "timezone": parsed.timezone or timezone}
     if changed:
         job |= _placed(changed[1])
     elif "webhook" in job:
@@ -111,24 +112,28 @@ def draft_of(sentence: str, timezone: str, now: Instant, before: str = "") -> Dr
     return Draft(job, missing_in(job), question, choices, is_named, bool(changed), is_unknown)
 
 
-def _on_its_days(schedule: str, said: str, before: str) -> str:
-    """A time of day alone moves a job within its days."""
-    fields, known = schedule.split(), [] if SEPARATOR in before else before.split()
-    if fields[2:] != ["*", "*", "*"] or len(known) != len(fields) or _EVERY.search(said):
+def _on_its_days(schedule: str, phrase: str, before: str) -> str:
+    """Keep the previous schedule's days if the phrase only gives a new time of day."""
+    fields, previous_fields = schedule.split(), [] if SEPARATOR in before else before.split()
+    if (
+        fields[2:] != ["*", "*", "*"]
+        or len(previous_fields) != len(fields)
+        or _EVERY.search(phrase)
+    ):
         return schedule
-    return " ".join([*fields[:2], *known[2:]])
+    return " ".join([*fields[:2], *previous_fields[2:]])
 
 
 def missing_in(job: Document) -> tuple[str, ...]:
-    """What a job needs and a draft lacks."""
+    """Return the required job fields that a draft lacks."""
     needed = {"name": "name" in job, "schedule": "schedule" in job, "target": _has_target(job)}
     return tuple(field for field, is_there in needed.items() if not is_there)
 
 
 def _placed(name: str) -> Document:
-    """A name, and its namespace where that is said with it."""
-    namespace, slash, own = name.rpartition("/")
-    return {"name": own} | ({"namespace": namespace} if slash else {})
+    """Split `name` or `namespace/name` into the fields of a job definition."""
+    namespace, slash, job_name = name.rpartition("/")
+    return {"name": job_name} | ({"namespace": namespace} if slash else {})
 
 
 def _has_target(job: Document) -> bool:
@@ -136,13 +141,13 @@ def _has_target(job: Document) -> bool:
 
 
 def _named(job: Document) -> str:
-    """The name that it was given, or one made of what it does."""
+    """Return the job's explicit name, or derive one from its URL or command."""
     if "name" in job:
         return str(job["name"])
     if "webhook" in job:
         parts = urlsplit(job["webhook"]["url"])
-        words = [*filter(None, parts.path.split("/"))][-2:] or [parts.hostname or ""]
-        return _NAME.sub("-", "-".join(words)).strip("-.")[:128]
+        segments = [*filter(None, parts.path.split("/"))][-2:] or [parts.hostname or ""]
+        return _NAME.sub("-", "-".join(segments)).strip("-.")[:128]
     if "dispatch" in job:
         program = job["dispatch"]["command"]["run"].split()[0]
         return _NAME.sub("-", program.rpartition("/")[2]).strip("-.")[:128]

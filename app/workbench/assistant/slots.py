@@ -1,4 +1,4 @@
-"""When a job had better run: by the kind of its work, at minutes in which few others start."""
+"""Suggests schedules that suit a job's kind of work and start when few other jobs do."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ MINUTES: Final = 1440
 
 
 class Slot(NamedTuple):
-    """A schedule, the same in words, whom it suits, and how many runs started at its minutes."""
+    """A suggested schedule, its description and use case, and the runs that start then."""
 
     schedule: str
     phrase: str
@@ -27,36 +27,37 @@ class Slot(NamedTuple):
 
 @lru_cache(maxsize=1)
 def _kinds() -> list[dict[str, Any]]:
-    (found,) = read_yaml(FILE.read_text(encoding="utf-8"), FILE.name)
-    kinds: list[dict[str, Any]] = found
+    (document,) = read_yaml(FILE.read_text(encoding="utf-8"), FILE.name)
+    kinds: list[dict[str, Any]] = document
     return kinds
 
 
 def suggested(description: str, starts: Sequence[int]) -> tuple[str, list[Slot]]:
-    """The kind of work that a description is about, and its schedules.
+    """Classify a job's description, and return its kind of work and suggested schedules.
 
     Args:
-        description: what the job does; equal ones get equal minutes, others are spread.
-        starts: how many runs start in each minute of the day, on the clock of the job.
+        description: what the job does. The same description always gets the same minutes, and
+            different ones are spread out.
+        starts: the number of runs that start in each minute of the day, in the job's time zone.
     """
-    said = plain(description)
+    text = plain(description)
     kind = next(
-        one
-        for one in _kinds()
-        if not one["words"] or re.search(rf"\b(?:{'|'.join(one['words'])})", said)
+        candidate
+        for candidate in _kinds()
+        if not candidate["words"] or re.search(rf"\b(?:{'|'.join(candidate['words'])})", text)
     )
-    return kind["kind"], [_slot(one, said, starts) for one in kind["slots"]]
+    return kind["kind"], [_slot(template, text, starts) for template in kind["slots"]]
 
 
-def _slot(slot: dict[str, Any], said: str, starts: Sequence[int]) -> Slot:
-    """The quietest minutes that a slot leaves open; among equals, one drawn from what was said."""
+def _slot(slot: dict[str, Any], description: str, starts: Sequence[int]) -> Slot:
+    """Pick a schedule template's least busy minute, breaking ties by the description's hash."""
     step = slot.get("step", MINUTES)
     first, last = slot.get("hours", (0, 23))
     open_minutes = range(step) if "step" in slot else range(first * 60, last * 60 + 60)
 
     def cost(minute: int) -> tuple[int, bool, int]:
-        # Round minutes are what everybody else takes who does not ask.
-        return sum(starts[minute::step]), minute % 5 == 0, crc32(f"{said} {minute}".encode())
+        # Avoid multiples of five minutes, which most hand-written schedules use.
+        return sum(starts[minute::step]), minute % 5 == 0, crc32(f"{description} {minute}".encode())
 
     chosen = min(open_minutes, key=cost)
     hour, minute = divmod(chosen, 60)

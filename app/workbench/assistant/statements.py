@@ -1,4 +1,4 @@
-"""The SQL of a question: short, so that a person can read and change it."""
+"""Generates SQL for a parsed question, short enough for a user to read and edit."""
 
 from __future__ import annotations
 
@@ -35,37 +35,37 @@ _BY: Final = {
 }
 
 
-def statement(question: str, asked: Asked) -> str:
-    """One SELECT over the published tables, with the question as its first line."""
-    time = "recorded_at" if asked.shows == "changes" else "scheduled_time"
-    columns, order = _COLUMNS[asked.shows], _ORDERS.get(asked.shows, "")
-    if asked.by:
-        columns = f"{_BY.get(asked.by, asked.by)} AS {asked.by}, {columns}"
-        order = asked.by if asked.by in ("hour", "day", "week", "month") else "runs DESC"
-    where = [*asked.where]
-    if asked.shows == "duration":
-        where.append("duration_ms IS NOT NULL")
-    if asked.span:
-        since, until = asked.span
-        # The tables lie in a file a day: the first condition spares reading the others.
-        where.append(f"d >= DATE '{since.astimezone(UTC):%Y-%m-%d}'")
-        where.append(f"{time} >= {_moment(since)}")
-        where += [f"{time} < {_moment(until)}"] if until else []
+def statement(question: str, parsed: Asked) -> str:
+    """Return a SELECT on the history tables, with the question as a leading comment."""
+    time = "recorded_at" if parsed.shows == "changes" else "scheduled_time"
+    columns, order = _COLUMNS[parsed.shows], _ORDERS.get(parsed.shows, "")
+    if parsed.by:
+        columns = f"{_BY.get(parsed.by, parsed.by)} AS {parsed.by}, {columns}"
+        order = parsed.by if parsed.by in ("hour", "day", "week", "month") else "runs DESC"
+    conditions = [*parsed.where]
+    if parsed.shows == "duration":
+        conditions.append("duration_ms IS NOT NULL")
+    if parsed.span:
+        since, until = parsed.span
+        # The tables are partitioned by day, so this condition avoids reading earlier files.
+        conditions.append(f"d >= DATE '{since.astimezone(UTC):%Y-%m-%d}'")
+        conditions.append(f"{time} >= {_moment(since)}")
+        conditions += [f"{time} < {_moment(until)}"] if until else []
     lines = [
         f"-- {' '.join(question.split())}",
         f"SELECT {columns}",
-        f"FROM {'job_versions' if asked.shows == 'changes' else 'executions'}",
+        f"FROM {'job_versions' if parsed.shows == 'changes' else 'executions'}",
     ]
-    if where:
-        lines.append("WHERE " + "\n  AND ".join(where))
-    if asked.shows not in ("runs", "changes", "count") or asked.by:
+    if conditions:
+        lines.append("WHERE " + "\n  AND ".join(conditions))
+    if parsed.shows not in ("runs", "changes", "count") or parsed.by:
         lines.append("GROUP BY ALL")
     if order:
         lines.append(f"ORDER BY {order}")
-        lines.append(f"LIMIT {asked.limit or ROWS}")
+        lines.append(f"LIMIT {parsed.limit or ROWS}")
     return "\n".join(lines)
 
 
-def _moment(at: datetime) -> str:
-    """In UTC, as the tables have it."""
-    return f"TIMESTAMP '{at.astimezone(UTC):%Y-%m-%d %H:%M:%S}'"
+def _moment(moment: datetime) -> str:
+    """Format a time as a SQL timestamp literal in UTC, which the history tables use."""
+    return f"TIMESTAMP '{moment.astimezone(UTC):%Y-%m-%d %H:%M:%S}'"

@@ -1,1 +1,1 @@
-"""Search: what a question asks for, and what answers it by its words and by its meaning."""
+"""Search: query parsing, and ranking of results by keywords and semantic similarity."""

@@ -1,4 +1,4 @@
-"""A value for each of many things, each distinct value kept and judged once."""
+"""Dictionary-encoded columns, which store and test each distinct value only once."""
 
 from __future__ import annotations
 
@@ -14,25 +14,25 @@ Value = TypeVar("Value", bound=Hashable)
 
 
 class Column(Generic[Value]):
-    """See the module."""
+    """A dictionary-encoded column with one value per row, for fast filtering."""
 
     def __init__(self) -> None:
         self._codes = array("I")
         self._known: dict[Value, int] = {}
 
     def add(self, value: Value) -> None:
-        """The value of the next thing."""
+        """Append the value for the next row."""
         self._codes.append(self._known.setdefault(value, len(self._known)))
 
     @property
     def values(self) -> list[Value]:
-        """The distinct values, in the order in which they came."""
+        """The column's distinct values, in the order in which they were first added."""
         return list(self._known)
 
     def where(self, fits: Callable[[Value], bool]) -> Flags:
-        """Which things have a value that fits."""
+        """Return a mask of the rows whose value satisfies a predicate."""
         return self.having(np.fromiter(map(fits, self._known), np.bool_, len(self._known)))
 
-    def having(self, fitting: Flags) -> Flags:
-        """Which things have one of the `values` that fit."""
-        return np.take(fitting, np.array(self._codes))
+    def having(self, value_mask: Flags) -> Flags:
+        """Convert a mask over the distinct `values` into a mask over the rows."""
+        return np.take(value_mask, np.array(self._codes))

@@ -1,8 +1,8 @@
-"""What a question asks for besides its words: `failing nightly backups of team shop`.
+"""Extracts the filters from a search query like `failing nightly backups of team shop`.
 
-Filters are said in words, or written as `team:shop`. Words that name a team, a namespace or a
-target are a filter only where something has that name: "calls customers" may be meant as it stands.
-What is in quotation marks is never one.
+Filters can be written in plain English or as `team:shop`. Words that name a team, namespace or
+target become a filter only if that name exists, since "calls customers" may be meant literally.
+Text in quotation marks is never a filter.
 """
 
 from __future__ import annotations
@@ -57,27 +57,27 @@ SAID: Final = (
     ("target", "", rf"(?:that |which |who )?(?:call|calls|calling|target) (?P<value>{_NAME})"),
     ("since", "", f"(?P<value>{MOMENT})"),
 )
-"""The key, the value or where it is named, and how people say it; the first that fits counts."""
+"""Filter phrases as (key, fixed value or "", pattern). The first match for a key wins."""
 _NAMED: Final = frozenset({"namespace", "team", "target"})
-"""What counts only where something has that name."""
+"""Filter keys that are recognized in plain English only if the named value exists."""
 _SURE: Final = re.compile(
     r'(?<!\S)(kind|state|rhythm|namespace|team|tag|target|since):("[^"]*"|\S+)', re.IGNORECASE
 )
 _SPOKEN: Final = [
-    (key, value, re.compile(rf"(?<![\w./:=-])(?:{said})(?![\w/:=-]|\.\w)", re.IGNORECASE))
-    for key, value, said in SAID
+    (key, value, re.compile(rf"(?<![\w./:=-])(?:{phrase})(?![\w/:=-]|\.\w)", re.IGNORECASE))
+    for key, value, phrase in SAID
 ]
 _QUOTED: Final = re.compile(r'"[^"]*"')
 
 
 @dataclass(frozen=True, slots=True)
 class Filter:
-    """One thing that is asked for.
+    """One filter in a search query.
 
     Attributes:
         key: kind, state, rhythm, namespace, team, tag, target or since.
-        value: what it has to be, as `key:value` would say it.
-        said: where it stands in the question.
+        value: the required value, as it would be written in `key:value`.
+        said: the filter's start and end offsets in the query.
     """
 
     key: str
@@ -86,7 +86,7 @@ class Filter:
 
     @property
     def text(self) -> str:
-        """As people read it: "every 5m", "team shop"."""
+        """The filter's display text, such as "every 5m" or "team shop"."""
         if self.key == "since":
             return f"since {self.value[:16].replace('T', ' ')} UTC"
         if self.key == "kind":
@@ -98,13 +98,13 @@ class Filter:
 
 @dataclass(frozen=True, slots=True)
 class Asked:
-    """A question as it is understood.
+    """A parsed search query.
 
     Attributes:
-        question: as it was written.
-        filters: in the order in which they stand there.
-        words: what is left without them.
-        name: the same with the filters that are said in words: something may be called that.
+        question: the query as it was typed.
+        filters: the filters, in the order in which they appear.
+        words: the query without its filters.
+        name: like `words`, but keeping plain-English filters, which may be part of a name.
     """
 
     question: str
@@ -113,53 +113,55 @@ class Asked:
     name: str
 
     def value(self, key: str) -> str:
-        """What a filter wants; empty where there is none."""
-        return next((one.value for one in self.filters if one.key == key), "")
+        """Return the value of the query's filter with this key, or "" if there is none."""
+        return next(
+            (query_filter.value for query_filter in self.filters if query_filter.key == key), ""
+        )
 
-    def without(self, one: Filter) -> str:
-        """The question without a filter."""
-        start, end = one.said
+    def without(self, query_filter: Filter) -> str:
+        """Return the query text with one filter removed."""
+        start, end = query_filter.said
         return " ".join(f"{self.question[:start]} {self.question[end:]}".split())
 
 
 Known = Callable[[str, str], bool]
-"""Whether something that the caller sees has a name: `("team", "shop")`."""
+"""Callback that returns whether the caller can see a name, such as `("team", "shop")`."""
 
 
 def read(question: str, known: Known, now_us: Instant) -> Asked:
-    """See the module; `now_us` is what "yesterday" is counted from."""
-    found: dict[str, Filter] = {}
+    """Parse a search query into filters and keywords. "Yesterday" is relative to `now_us`."""
+    by_key: dict[str, Filter] = {}
     text = question
     for match in _SURE.finditer(question):
         key = match[1].lower()
         value = _value(key, match[2].strip('"').lower(), now_us)
-        if value and key not in found:
-            found[key] = Filter(key, value, match.span())
+        if value and key not in by_key:
+            by_key[key] = Filter(key, value, match.span())
             text = _blank(text, match)
     name = text
     spoken = _QUOTED.sub(lambda quoted: "\0" * len(quoted[0]), text)
     for key, value, pattern in _SPOKEN:
-        for match in pattern.finditer(spoken) if key not in found else ():
-            meant = value or _value(key, match["value"].lower(), now_us)
-            if meant and (key not in _NAMED or known(key, meant)):
-                found[key] = Filter(key, meant, match.span())
+        for match in pattern.finditer(spoken) if key not in by_key else ():
+            filter_value = value or _value(key, match["value"].lower(), now_us)
+            if filter_value and (key not in _NAMED or known(key, filter_value)):
+                by_key[key] = Filter(key, filter_value, match.span())
                 spoken, text = _blank(spoken, match), _blank(text, match)
                 name = _blank(name, match) if key == "kind" else name
                 break
-    filters = sorted(found.values(), key=lambda one: one.said)
+    filters = sorted(by_key.values(), key=lambda query_filter: query_filter.said)
     return Asked(question, tuple(filters), " ".join(text.split()), " ".join(name.split()))
 
 
-def _value(key: str, said: str, now_us: Instant) -> str:
-    """A value as `key:value` says it; empty where it is none of that key."""
+def _value(key: str, text: str, now_us: Instant) -> str:
+    """Normalize a filter value to its `key:value` form, or return "" if it is invalid."""
     if key == "since":
-        return rfc3339(moment_of(said, now_us)) or ""
-    if key in _CHOICES and said in _CHOICES[key]:
-        return said
-    if key == "rhythm" and (match := _PERIOD.fullmatch(said)):
+        return rfc3339(moment_of(text, now_us)) or ""
+    if key in _CHOICES and text in _CHOICES[key]:
+        return text
+    if key == "rhythm" and (match := _PERIOD.fullmatch(text)):
         count = match[1] or "1"
         return f"{_NUMBERS.get(count, count)}{match[2]}"
-    return "" if key in _CHOICES else said
+    return "" if key in _CHOICES else text
 
 
 def _blank(text: str, match: re.Match[str]) -> str:

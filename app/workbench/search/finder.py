@@ -1,4 +1,4 @@
-"""Answers questions: what is asked for is read, looked for and ranked."""
+"""The search service: parses a query, finds matches and ranks them."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from app.workbench.search.results import LEAST, Found, Search, Seen
 from app.workbench.search.words import words_of
 from engine.state.view import View
 
-UNREAD: Final = "some jobs are missing: they are still being read"
+UNREAD: Final = "some jobs are missing because they are still being indexed"
 
 
 class Answer(NamedTuple):
-    """What was understood, and the best results; `note` says what did not count, and why."""
+    """A parsed search query and its best results. `note` explains any limitation."""
 
     asked: Asked
     results: list[Found]
@@ -24,11 +24,11 @@ class Answer(NamedTuple):
 
 
 class Finder:
-    """See the module; may be asked in any thread.
+    """Thread-safe search over jobs, runs, anomalies, templates, pages and the manual.
 
     Args:
-        view: has everything.
-        meanings: of texts and questions.
+        view: the unfiltered cluster state.
+        meanings: the embeddings of texts and queries.
     """
 
     def __init__(self, view: View, meanings: Meanings):
@@ -37,33 +37,33 @@ class Finder:
         self._meanings = meanings
 
     def refresh(self) -> None:
-        """Take in what changed, before anybody asks."""
+        """Update the search indexes ahead of the next query."""
         self.library.shelves()
         self.jobs.read()
 
-    def find(self, question: str, seen: Seen, limit: int) -> Answer:
-        """The best results for somebody; pages and actions where nothing is asked."""
-        asked = self._read(question, seen)
-        likeness, note = self._meanings.of_question(asked.words)
-        search = Search(asked, likeness, seen, limit)
-        found = [*search.in_library(self.library.shelves())]
+    def find(self, question: str, scope: Seen, limit: int) -> Answer:
+        """Return the best results that a caller may see. An empty query lists pages and actions."""
+        query = self._read(question, scope)
+        likeness, note = self._meanings.of_question(query.words)
+        search = Search(query, likeness, scope, limit)
+        results = [*search.in_library(self.library.shelves())]
         if words_of(question):
             with self.jobs.table() as table:
-                found += search.in_jobs(table)
+                results += search.in_jobs(table)
                 note = note if self.jobs.is_whole else UNREAD
-            found += search.in_history()
-        shown = dict[tuple[str, ...], Found]()
-        for one in sorted(found, key=lambda one: -one.score):
-            shown.setdefault(one.key, one)
-        best = [*shown.values()][:limit]
-        least = max(LEAST, best[0].score / 2) if best and asked.name else 0.0
-        return Answer(asked, [one for one in best if one.score >= least], note)
+            results += search.in_history()
+        unique = dict[tuple[str, ...], Found]()
+        for result in sorted(results, key=lambda result: -result.score):
+            unique.setdefault(result.key, result)
+        best = [*unique.values()][:limit]
+        least = max(LEAST, best[0].score / 2) if best and query.name else 0.0
+        return Answer(query, [result for result in best if result.score >= least], note)
 
-    def _read(self, question: str, seen: Seen) -> Asked:
-        places = seen.access.where("job:read")
+    def _read(self, question: str, scope: Seen) -> Asked:
+        namespaces = scope.access.where("job:read")
 
         def known(key: str, value: str) -> bool:
             with self.jobs.table() as table:
-                return bool((table.having(key, value) & table.seen_in(places)).any())
+                return bool((table.having(key, value) & table.seen_in(namespaces)).any())
 
-        return read(question, known, seen.view.now_us)
+        return read(question, known, scope.view.now_us)

@@ -1,4 +1,4 @@
-"""All jobs of a node by what they are called, say, call and do; kept as they change."""
+"""Search index of all jobs by name, description, tags and target, updated as they change."""
 
 from __future__ import annotations
 
@@ -27,20 +27,20 @@ from engine.state.view import View
 from engine.timing.parse import Timing
 
 PORTION: Final = 10_000
-"""So many jobs are read at once, which takes a third of a second."""
+"""The number of jobs indexed per batch, which takes about a third of a second."""
 PAUSE_S: Final = 0.01
 GONE_MAX: Final = 1_000
-"""So many former versions of jobs are kept in any case, and otherwise as many as there are jobs."""
+"""Outdated rows allowed, on top of one per job, before the job index is rebuilt."""
 TEAMS: Final = ("team", "owner")
-"""The tags that say whose a job is."""
+"""The tags that name the team that owns a job."""
 OWN_TAGS: Final = "chronos-"
-"""Begins the names of tags that programs write for themselves."""
+"""Prefix of the tags that Chronos writes for its own use, which are not indexed."""
 PASSING_AWAY: Final = ("state", "since")
-"""Filters for what a run may change: see `results.py`."""
+"""Filters that depend on a job's runs. They are applied to results, not in the index."""
 
 
 class JobTable:
-    """Jobs by number, a new one for each version of a job; see the module."""
+    """Searchable table of jobs. Each new version of a job is appended as a new row."""
 
     def __init__(self, meanings: Meanings) -> None:
         self.texts = TextIndex(meanings)
@@ -56,12 +56,12 @@ class JobTable:
         self._workflows = Column[bool]()
 
     def put(self, job: Job) -> None:
-        """Take in a job; an earlier version of it counts no more."""
+        """Add a job to the table, superseding any earlier version of it."""
         self.remove(job.id)
         spec, tags, targets = job.spec, _tags_of(job), _targets_of(job)
-        said = " ".join(f"{key} {value}" for key, value in tags)
-        more = f"{spec.description} {spec.namespace} {said} {spec.protocol} {targets}"
-        self.numbers[job.id] = self.texts.add(spec.name, more)
+        tag_text = " ".join(f"{key} {value}" for key, value in tags)
+        body = f"{spec.description} {spec.namespace} {tag_text} {spec.protocol} {targets}"
+        self.numbers[job.id] = self.texts.add(spec.name, body)
         self.jobs.append(job)
         self._is_current.append(1)
         self._namespaces.add(spec.namespace)
@@ -71,26 +71,28 @@ class JobTable:
         self._workflows.add(spec.is_workflow)
 
     def remove(self, job_id: JobId) -> None:
-        """Forget a job, if it is there."""
+        """Remove a job from search results, if it is in the table."""
         number = self.numbers.pop(job_id, None)
         if number is not None:
             self._is_current[number] = 0
             self.texts.forget(number)
 
-    def seen_in(self, places: Places) -> Flags:
-        """The jobs of some namespaces."""
-        return self._namespaces.where(places.__contains__) & np.array(self._is_current, np.bool_)
+    def seen_in(self, namespaces: Places) -> Flags:
+        """Return a mask of the current jobs in the given namespaces."""
+        return self._namespaces.where(namespaces.__contains__) & np.array(
+            self._is_current, np.bool_
+        )
 
     def having(self, key: str, value: str) -> Flags:
-        """The jobs with a value that a filter wants; of a team, those whose tags say so."""
+        """Return a mask of the jobs that match a filter. Teams are matched by job tags."""
         if key == "namespace":
             return self._namespaces.where(lambda name: name.lower() == value)
         if key == "team":
-            return self._tags.where(lambda tags: any((one, value) in tags for one in TEAMS))
+            return self._tags.where(lambda tags: any((tag, value) in tags for tag in TEAMS))
         if key == "tag":
-            name, _, wanted = value.partition("=")
+            name, _, tag_value = value.partition("=")
             return self._tags.where(
-                lambda tags: any(one == name and wanted in ("", other) for one, other in tags)
+                lambda tags: any(tag == name and tag_value in ("", actual) for tag, actual in tags)
             )
         if key == "target":
             return self._targets.where(lambda targets: value in targets)
@@ -100,40 +102,42 @@ class JobTable:
             return self._workflows.where(lambda is_workflow: is_workflow or value != "workflow")
         raise AssertionError(key)
 
-    def _fires(self, wanted: str) -> Flags:
-        """The jobs that fire so; how often is found out when somebody first asks."""
-        known = self._timings.values
-        for timing in known[len(self._periods) :]:
+    def _fires(self, frequency: str) -> Flags:
+        """Return a mask of the jobs that fire at a frequency, which is computed on first use."""
+        timings = self._timings.values
+        for timing in timings[len(self._periods) :]:
             rhythm = rhythm_of(timing)
             self._periods.append(rhythm.period_s)
             self._nightly.append(rhythm.is_nightly)
-        least, most = span_of(wanted)
+        least, most = span_of(frequency)
         periods = np.array(self._periods)
         fitting = (least <= periods) & (periods <= most)
-        if wanted == NIGHTLY:
+        if frequency == NIGHTLY:
             fitting &= np.array(self._nightly, np.bool_)
         return self._timings.having(fitting)
 
     def passing(self, filters: Iterable[Filter]) -> Flags:
-        """The jobs that pass the filters which ask for what they are, not for how they do."""
+        """Return a mask of the jobs that pass the filters on their definition, not their state."""
         passing = np.ones(len(self.jobs), np.bool_)
-        for one in filters:
-            if one.key not in PASSING_AWAY and (one.key != "kind" or one.value == "workflow"):
-                passing &= self.having(one.key, one.value)
+        for query_filter in filters:
+            if query_filter.key not in PASSING_AWAY and (
+                query_filter.key != "kind" or query_filter.value == "workflow"
+            ):
+                passing &= self.having(query_filter.key, query_filter.value)
         return passing
 
 
 class Jobs:
-    """The table of a view's jobs, brought up to date whenever it is asked for.
+    """Maintains the search table of all jobs, and updates it whenever it is accessed.
 
-    Whoever asks first waits for `PORTION` of them, and a thread reads the others.
+    The first caller waits for one batch of `PORTION` jobs. A background thread indexes the rest.
 
     Args:
-        view: has all jobs.
-        meanings: of their texts.
+        view: the unfiltered cluster state.
+        meanings: the embeddings of the jobs' texts.
 
     Attributes:
-        is_whole: whether the table has all jobs.
+        is_whole: whether all jobs have been indexed.
     """
 
     def __init__(self, view: View, meanings: Meanings):
@@ -149,7 +153,7 @@ class Jobs:
 
     @contextmanager
     def table(self) -> Iterator[JobTable]:
-        """The table, for one caller at a time."""
+        """Update the job table and hold it exclusively for the `with` block."""
         with self._lock:
             self._follow()
             if not self.is_whole and (self._reading is None or not self._reading.is_alive()):
@@ -158,7 +162,7 @@ class Jobs:
             yield self._table
 
     def read(self) -> None:
-        """Take in all jobs; others may ask meanwhile."""
+        """Index all jobs in batches, so that searches can run in between."""
         while True:
             with self._lock:
                 self._follow()
@@ -167,27 +171,27 @@ class Jobs:
             time.sleep(PAUSE_S)
 
     def _follow(self) -> None:
-        """Take in what changed, as far as that is one portion."""
+        """Index up to one batch of changed jobs."""
         jobs = self._view.jobs()
         if jobs is self._seen:
             return
         if len(self._table.jobs) > 2 * len(jobs) + GONE_MAX:
             self._former.append(self._table)
             self._table, self._known = JobTable(self._meanings), {}
-        known = self._known
-        fresh = [*islice((job for job in jobs if known.get(job.id) is not job), PORTION)]
+        indexed = self._known
+        fresh = [*islice((job for job in jobs if indexed.get(job.id) is not job), PORTION)]
         for job in fresh:
-            known[job.id] = job
+            indexed[job.id] = job
             with contained("job", job.id):
                 self._table.put(job)
         self.is_whole = len(fresh) < PORTION
         if not self.is_whole:
             return
-        if len(known) > len(jobs):
-            for gone in known.keys() - {job.id for job in jobs}:
-                del known[gone]
-                self._table.remove(gone)
-        while self._former:  # not before: what both have need not be learned again
+        if len(indexed) > len(jobs):
+            for job_id in indexed.keys() - {job.id for job in jobs}:
+                del indexed[job_id]
+                self._table.remove(job_id)
+        while self._former:  # only now, so that shared embeddings are not computed again
             self._former.pop().texts.close()
         self._seen = jobs
 
@@ -200,6 +204,6 @@ def _tags_of(job: Job) -> tuple[tuple[str, str], ...]:
 
 
 def _targets_of(job: Job) -> str:
-    """What it reaches, without what a URL is asked with."""
+    """Return a job's redacted target URLs, without query strings, as searchable text."""
     urls = {redacted_url(part.url).partition("?")[0] for part in job.spec.parts}
     return " ".join(sorted(urls)).lower()

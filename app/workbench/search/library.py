@@ -1,4 +1,4 @@
-"""What is there for everybody: the console's pages and actions, templates, and the manual."""
+"""Search index of console pages and actions, job templates, and the manual."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ from engine.state.view import View
 
 
 class Entry(NamedTuple):
-    """One thing that can be opened; who sees it has the permission `needs` and its namespace."""
+    """A searchable page, action, template or manual section.
+
+    A caller must have the permission `needs` and access to `namespace` to see it.
+    """
 
     kind: str
     title: str
@@ -28,13 +31,13 @@ class Entry(NamedTuple):
 
 
 class Shelves:
-    """All entries, and their texts by the same numbers."""
+    """All searchable pages, actions, templates and manual sections, with their text index."""
 
     def __init__(self, published: Sequence[Sequence[PublishedTemplate]], meanings: Meanings):
         self.texts = TextIndex(meanings)
         self.entries: list[Entry] = []
-        for place in places():
-            self._add(_of_place(place), f"{place.detail} {place.words}")
+        for destination in places():
+            self._add(_of_place(destination), f"{destination.detail} {destination.words}")
         for shelf in catalogue(published):
             newest = shelf.newest
             tags = " ".join(newest.tags)
@@ -42,17 +45,17 @@ class Shelves:
         for section in sections():
             self._add(_of_section(section), section.text)
 
-    def _add(self, entry: Entry, more: str) -> None:
-        self.texts.add(entry.title, more)
+    def _add(self, entry: Entry, body: str) -> None:
+        self.texts.add(entry.title, body)
         self.entries.append(entry)
 
 
 class Library:
-    """The entries of a node, made anew when templates are published.
+    """Caches the index of pages, templates and the manual until the templates change.
 
     Args:
-        view: has all templates.
-        meanings: of their texts.
+        view: the unfiltered cluster state, which has all templates.
+        meanings: the embeddings of the entries' texts.
     """
 
     def __init__(self, view: View, meanings: Meanings):
@@ -62,7 +65,7 @@ class Library:
         self._made: tuple[Sequence[Sequence[PublishedTemplate]], Shelves] | None = None
 
     def shelves(self) -> Shelves:
-        """All entries as they are now."""
+        """Return the current library index, rebuilding it if the templates have changed."""
         published = self._view.templates()
         with self._lock:
             if self._made is not None and self._made[0] == published:
@@ -74,8 +77,15 @@ class Library:
             return shelves
 
 
-def _of_place(place: Place) -> Entry:
-    return Entry(place.kind, place.title, place.detail, place.page, place.params, place.needs)
+def _of_place(destination: Place) -> Entry:
+    return Entry(
+        destination.kind,
+        destination.title,
+        destination.detail,
+        destination.page,
+        destination.params,
+        destination.needs,
+    )
 
 
 def _of_shelf(shelf: Shelf) -> Entry:

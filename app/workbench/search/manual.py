@@ -1,4 +1,4 @@
-"""The manual, as it is shipped: its pages as they are written, and their sections to be found."""
+"""Reads the bundled manual and splits its pages into searchable sections."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ FOLDER: Final = Path(__file__).resolve().parents[3] / "docs"
 ROOMS: Final = ("tutorial", "how-to", "explanation", "reference")
 _HEADING: Final = re.compile(r"^#{1,3} (.+)$", re.MULTILINE)
 _EXAMPLE: Final = re.compile(r"^```.*?^```", re.MULTILINE | re.DOTALL)
-"""Its comments are no headings."""
+"""Matches fenced code blocks, whose `#` comments must not be read as headings."""
 _MARKS: Final = re.compile(r"!\[[^\]]*\]\([^)]*\)|\]\([^)]*\)|[`*|\[\]#]|-{3,}")
 
 
 class Section(NamedTuple):
-    """A heading with what stands under it; `name` is that of its page, such as how-to/install."""
+    """A heading of the manual and its text. `name` is the page's, such as how-to/install."""
 
     name: str
     page: str
@@ -27,17 +27,17 @@ class Section(NamedTuple):
 
 @cache
 def pages(folder: Path = FOLDER) -> dict[str, Path]:
-    """The files by their names."""
+    """Return the manual's Markdown files by page name."""
     return {
-        f"{room}/{file.stem}": file
-        for room in ROOMS
-        for file in sorted((folder / room).glob("*.md"))
+        f"{chapter}/{file.stem}": file
+        for chapter in ROOMS
+        for file in sorted((folder / chapter).glob("*.md"))
     }
 
 
 @cache
 def sections(folder: Path = FOLDER) -> tuple[Section, ...]:
-    """All sections of all pages."""
+    """Return all sections of all pages of the manual."""
     return tuple(
         section
         for name, file in pages(folder).items()

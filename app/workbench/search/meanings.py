@@ -1,7 +1,8 @@
-"""What texts mean, as vectors: those of texts that mean alike point the same way.
+"""Embedding vectors for semantic search. Texts with similar meanings have similar ones.
 
-Whoever has a model takes the texts that wait here, brings their vectors and answers for questions.
-Equal texts share a vector. Without a model no text is kept, and only words are looked for.
+The component that runs the model collects the pending texts, supplies their vectors and embeds
+queries. Identical texts share a vector. Without a model, no texts are stored and search uses
+keywords only.
 """
 
 from __future__ import annotations
@@ -20,26 +21,26 @@ from numpy.typing import NDArray
 from engine.core.errors import ChronosError
 
 TEXTS_MAX: Final = 200_000
-"""Further texts are found by their words alone."""
+"""Maximum number of embedded texts. Any others are found by keyword only."""
 LETTERS_MAX: Final = 600
-"""So much of a text is given to the model."""
+"""The number of leading characters of a text that are given to the model."""
 UNKNOWN: Final = 0
-"""The number of what has no meaning here; nothing is like it."""
+"""The ID for texts without an embedding. Its similarity to every query is zero."""
 KEY_BYTES: Final = 16
-NO_MODEL: Final = "by words alone: no model is set on this node"
+NO_MODEL: Final = "keyword search only: no embedding model is configured on this node"
 Floats = NDArray[np.float32]
 Ask = Callable[[str], Floats]
 
 
 class NotYet(ChronosError):
-    """No vector can be had now; the message says why."""
+    """An embedding cannot be computed right now. The message gives the reason."""
 
 
 class Meanings:
-    """See the module; may be used in any thread.
+    """Thread-safe, reference-counted store of text embeddings for semantic search.
 
     Args:
-        ask: gives the vector of a question, or raises `NotYet`; None without a model.
+        ask: returns the vector for a query, or raises `NotYet`. None if there is no model.
     """
 
     def __init__(self, ask: Ask | None = None):
@@ -47,14 +48,17 @@ class Meanings:
         self._lock = Lock()
         self._numbers: dict[bytes, int] = {}
         self._used: dict[int, tuple[bytes, int]] = {}
-        """The key of each number, and how many have it."""
+        """The text hash and reference count for each embedding ID."""
         self._free: list[int] = []
         self._waiting: dict[int, str] = {}
         self._vectors: Floats = np.zeros((1, 0), np.float32)
         self._kept: dict[bytes, NDArray[np.float16]] = {}
 
     def number(self, text: str) -> int:
-        """The number of what a text means, by which `of_question` knows it, until `release`."""
+        """Register a text and return its embedding ID, which is valid until `release`.
+
+        The ID is an index into the result of `of_question`.
+        """
         if self._ask is None:
             return UNKNOWN
         text = text[:LETTERS_MAX]
@@ -74,7 +78,7 @@ class Meanings:
             return number
 
     def release(self, number: int) -> None:
-        """One text less has this number; after the last, another may get it."""
+        """Drop one reference to an embedding ID. After the last one, the ID can be reused."""
         if number == UNKNOWN:
             return
         with self._lock:
@@ -89,16 +93,16 @@ class Meanings:
 
     @property
     def width(self) -> int:
-        """How many numbers a vector has; 0 before the first."""
+        """The number of dimensions of the vectors, or 0 until the first one is stored."""
         return int(self._vectors.shape[1])
 
     def waiting(self, most: int) -> dict[int, str]:
-        """The first texts whose vectors nobody has brought, by their numbers."""
+        """Return up to `most` texts that still need a vector, by embedding ID."""
         with self._lock:
             return dict(islice(self._waiting.items(), most))
 
     def learn(self, texts: dict[int, str], vectors: Floats) -> None:
-        """Take the vectors of texts that waited, each of length 1."""
+        """Store the unit-length vectors that were computed for pending texts."""
         with self._lock:
             still = [self._waiting.get(number) == text for number, text in texts.items()]
             numbers = [number for number, waits in zip(texts, still, strict=True) if waits]
@@ -116,43 +120,44 @@ class Meanings:
             self._vectors = grown
         self._vectors[numbers] = vectors
 
-    def of_question(self, words: str) -> tuple[Floats | None, str]:
-        """How like each number is to some words, up to 1; None, and why, where nobody can say."""
+    def of_question(self, query: str) -> tuple[Floats | None, str]:
+        """Return each embedding's similarity to a query (at most 1), or None and the reason."""
         if self._ask is None:
             return None, NO_MODEL
-        if not words:
+        if not query:
             return None, ""
         try:
-            vector = self._ask(words)
+            vector = self._ask(query)
         except NotYet as error:
-            return None, f"by words alone: {error}"
+            return None, f"keyword search only: {error}"
         vectors = self._vectors[: len(self._numbers) + len(self._free) + 1]
         if vectors.shape[1] != len(vector):
-            return None, "by words alone: nothing is learned yet"
+            return None, "keyword search only: no embeddings have been computed yet"
         return vectors @ vector, ""
 
-    # ---- the cache -----------------------------------------------------------------------------
+    # ---- disk cache ----------------------------------------------------------------------------
 
     def read(self, file: Path) -> None:
-        """Take what `write` left; a file that is missing or damaged says nothing."""
+        """Load the vectors that `write` saved. A missing or damaged file is ignored."""
         try:
-            with file.open("rb") as stream, np.load(stream) as kept:
-                keys, vectors = kept["keys"].tobytes(), kept["vectors"]
+            with file.open("rb") as stream, np.load(stream) as archive:
+                keys, vectors = archive["keys"].tobytes(), archive["vectors"]
         except (OSError, ValueError, KeyError, EOFError, BadZipFile):
             return
-        places = range(0, len(keys), KEY_BYTES)
+        offsets = range(0, len(keys), KEY_BYTES)
         self._kept = {
-            keys[at : at + KEY_BYTES]: one for at, one in zip(places, vectors, strict=True)
+            keys[offset : offset + KEY_BYTES]: vector
+            for offset, vector in zip(offsets, vectors, strict=True)
         }
 
     def write(self, file: Path) -> None:
-        """Keep the vectors of the texts that are known, for the next start."""
+        """Save the computed vectors to a file, so they can be reused after a restart."""
         with self._lock:
-            known = [key for key, number in self._numbers.items() if number not in self._waiting]
-            numbers = [self._numbers[key] for key in known]
+            keys = [key for key, number in self._numbers.items() if number not in self._waiting]
+            numbers = [self._numbers[key] for key in keys]
             vectors = self._vectors[numbers].astype(np.float16)
         partial = file.with_suffix(".partial")
         self._kept = {}
         with partial.open("wb") as out:
-            np.savez(out, keys=np.frombuffer(b"".join(known), np.uint8), vectors=vectors)
+            np.savez(out, keys=np.frombuffer(b"".join(keys), np.uint8), vectors=vectors)
         partial.replace(file)

@@ -1,4 +1,4 @@
-"""Since when: `since yesterday`, `last night`, `in the last 3 hours`, `since 2027-01-31`."""
+"""Parses start times in search queries, such as `since yesterday` or `last 3 hours`."""
 
 from __future__ import annotations
 
@@ -12,39 +12,39 @@ from engine.core.ids import Instant
 _DAYS: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
 _BACK: Final = {"today": 0, "yesterday": 1}
 _NIGHT: Final = timedelta(hours=6)
-"""How long before midnight the last night began."""
+"""How long before midnight "last night" begins."""
 _SPAN: Final = r"(?:last|past) (?:\d{1,4} )?(?:minute|hour|day|week)s?"
 _DATE: Final = r"\d{4}-\d\d-\d\d(?:t\d\d:\d\d(?::\d\d)?z?)?"
 MOMENT: Final = (
     rf"since (?:{'|'.join(_DAYS)}|{_DATE})|(?:since )?(?:today|yesterday|last night|this week)"
     rf"|(?:since |in |within )?(?:the )?{_SPAN}"
 )
-"""How people say it, all in UTC."""
+"""Pattern for the English phrases that give a start time. All are interpreted in UTC."""
 _LEADING: Final = re.compile(r"(?:since |in |within )?(?:the )?")
 
 
-def moment_of(said: str, now_us: Instant) -> Instant | None:
-    """The instant that is meant; None where the text is none.
+def moment_of(text: str, now_us: Instant) -> Instant | None:
+    """Return the start time that a phrase refers to, or None if it is not a time.
 
     >>> moment_of("in the last 2 hours", 7_200_000_001)
     1
     """
-    said, now = _LEADING.sub("", said.lower(), count=1), to_datetime(now_us)
+    text, now = _LEADING.sub("", text.lower(), count=1), to_datetime(now_us)
     midnight = now.replace(hour=0, minute=0, second=0, microsecond=0)
-    if said in _BACK:
-        then = midnight - timedelta(days=_BACK[said])
-    elif said == "last night":
+    if text in _BACK:
+        then = midnight - timedelta(days=_BACK[text])
+    elif text == "last night":
         then = midnight - _NIGHT
-    elif said == "this week":
+    elif text == "this week":
         then = midnight - timedelta(days=now.weekday())
-    elif said in _DAYS:
-        then = midnight - timedelta(days=(now.weekday() - _DAYS.index(said)) % 7)
-    elif re.fullmatch(_SPAN, said):
-        _, *count, unit = said.split()
+    elif text in _DAYS:
+        then = midnight - timedelta(days=(now.weekday() - _DAYS.index(text)) % 7)
+    elif re.fullmatch(_SPAN, text):
+        _, *count, unit = text.split()
         then = now - int(count[0] if count else 1) * timedelta(**{f"{unit.rstrip('s')}s": 1})
     else:
         try:
-            then = datetime.fromisoformat(said.upper())
+            then = datetime.fromisoformat(text.upper())
         except ValueError:
             return None
         then = then if then.tzinfo else then.replace(tzinfo=UTC)
@@ -52,5 +52,5 @@ def moment_of(said: str, now_us: Instant) -> Instant | None:
 
 
 def instant_of(written: str) -> Instant:
-    """The instant of a value of the filter `since`, which is RFC 3339."""
+    """Parse the RFC 3339 value of a `since` filter."""
     return from_datetime(datetime.fromisoformat(written))

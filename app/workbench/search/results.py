@@ -1,6 +1,6 @@
-"""What answers a question among all that somebody may see: jobs, their runs and findings, and more.
+"""Finds and scores search results among the jobs, runs and anomalies a caller may see.
 
-What they may not see, or what passes no filter, is left out before anything is ranked.
+Results that the caller may not see, or that fail a filter, are removed before ranking.
 """
 
 from __future__ import annotations
@@ -27,35 +27,35 @@ from engine.model.job import Document, Job
 from engine.state.view import View
 
 LEAST: Final = 0.15
-"""What answers less is not shown."""
+"""The minimum score for a search result to be shown."""
 OF_JOBS: Final = frozenset({"namespace", "team", "tag", "target"})
-"""Filters that only jobs, and what belongs to them, can pass."""
+"""Search filters that only jobs, and their runs and anomalies, can match."""
 ASIDE: Final = 0.8
-"""What the manual counts where nobody asks for it: it speaks of everything."""
+"""Weight of manual results unless the query asks for them, as the manual matches a lot."""
 SECTIONS: Final = 4
-"""So many times more entries are ranked than shown, since a page of the manual has several."""
+"""How many times more entries are ranked than shown, as a manual page has many sections."""
 LOOKED_AT: Final = 5_000
-"""Of so many jobs, those that answer best, it is looked at how they do."""
+"""The maximum number of best-matching jobs whose state is checked against the filters."""
 FAILING: Final = ("failing", "failed")
-"""Of jobs both say the same; the latter asks rather for their runs."""
+"""State filters that are equivalent for jobs. "failed" also asks for their runs."""
 RUNS_OF: Final = 50
-"""Runs are looked for of so many jobs, the best."""
+"""The number of best-matching jobs whose runs are searched."""
 FAILED: Final = ("failed", "unknown")
 BESIDE: Final = 0.8
-"""What a run counts where its job may be meant."""
+"""The weight of a run in the results when the query may be asking for its job."""
 BEFORE: Final = 1.1
-"""What it counts where runs are asked for."""
+"""The weight of a run in the results when the query asks for runs."""
 ACTIONS: Final = {
     "job": {"run", "trigger", "start", "execute", "pause", "disable", "stop", "enable", "resume"},
     "editor": {"edit", "change"},
 }
-"""On which page something is done with a job, and by which first words it is meant."""
-CONFIRMED: Final = "confirmed on its page"
+"""The console pages that act on a job, and the leading verbs in a query that open each."""
+CONFIRMED: Final = "confirm on the next page"
 
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """One thing that can be opened: `page` of the console with `params`."""
+    """A search result, which opens the console page `page` with `params`."""
 
     kind: str
     title: str
@@ -66,18 +66,18 @@ class Found:
 
     @property
     def key(self) -> tuple[str, ...]:
-        """What it leads to; of several that lead there, the best is shown."""
+        """The result's destination. Of results with the same one, only the best is shown."""
         return self.kind, self.title * (self.kind != "manual"), self.page, *self.params.values()
 
     @property
     def document(self) -> Document:
-        """As the public sees it."""
+        """The search result in the format of API responses."""
         return {**asdict(self), "score": round(self.score, 3)}
 
 
 @dataclass(frozen=True, slots=True)
 class Seen:
-    """What somebody may see."""
+    """The cluster state, history and permissions of the caller who is searching."""
 
     view: View
     queries: Queries
@@ -85,90 +85,94 @@ class Seen:
 
 
 class Search:
-    """One question of somebody.
+    """The evaluation of one search query for one caller.
 
     Args:
-        asked: the question as it is understood.
-        likeness: of each meaning to it; None where only words count.
-        seen: by whoever asks.
-        limit: of results of each kind.
+        query: the parsed query.
+        likeness: each embedding's similarity to the query, or None for keyword search only.
+        scope: the data that the caller may see.
+        limit: the maximum number of results of each kind.
     """
 
-    def __init__(self, asked: Asked, likeness: Floats | None, seen: Seen, limit: int):
-        self._asked = asked
+    def __init__(self, query: Asked, likeness: Floats | None, scope: Seen, limit: int):
+        self._asked = query
         self._likeness = likeness
-        self._seen = seen
+        self._seen = scope
         self._limit = limit
-        self._kind = asked.value("kind")
-        self._state = asked.value("state")
-        since = asked.value("since")
+        self._kind = query.value("kind")
+        self._state = query.value("state")
+        since = query.value("since")
         self._since_us = instant_of(since) if since else None
         self._about: dict[JobId, float] = {}
         self._is_bounded = False
 
     def in_library(self, shelves: Shelves) -> Iterator[Found]:
-        """Pages and actions; templates and sections of the manual where something is asked."""
-        asked, view, access = self._asked, self._seen.view, self._seen.access
-        if any(one.key in OF_JOBS for one in asked.filters):
+        """Yield matching pages and actions, plus templates and manual sections for keywords."""
+        query, view, access = self._asked, self._seen.view, self._seen.access
+        if any(query_filter.key in OF_JOBS for query_filter in query.filters):
             return
-        words = telling(asked.name)
+        words = telling(query.name)
         counts = {self._kind: 1.0} if self._kind else {"page": 1.0, "action": 1.0}
         if words and not self._kind:
             counts |= {"template": 1.0, "manual": ASIDE}
         namespaces = {BUILT_IN, *(versions[0].namespace for versions in view.templates())}
-        needs = {one.needs for one in shelves.entries}
-        permitted = {one for one in needs if not one or access.where(one)}
+        needs = {entry.needs for entry in shelves.entries}
+        permitted = {
+            permission for permission in needs if not permission or access.where(permission)
+        }
         entries = shelves.entries
-        seen = np.array([one.namespace in namespaces and one.needs in permitted for one in entries])
-        values = np.array([counts.get(one.kind, 0.0) for one in entries], np.float32) * seen
+        visible = np.array(
+            [entry.namespace in namespaces and entry.needs in permitted for entry in entries]
+        )
+        values = np.array([counts.get(entry.kind, 0.0) for entry in entries], np.float32) * visible
         if words:
-            values *= shelves.texts.answers(words, seen, self._likeness)
+            values *= shelves.texts.answers(words, visible, self._likeness)
         for number in top(values, SECTIONS * self._limit):
             yield _found(entries[number], float(values[number]))
 
     def in_jobs(self, table: JobTable) -> Iterator[Found]:
-        """Jobs and what can be done with them; their runs and findings."""
-        asked, kind = self._asked, self._kind
-        words = telling(asked.words)
-        if asked.filters and FILLING.issuperset(words):  # "what is failing"
+        """Yield matching jobs and job actions, and remember the best jobs for `in_history`."""
+        query, kind = self._asked, self._kind
+        words = telling(query.words)
+        if query.filters and FILLING.issuperset(words):  # "what is failing"
             words = []
-        seen = table.seen_in(self._seen.access.where("job:read"))
-        values = (seen & table.passing(asked.filters)).astype(np.float32)
+        visible = table.seen_in(self._seen.access.where("job:read"))
+        values = (visible & table.passing(query.filters)).astype(np.float32)
         if words:
-            values *= table.texts.answers(words, seen, self._likeness)
+            values *= table.texts.answers(words, visible, self._likeness)
         if kind in ("", "job", "workflow"):
             yield from self._jobs(table, values, len(words))
-            yield from self._called(table, seen)
+            yield from self._called(table, visible)
         if kind in ("", "action"):
-            yield from self._actions(table, seen)
+            yield from self._actions(table, visible)
         best = top(values, RUNS_OF)
         self._about = {table.jobs[number].id: float(values[number]) for number in best}
         self._is_bounded = bool(
-            words or {one.key for one in asked.filters} - {"kind", *PASSING_AWAY}
+            words or {query_filter.key for query_filter in query.filters} - {"kind", *PASSING_AWAY}
         )
 
     def in_history(self) -> Iterator[Found]:
-        """The runs and findings of the jobs that were found."""
+        """Yield the matching runs and anomalies of the jobs that `in_jobs` found."""
         if self._kind in ("", "execution"):
             yield from self._runs()
         if self._kind in ("", "finding"):
             yield from self._findings()
 
-    def _jobs(self, table: JobTable, values: Floats, words: int) -> Iterator[Found]:
-        """The best of those in the state that is asked for, each filter counted as a word."""
-        filters = sum(one.key != "kind" for one in self._asked.filters)
-        share = words / (words + filters or 1)
-        found, least = 0, 0.0
-        for number in top(values, LOOKED_AT if words else len(values)):
+    def _jobs(self, table: JobTable, values: Floats, word_count: int) -> Iterator[Found]:
+        """Yield the best jobs in the requested state. Each filter scores like a matched word."""
+        filters = sum(query_filter.key != "kind" for query_filter in self._asked.filters)
+        share = word_count / (word_count + filters or 1)
+        count, least = 0, 0.0
+        for number in top(values, LOOKED_AT if word_count else len(values)):
             value, job = float(values[number]), table.jobs[number]
-            if found == self._limit or value < least:
+            if count == self._limit or value < least:
                 return
             if self._is_so(job):
-                found, least = found + 1, max(least, value / 2)
+                count, least = count + 1, max(least, value / 2)
                 yield self._of_job(job, share * value + 1 - share)
 
     def _is_so(self, job: Job) -> bool:
-        """Whether a job is in the state, and ran since the moment, that is asked for."""
+        """Return whether a job matches the query's `state` and `since` filters."""
         state, since, view = self._state, self._since_us, self._seen.view
         if not state and not since:
             return True
@@ -184,11 +188,11 @@ class Search:
         is_paused = not job.enabled or view.pause_at(job, view.now_us) is not None
         return not state or is_paused is (state == "paused")
 
-    def _called(self, table: JobTable, seen: Flags) -> Iterator[Found]:
-        """Jobs that have all words in their names, whatever filters these stand for."""
+    def _called(self, table: JobTable, visible: Flags) -> Iterator[Found]:
+        """Yield jobs whose names contain all query words, even words that were read as filters."""
         if self._asked.filters and self._asked.name:
             words = telling(self._asked.name)
-            values = table.texts.answers(words, seen & table.texts.titled(words))
+            values = table.texts.answers(words, visible & table.texts.titled(words))
             for number in top(values, self._limit):
                 yield self._of_job(table.jobs[number], float(values[number]))
 
@@ -199,25 +203,25 @@ class Search:
         kind = "workflow" if spec.is_workflow else "job"
         return Found(kind, spec.name, detail, kind, {"id": job.id}, value)
 
-    def _actions(self, table: JobTable, seen: Flags) -> Iterator[Found]:
-        """`run nightly`: the first word says what, the rest says which job."""
+    def _actions(self, table: JobTable, visible: Flags) -> Iterator[Found]:
+        """Yield actions for a query such as `run nightly`: a verb followed by a job name."""
         verb, *rest = words_of(self._asked.question) or [""]
         rest = [word for word in rest if word not in FILLING]
         page = next((page for page, verbs in ACTIONS.items() if verb in verbs), "")
         if not page or not rest:
             return
-        values = table.texts.answers(rest, seen & table.texts.titled(rest))
+        values = table.texts.answers(rest, visible & table.texts.titled(rest))
         for number in top(values, self._limit):
             job = table.jobs[number]
             title, detail = f"{verb.capitalize()} {job.name}", f"{job.namespace} · {CONFIRMED}"
             yield Found("action", title, detail, page, {"id": job.id}, float(values[number]) + 1)
 
     def _runs(self) -> Iterator[Found]:
-        """A run by its id or the beginning of it; those of jobs, where the question is of runs."""
+        """Yield runs that match an ID or ID prefix, or the matching jobs' runs if requested."""
         words, queries = self._asked.words, self._seen.queries
         if words.startswith("exe_"):
-            whole = queries.execution(words)
-            rows = [whole] if whole else queries.executions(status=FAILED, limit=RUNS_OF)[0]
+            exact = queries.execution(words)
+            rows = [exact] if exact else queries.executions(status=FAILED, limit=RUNS_OF)[0]
             yield from (_of_run(row, 2.0) for row in rows if row["id"].startswith(words))
             return
         is_asked = bool(self._kind) or self._state == "failed"
@@ -234,7 +238,7 @@ class Search:
             yield _of_run(row, share * self._about.get(row["job_id"], 1.0))
 
     def _findings(self) -> Iterator[Found]:
-        """What is unusual, by what it is called or, where findings are asked for, by its job."""
+        """Yield anomalies that match by title, or by job if the query asks for anomalies."""
         words = telling(self._asked.name)
         for finding in self._seen.view.findings():
             title, _ = finding_words(finding.detector)

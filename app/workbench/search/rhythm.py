@@ -1,4 +1,4 @@
-"""How often schedules fire, and whether at night: what "nightly" and "every 5 minutes" mean."""
+"""Classifies schedules by frequency, for filters like "nightly" and "every 5 minutes"."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from engine.timing.parse import Timing, schedule_of
 from engine.timing.zones import find_zone
 
 MONDAY_US: Final[Instant] = 1_830_470_400_000_000
-"""The first Monday of 2028; no zone changes its clocks in the weeks after it."""
+"""The first Monday of 2028. No time zone changes its clocks in the following weeks."""
 FIRES: Final = 4
 NIGHT: Final = (20, 6)
-"""From and until which hour there."""
+"""The hours at which night begins and ends, in the job's time zone."""
 NIGHTLY: Final = "nightly"
 HOUR_S: Final = 3_600
 DAY_S: Final = 24 * HOUR_S
@@ -29,42 +29,45 @@ SPANS: Final = {
     "quarterly": (89 * DAY_S, 92 * DAY_S),
     "yearly": (365 * DAY_S, 366 * DAY_S),
 }
-"""How many seconds lie between two fires."""
+"""The minimum and maximum seconds between fire times for each named frequency."""
 
 
 class Rhythm(NamedTuple):
-    """The seconds between fires, 0 where there are no two, and whether they are at night."""
+    """A schedule's interval in seconds (0 if it does not repeat), and whether it is nightly."""
 
     period_s: int
     is_nightly: bool
 
 
-def span_of(wanted: str) -> tuple[int, int]:
-    """The least and the most seconds between fires that are `daily`, `5m` or what else is wanted.
+def span_of(frequency: str) -> tuple[int, int]:
+    """Return the minimum and maximum interval in seconds for a frequency such as `daily`.
 
     >>> span_of("5m"), span_of("hourly")
     ((300, 300), (3600, 3600))
     """
-    if wanted in SPANS:
-        return SPANS[wanted]
-    period_s = int(wanted[:-1]) * {"m": 60, "h": HOUR_S}[wanted[-1]]
+    if frequency in SPANS:
+        return SPANS[frequency]
+    period_s = int(frequency[:-1]) * {"m": 60, "h": HOUR_S}[frequency[-1]]
     return period_s, period_s
 
 
 def rhythm_of(timing: Timing) -> Rhythm:
-    """How often a schedule fires; the shortest of the first spans counts, as of `0 9-17 * * *`."""
+    """Return a schedule's frequency: the shortest gap between its first few fire times.
+
+    For example, `0 9-17 * * *` counts as hourly.
+    """
     fires: list[Instant] = []
     try:
         schedule = schedule_of(replace(timing, starts_us=None, ends_us=None))
         while len(fires) < FIRES:
-            at = schedule.next_after(fires[-1] if fires else MONDAY_US - 1)
-            if at is None:
+            fire_us = schedule.next_after(fires[-1] if fires else MONDAY_US - 1)
+            if fire_us is None:
                 break
-            fires.append(at)
+            fires.append(fire_us)
         zone = find_zone(timing.timezone)
     except InvalidDocument:
         return Rhythm(0, is_nightly=False)
-    spans = [later - one for one, later in pairwise(fires)]
+    spans = [later - earlier for earlier, later in pairwise(fires)]
     first_s = fires[0] // SECOND_US if fires else 0
     hour = (first_s + zone.offset_at(first_s)) // HOUR_S % 24
     return Rhythm(min(spans, default=0) // SECOND_US, hour >= NIGHT[0] or hour < NIGHT[1])

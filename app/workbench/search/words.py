@@ -1,7 +1,8 @@
-"""The words of questions and texts, and how well one text answers all words of a question.
+"""Splits text into words, and scores one text against all words of a search query.
 
-Every word must be found. A whole word counts more than the beginning of one, that
-more than a part; the title counts more than the rest, and only in it letters in order are enough.
+Every query word must match. A whole word scores higher than a prefix, and a prefix higher than a
+substring. The title has more weight than the body, and only the title allows fuzzy matches (the
+word's letters in order).
 """
 
 from __future__ import annotations
@@ -13,13 +14,13 @@ WORDS_MAX: Final = 8
 FUZZY_LETTERS_MIN: Final = 3
 WHOLE, BEGIN, PART, LETTERS = 8.0, 5.0, 3.0, 0.5
 ELSEWHERE: Final = 0.4
-"""What a word counts outside the title."""
+"""The weight of a word that matches outside the title."""
 _SPLIT: Final = re.compile(r"[\W_]+")
 _ENDINGS: Final = re.compile(r"(?<=\w{3})(?:ies|ing|ed|es|s|e|y)$")
 
 
 def words_in(text: str) -> list[str]:
-    """The words of a text, lower case.
+    """Split a text into lower-case words.
 
     >>> words_in("etl_sales, nightly")
     ['etl', 'sales', 'nightly']
@@ -35,11 +36,11 @@ FILLING: Final = frozenset(
         " will with you your"
     )
 )
-"""Words that say nothing of what is looked for, where there are others."""
+"""Common words that are ignored in a search query, unless it has no others."""
 
 
 def stem_of(word: str) -> str:
-    """What the forms of a word have in common; it may be a little less than that.
+    """Return a word's stem by removing common English endings. It may remove too much.
 
     >>> {stem_of(word) for word in ("expire", "expired", "expiring", "expiry")}
     {'expir'}
@@ -48,7 +49,7 @@ def stem_of(word: str) -> str:
 
 
 def words_of(question: str) -> list[str]:
-    """The words of a question, lower case, at most `WORDS_MAX`.
+    """Return the first `WORDS_MAX` words of a search query, in lower case.
 
     >>> words_of("Pause  job default/nightly-backup")
     ['pause', 'job', 'default', 'nightly', 'backup']
@@ -57,7 +58,7 @@ def words_of(question: str) -> list[str]:
 
 
 def telling(question: str) -> list[str]:
-    """The words of a question that say what is looked for; all where none does.
+    """Return a query's words without stop words, or all of them if only stop words remain.
 
     >>> telling("where is the package"), telling("who is it")
     (['package'], ['who', 'is', 'it'])
@@ -67,7 +68,7 @@ def telling(question: str) -> list[str]:
 
 
 def score(words: list[str], title: str, more: str = "") -> float:
-    """How well a text answers; 0 where a word of the question is not in it.
+    """Score a text against the words of a query. The score is 0 if any word is missing.
 
     >>> score(["nightly"], "nightly-backup") > score(["backup"], "nightly-backups") > 0
     True
@@ -77,29 +78,29 @@ def score(words: list[str], title: str, more: str = "") -> float:
     title, more = title.lower(), more.lower()
     total = 0.0
     for word in words:
-        found = max(_one(word, title), ELSEWHERE * _one(word, more))
-        if not found and len(word) >= FUZZY_LETTERS_MIN and _in_order(word, title):
-            found = LETTERS
-        if not found:
+        word_score = max(_one(word, title), ELSEWHERE * _one(word, more))
+        if not word_score and len(word) >= FUZZY_LETTERS_MIN and _in_order(word, title):
+            word_score = LETTERS
+        if not word_score:
             return 0.0
-        total += found
+        total += word_score
     return total / (1 + len(title) / 200) if words else 0.0
 
 
 def _one(word: str, text: str) -> float:
-    place = text.find(word)
-    if place < 0:
+    offset = text.find(word)
+    if offset < 0:
         return 0.0
-    if place and text[place - 1].isalnum():
+    if offset and text[offset - 1].isalnum():
         return PART
-    end = place + len(word)
+    end = offset + len(word)
     return BEGIN if end < len(text) and text[end].isalnum() else WHOLE
 
 
 def _in_order(word: str, text: str) -> bool:
-    place = -1
+    offset = -1
     for letter in word:
-        place = text.find(letter, place + 1)
-        if place < 0:
+        offset = text.find(letter, offset + 1)
+        if offset < 0:
             return False
     return True
