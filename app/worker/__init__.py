@@ -1,1 +1,1 @@
-"""`chronos worker`: runs commands of a cluster on another machine."""
+"""The `chronos worker` process, which runs a cluster's commands on another machine."""

@@ -1,4 +1,4 @@
-"""Results on the worker's disk until the cluster has them: a kill at any moment loses none."""
+"""Stores a worker's results on disk until they are delivered, so a crash loses none."""
 
 from __future__ import annotations
 
@@ -16,27 +16,27 @@ from engine.core.errors import ChronosError
 
 FILE: Final = "ended.jsonl"
 BYTES_MAX: Final = 4 << 20
-"""A longer file is written anew, with what is not delivered alone; a report has no more."""
+"""The size at which the journal is compacted. It is also the size limit of a report."""
 Key = tuple[str, int]
 _decode: Final = msgspec.json.Decoder(Ended).decode
 
 
 class Taken(ChronosError):
-    """Another worker uses the folder."""
+    """Another worker is already using the data directory."""
 
 
 class Journal:
-    """See the module.
+    """On-disk journal of the results that a worker has not yet delivered to the cluster.
 
-    What the process wrote is there after its end, since the kernel has it; after a power cut the
-    last moments may be missing, and their commands are run again.
+    Writes survive the death of the process, because the kernel has them. After a power failure the
+    latest results may be missing, and their commands run again.
 
     Args:
-        folder: made if it is missing.
+        folder: the worker's data directory, created if it does not exist.
 
     Raises:
-        Taken: another process has it open.
-        OSError: the disk refuses.
+        Taken: another process has the journal open.
+        OSError: the directory cannot be read or written.
     """
 
     def __init__(self, folder: Path):
@@ -47,11 +47,13 @@ class Journal:
             fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             self._lock.close()
-            raise Taken(f"another worker uses {folder}; name another with --data-dir") from None
+            raise Taken(
+                f"another worker is using {folder}; choose a different directory with --data-dir"
+            ) from None
         self._kept: dict[Key, bytes] = {}
         with contextlib.suppress(FileNotFoundError):
             for line in self._path.read_bytes().splitlines():
-                with contextlib.suppress(msgspec.DecodeError):  # the last one may be cut
+                with contextlib.suppress(msgspec.DecodeError):  # the last line may be truncated
                     self._keep(_decode(line), line)
         self._size = 0
         self._file = self._anew()
@@ -60,30 +62,30 @@ class Journal:
         self._kept[ended.execution_id, ended.attempt] = line
 
     def undelivered(self, most: int) -> list[Ended]:
-        """The first results that the cluster does not have, and that one report may hold."""
-        found: list[Ended] = []
+        """Return the oldest undelivered results, as many as fit in one report."""
+        results: list[Ended] = []
         size = 0
         for line in islice(self._kept.values(), most):
             size += len(line)
-            if found and size > BYTES_MAX:
+            if results and size > BYTES_MAX:
                 break
-            found.append(_decode(line))
-        return found
+            results.append(_decode(line))
+        return results
 
     def __len__(self) -> int:
         return len(self._kept)
 
     def add(self, ended: Ended) -> None:
-        """Keep a result."""
+        """Append a command's result to the journal."""
         line = msgspec.json.encode(ended)
         self._keep(ended, line)
         os.write(self._file, line + b"\n")
         self._size += len(line) + 1
 
     def delivered(self, results: list[Ended]) -> None:
-        """The cluster has these, or wants them no more."""
-        for one in results:
-            self._kept.pop((one.execution_id, one.attempt), None)
+        """Remove results that the cluster has received or no longer needs."""
+        for result in results:
+            self._kept.pop((result.execution_id, result.attempt), None)
         if not self._kept and self._size:
             os.ftruncate(self._file, 0)
             self._size = 0
@@ -92,7 +94,7 @@ class Journal:
             self._file = self._anew()
 
     def _anew(self) -> int:
-        """The file with what is kept, open to add more."""
+        """Rewrite the journal with only undelivered results, and open it for appending."""
         partial = self._path.with_suffix(".partial")
         text = b"".join(line + b"\n" for line in self._kept.values())
         partial.write_bytes(text)
@@ -102,7 +104,7 @@ class Journal:
         return os.open(self._path, os.O_WRONLY | os.O_APPEND)
 
     def close(self) -> None:
-        """Let another process have it; once is enough."""
+        """Close the journal and release its lock. It is safe to call this more than once."""
         if not self._lock.closed:
             os.close(self._file)
             self._lock.close()

@@ -1,4 +1,4 @@
-"""The nodes as a worker calls them: whichever answers, one after the other."""
+"""The worker's HTTP client for the cluster, which fails over from node to node."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ log = structlog.get_logger(__name__)
 
 TIMEOUT_S: Final = 10.0
 PASSED_OVER: Final = frozenset({429, 500, 502, 503, 504})
-"""Another node may do better."""
+"""HTTP statuses after which the request is retried on another node."""
 T = TypeVar("T")
 
 
 class NoNode(ChronosError):
-    """None of the nodes could be asked; the message says why the last one was not."""
+    """No node could handle a worker's request. The message gives the last node's error."""
 
 
 class Denied(ChronosError):
-    """A node said no, and so would the others; `field` is what it was about."""
+    """A node rejected a request, as any other would. `field` names the offending field."""
 
     def __init__(self, code: str, message: str, field: str = ""):
         super().__init__(message)
@@ -54,11 +54,11 @@ class _Refusal(msgspec.Struct):
 
 
 class Link:
-    """See the module.
+    """HTTP client that a worker uses to call the cluster, with failover between nodes.
 
     Args:
-        urls: of the nodes; the first one is asked while it answers.
-        api_key: that the worker shows, if the cluster asks for one.
+        urls: the URLs of the nodes. The first is used for as long as it responds.
+        api_key: the worker's API key, if the cluster requires one.
     """
 
     def __init__(self, urls: Sequence[str], api_key: str | None):
@@ -68,25 +68,25 @@ class Link:
         )
 
     async def close(self) -> None:
-        """Close all connections."""
+        """Close the connections to all nodes."""
         for client in self._clients:
             await client.aclose()
 
     async def call(
         self, method: str, path: str, body: Any, answer: type[T], *, patience_s: float = 0.0
     ) -> T:
-        """What a node answers.
+        """Send a request to the first node that can handle it, and return the decoded data.
 
         Args:
-            method: of HTTP.
-            path: at the REST API.
-            body: sent as JSON.
-            answer: how it is read.
-            patience_s: how much longer than usual the answer may take.
+            method: the HTTP method.
+            path: the REST API path.
+            body: the request body, sent as JSON.
+            answer: the type to decode the response into.
+            patience_s: seconds to add to the usual timeout.
 
         Raises:
-            Denied: it was refused.
-            NoNode: no node answers, or none knows a leader.
+            Denied: the request was rejected.
+            NoNode: no node responds, or none knows a leader.
         """
         decoder = _decoder(cast(Any, answer))
         content = b"" if body is None else msgspec.json.encode(body)
@@ -94,36 +94,42 @@ class Link:
         for _ in range(len(self._clients)):
             client = self._clients[0]
             try:
-                got = await client.request(
+                response = await client.request(
                     method,
                     path,
                     content=content,
                     headers={"Content-Type": "application/json"},
                     timeout=TIMEOUT_S + patience_s,
                 )
-                if got.is_success:
-                    data: T = decoder.decode(got.content).data
+                if response.is_success:
+                    data: T = decoder.decode(response.content).data
                     return data
-                denied = _denied(got)
-                if got.status_code not in PASSED_OVER:
+                denied = _denied(response)
+                if response.status_code not in PASSED_OVER:
                     raise denied
                 reason = str(denied)
             except (httpx.HTTPError, msgspec.DecodeError) as error:
                 reason = str(error) or type(error).__name__
-            log.warning("a node is passed over", url=str(client.base_url), reason=reason)
+            log.warning(
+                "request to a node failed, trying the next one",
+                url=str(client.base_url),
+                reason=reason,
+            )
             if self._clients[0] is client:  # a concurrent call may have moved on already
                 self._clients.rotate(-1)
         raise NoNode(reason)
 
 
 @lru_cache
-def _decoder(answer: Any) -> msgspec.json.Decoder[Any]:
-    return msgspec.json.Decoder(_Envelope[answer])
+def _decoder(response_type: Any) -> msgspec.json.Decoder[Any]:
+    return msgspec.json.Decoder(_Envelope[response_type])
 
 
-def _denied(got: httpx.Response) -> Denied:
+def _denied(response: httpx.Response) -> Denied:
     try:
-        fault = msgspec.json.decode(got.content, type=_Refusal).error
+        error = msgspec.json.decode(response.content, type=_Refusal).error
     except msgspec.DecodeError:
-        return Denied("", f"HTTP {got.status_code} is not an answer of Chronos")
-    return Denied(fault.code, fault.message, fault.details[0].field if fault.details else "")
+        return Denied(
+            "", f"received an HTTP {response.status_code} response that is not from Chronos"
+        )
+    return Denied(error.code, error.message, error.details[0].field if error.details else "")

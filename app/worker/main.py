@@ -1,4 +1,4 @@
-"""A worker as a process: its parts put together, and the signals that end it."""
+"""Entry point of the worker process: wires its components and handles signals."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ log = structlog.get_logger(__name__)
 DONE: Final = 0
 REFUSED: Final = 1
 WRONG_USAGE: Final = 2
-"""Settings that are wrong stay wrong: a supervisor need not try again."""
+"""Exit code for invalid settings, which tells a supervisor not to restart the worker."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Wanted:
-    """What the command line says; `config` has what this machine allows."""
+    """The worker's command-line options. `config` defines what this machine may run."""
 
     name: str
     labels: Mapping[str, str]
@@ -45,31 +45,31 @@ class Wanted:
     config: Config
 
 
-def serve(wanted: Wanted) -> int:
-    """Run a worker until it is told to stop; blocks. Returns the exit code.
+def serve(options: Wanted) -> int:
+    """Run a worker until it receives a stop signal, and return the exit code.
 
     Raises:
-        Taken: another worker uses its folder.
-        OSError: the folder cannot be used.
+        Taken: another worker is using the data directory.
+        OSError: the data directory cannot be used.
     """
-    logging.getLogger("httpx").setLevel(logging.WARNING)  # else it tells of each request
-    journal = Journal(wanted.data_dir)
+    logging.getLogger("httpx").setLevel(logging.WARNING)  # otherwise httpx logs every request
+    journal = Journal(options.data_dir)
     try:
-        return asyncio.run(_serve(wanted, journal))
+        return asyncio.run(_serve(options, journal))
     finally:
         journal.close()
 
 
-async def _serve(wanted: Wanted, journal: Journal) -> int:
-    await wait_for_orphans(wanted.data_dir)
-    runner = CommandRunner(_allowed(wanted))
+async def _serve(options: Wanted, journal: Journal) -> int:
+    await wait_for_orphans(options.data_dir)
+    runner = CommandRunner(_allowed(options))
     settings = Settings(
-        name=wanted.name,
-        labels=wanted.labels,
-        places=wanted.places,
-        grace_s=wanted.grace_s,
+        name=options.name,
+        labels=options.labels,
+        places=options.places,
+        grace_s=options.grace_s,
     )
-    link = Link(wanted.urls, wanted.api_key)
+    link = Link(options.urls, options.api_key)
     program = WorkerProgram(settings, link, journal, SystemClock(), runner.run)
     loop, stop = asyncio.get_running_loop(), asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
@@ -79,23 +79,23 @@ async def _serve(wanted: Wanted, journal: Journal) -> int:
     try:
         await program.serve(stop)
     except NameTaken as error:
-        log.critical("the worker ends: its name is taken", reason=str(error))
+        log.critical("worker is exiting because its name is taken", reason=str(error))
         return WRONG_USAGE
     except Denied as error:
-        log.critical("the worker ends: the cluster does not let it in", reason=str(error))
+        log.critical("worker is exiting because the cluster rejected it", reason=str(error))
         return WRONG_USAGE
     finally:
         await link.close()
     return DONE
 
 
-def _allowed(wanted: Wanted) -> CommandSettings:
-    """Which commands this machine runs, and what none of them in a sandbox may see."""
-    commands, config = wanted.config.dispatcher.commands, wanted.config
-    own = [wanted.data_dir, *filter(None, [config.file])]
+def _allowed(options: Wanted) -> CommandSettings:
+    """Return which commands this machine may run, and the paths to hide from sandboxes."""
+    commands, config = options.config.dispatcher.commands, options.config
+    private_paths = [options.data_dir, *filter(None, [config.file])]
     return CommandSettings(
         modes=commands.modes,
         users=commands.users,
-        own=tuple(str(path.absolute()) for path in own),
-        lock_file=lock_file_in(wanted.data_dir),
+        own=tuple(str(path.absolute()) for path in private_paths),
+        lock_file=lock_file_in(options.data_dir),
     )

@@ -1,6 +1,7 @@
-"""A worker: takes runs, runs their commands, and reports them until the cluster has it.
+"""The worker's main loop: claims runs, executes their commands and reports the results.
 
-It holds no decisions: who has what stands in the log, and whichever node answers tells it.
+The worker makes no decisions of its own. Assignments are recorded in the Raft log, and any node can
+report them.
 """
 
 from __future__ import annotations
@@ -41,48 +42,49 @@ from engine.dispatch.redactor import log_exception, redact
 log = structlog.get_logger(__name__)
 
 WAIT_S: Final = 10.0
-"""So long a claim waits for runs; each is a sign that the worker is there."""
+"""How long a claim request waits for runs. Each request also acts as a heartbeat."""
 GATHER_S: Final = 0.05
-"""So long after a claim that brought something the next one waits, and results for others."""
+"""Delay before the next claim or report, so that runs and results are batched."""
 FULL_S: Final = 2.0
-"""So often a worker without a free place asks what it is to end."""
+"""How often a worker with no free slots polls for cancellations."""
 SAY_S: Final = 2.0
-"""So often the output of a running command is told."""
+"""How often the output of running commands is sent to the cluster."""
 RENEW_S: Final = 2.0
 """How often the leases of running commands are renewed."""
 FENCE_MARGIN_S: Final = GRACE_S + 2.0
-"""A command gets SIGTERM this long before the cluster may reassign it, so SIGKILL comes in time."""
+"""How long before possible reassignment a command gets SIGTERM, so SIGKILL is in time."""
 SAID_MAX: Final = 4_096
 _OF_NAMES: Final = ("session", "name")
-"""What a refusal is about where another process has the worker's name."""
+"""The fields that a rejection names when another process has the worker's name."""
 _PASSING: Final = ("CONFLICT", "NOT_FOUND")
-"""Also of nodes that are not upgraded yet."""
+"""Error codes that are retried. Nodes that have not been upgraded also return them."""
 BACK_OFF_S: Final = (0.2, 0.5, 1.0, 2.0, 5.0)
 
 
 class NameTaken(ChronosError):
-    """Another process is the worker of this name by now."""
+    """Another process has registered as the worker with this name."""
 
 
 @dataclass
 class _Running:
-    """A command under way, and what it wrote since that was told last."""
+    """A running command, and its output since the last report."""
 
     task: asyncio.Task[None] | None = None
     said: str = ""
     end: str = ""
-    """The end of all its output."""
+    """The tail of the command's complete output."""
     is_ending: bool = False
-    """Whether nobody wants it any more; it may take some seconds to end."""
+    """Whether the command has been cancelled. It may take a few seconds to exit."""
     lease_end: float = math.inf
-    """When it is terminated unless its lease is renewed, in seconds of the monotonic clock."""
+    """Monotonic time in seconds when the command is terminated unless its lease is renewed."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Settings:
-    """Who a worker is.
+    """A worker's name, labels and limits.
 
-    `places` commands run at once, and `grace_s` is how long they may go on once it is told to end.
+    `places` is the number of commands that run concurrently. `grace_s` is how long they may
+    continue after the worker is asked to stop.
     """
 
     name: str
@@ -92,14 +94,14 @@ class Settings:
 
 
 class WorkerProgram:
-    """See the module.
+    """Claims runs from the cluster, executes their commands and reports the results.
 
     Args:
-        settings: of the worker.
-        link: to the nodes.
-        journal: keeps results until they are delivered.
-        clock: says how long commands took.
-        run: runs an order on this machine.
+        settings: the worker's name, labels and limits.
+        link: the client for the cluster's nodes.
+        journal: stores results until they are delivered.
+        clock: measures how long commands take.
+        run: executes a command on this machine.
     """
 
     def __init__(
@@ -121,11 +123,11 @@ class WorkerProgram:
         self._ended = asyncio.Event()
 
     async def serve(self, stop: asyncio.Event) -> None:
-        """Work until `stop` is set, then let commands end, and say good-bye.
+        """Run the worker until `stop` is set, then drain running commands and deregister.
 
         Raises:
-            NameTaken: another process took the name.
-            Denied: the cluster lets no worker in by this key.
+            NameTaken: another process registered with this worker's name.
+            Denied: the cluster does not accept workers with this API key.
         """
         reporting = self._spawn("worker-reports", self._report_forever)
         claiming = self._spawn("worker-claims", self._claim_forever)
@@ -135,10 +137,11 @@ class WorkerProgram:
             await asyncio.wait({claiming, stopping, reporting}, return_when="FIRST_COMPLETED")
             if self._refusal is not None:
                 raise self._refusal
-            log.info("the worker stops", worker=self._settings.name, running=len(self._running))
+            log.info("worker is stopping", worker=self._settings.name, running=len(self._running))
             self._is_leaving = True
             claiming.cancel()
-            if self._running:  # to stay known as their worker, and to learn of cancellations
+            # keep polling, to stay their registered worker and receive cancellations
+            if self._running:
                 claiming = self._spawn("worker-claims", self._claim_forever)
             await self._let_end()
             claiming.cancel()
@@ -162,8 +165,8 @@ class WorkerProgram:
         return spawn(name, until_rejected, may_return=True, is_urgent=True)
 
     async def _let_end(self) -> None:
-        """Give what runs its time, and have the cluster take what has ended."""
-        tasks = [one.task for one in self._running.values() if one.task]
+        """Give running commands their grace period, cancel the rest, and deliver the results."""
+        tasks = [running.task for running in self._running.values() if running.task]
         if tasks:
             await asyncio.wait(tasks, timeout=self._settings.grace_s)
         if tasks := self._end_all():
@@ -172,7 +175,7 @@ class WorkerProgram:
             await self._deliver()
 
     def _end_all(self) -> list[asyncio.Task[None]]:
-        tasks = [one.task for one in self._running.values() if one.task]
+        tasks = [running.task for running in self._running.values() if running.task]
         for task in tasks:
             _cancel_once(task)
         return tasks
@@ -182,13 +185,13 @@ class WorkerProgram:
             path = f"{self._path}?session={self._session}"
             await self._link.call("DELETE", path, None, dict)
         except ChronosError as error:
-            log.warning("the cluster does not know that the worker ended", reason=str(error))
+            log.warning("failed to deregister the worker", reason=str(error))
 
     @property
     def _path(self) -> str:
         return f"/api/v1/workers/{self._settings.name}"
 
-    # ---- taking runs -------------------------------------------------------------------------
+    # ---- claiming runs -----------------------------------------------------------------------
 
     async def _claim_forever(self) -> None:
         failures = 0
@@ -205,23 +208,26 @@ class WorkerProgram:
                         raise NameTaken(str(error)) from error
                     if error.code not in _PASSING:
                         raise
-                    self._is_registered = False  # the cluster forgot it
+                    self._is_registered = False  # the cluster no longer has the registration
                 await self._back_off(failures, str(error))
                 failures += 1
 
     async def _back_off(self, failures: int, reason: str) -> None:
         wait_s = BACK_OFF_S[min(failures, len(BACK_OFF_S) - 1)]
-        log.warning("the cluster is asked again", reason=reason, seconds=wait_s)
+        log.warning("request to the cluster failed, will retry", reason=reason, seconds=wait_s)
         await asyncio.sleep(wait_s)
 
     async def _register(self) -> None:
-        """Deliver what an earlier process left, before its runs count as lost, and begin."""
+        """Register the worker, after delivering any results that an earlier process left.
+
+        Delivering them first prevents their runs from being counted as lost.
+        """
         while len(self._journal):
             await self._deliver()
         settings = self._settings
-        asked = Register(self._session, dict(settings.labels), VERSION, settings.places)
-        await self._link.call("PUT", self._path, asked, dict)
-        log.info("the worker is there", worker=settings.name, labels=dict(settings.labels))
+        request = Register(self._session, dict(settings.labels), VERSION, settings.places)
+        await self._link.call("PUT", self._path, request, dict)
+        log.info("worker registered", worker=settings.name, labels=dict(settings.labels))
 
     async def _claim(self) -> None:
         free = 0 if self._is_leaving else self._settings.places - len(self._running)
@@ -239,27 +245,32 @@ class WorkerProgram:
 
     async def _send_claim(self, most: int) -> Handed:
         """Claim up to `most` runs, or renew the leases if that is 0, and act on the response."""
-        asked = Claim(
+        request = Claim(
             session=self._session,
             turn=self._turn,
             most=most,
             wait_s=WAIT_S if most else 0.0,
             index=self._index,
-            holds=tuple(held for held, one in self._running.items() if not one.is_ending),
+            holds=tuple(
+                attempt for attempt, command in self._running.items() if not command.is_ending
+            ),
         )
         path, sent_s = f"{self._path}/claim", self._clock.monotonic_us() / 1e6
-        handed = await self._link.call("POST", path, asked, Handed, patience_s=asked.wait_s)
+        handed = await self._link.call("POST", path, request, Handed, patience_s=request.wait_s)
         self._index = max(self._index, handed.index)
-        for held in handed.stop:
-            running = self._running.get(held)
+        for attempt in handed.stop:
+            running = self._running.get(attempt)
             if running is not None and running.task is not None and not running.is_ending:
-                log.info("a command is ended, as nobody wants it any more", run=held.execution_id)
+                log.info(
+                    "terminating a command that the cluster no longer needs",
+                    run=attempt.execution_id,
+                )
                 running.is_ending = True
                 _cancel_once(running.task)
         for order in handed.orders:
             self._begin(order)
         ordered = (Held(order.execution_id, order.attempt) for order in handed.orders)
-        self._set_leases(ordered if most else asked.holds, handed, sent_s)
+        self._set_leases(ordered if most else request.holds, handed, sent_s)
         return handed
 
     # ---- leases ------------------------------------------------------------------------------
@@ -277,13 +288,13 @@ class WorkerProgram:
             log.warning("leases of commands could not be renewed", error=str(error))
 
     def _set_leases(self, attempts: Iterable[Held], handed: Handed, sent_s: float) -> None:
-        """Apply the leases that a response grants. They count from when the request was sent."""
+        """Apply the leases that a response grants, counting from when the request was sent."""
         fenced, end = set(handed.fenced), sent_s + handed.lease_s - FENCE_MARGIN_S
-        for held in attempts:
-            running = self._running.get(held)
+        for attempt in attempts:
+            running = self._running.get(attempt)
             if running is None or running.is_ending:
                 continue
-            if held not in fenced:
+            if attempt not in fenced:
                 running.lease_end = math.inf
             elif running.lease_end < end or running.lease_end == math.inf:
                 running.lease_end = end
@@ -291,42 +302,44 @@ class WorkerProgram:
     # ---- running -----------------------------------------------------------------------------
 
     def _begin(self, order: Order) -> None:
-        held = Held(order.execution_id, order.attempt)
-        if held in self._running:  # the answer that gave it came twice
+        attempt = Held(order.execution_id, order.attempt)
+        if attempt in self._running:  # the assignment was delivered twice
             return
-        running = self._running[held] = _Running()
-        running.task = asyncio.create_task(self._carry_out(order, held, running))
+        running = self._running[attempt] = _Running()
+        running.task = asyncio.create_task(self._carry_out(order, attempt, running))
 
-    async def _carry_out(self, order: Order, held: Held, running: _Running) -> None:
+    async def _carry_out(self, order: Order, attempt: Held, running: _Running) -> None:
         began_us = self._clock.monotonic_us()
         try:
             ran = await self._run(order, partial(_add, running), lambda: running.lease_end)
         except asyncio.CancelledError:
-            log.info("a command was ended", run=held.execution_id)
+            log.info("command terminated", run=attempt.execution_id)
             if running.is_ending:  # a cancelled run stays open until this is reported
-                self._note(held, began_us, Ran(began=True, error="terminated", output=running.end))
+                self._note(
+                    attempt, began_us, Ran(began=True, error="terminated", output=running.end)
+                )
         except Exception as error:
             secrets = order.secrets.values()
-            log_exception("a command could not be run", error, secrets, run=held.execution_id)
+            log_exception("failed to run a command", error, secrets, run=attempt.execution_id)
             reason = redact(f"{type(error).__name__}: {error}", secrets)
-            self._note(held, began_us, Ran(began=False, error=reason))
+            self._note(attempt, began_us, Ran(began=False, error=reason))
         else:
             # The output is redacted as it is read. The node does not redact a worker's report.
             reason = redact(ran.error, order.secrets.values())
-            self._note(held, began_us, structs.replace(ran, error=reason))
+            self._note(attempt, began_us, structs.replace(ran, error=reason))
         finally:
-            del self._running[held]
+            del self._running[attempt]
             self._freed.set()
 
-    def _note(self, held: Held, began_us: int, ran: Ran) -> None:
+    def _note(self, attempt: Held, began_us: int, ran: Ran) -> None:
         took_us = self._clock.monotonic_us() - began_us
-        self._journal.add(Ended(held.execution_id, held.attempt, took_us, ran))
+        self._journal.add(Ended(attempt.execution_id, attempt.attempt, took_us, ran))
         self._ended.set()
 
     # ---- reporting ---------------------------------------------------------------------------
 
     async def _report_forever(self) -> None:
-        failures, said_us = 0, self._clock.monotonic_us()
+        failures, output_sent_us = 0, self._clock.monotonic_us()
         while True:
             try:
                 async with asyncio.timeout(SAY_S):
@@ -338,8 +351,8 @@ class WorkerProgram:
             try:
                 while len(self._journal):
                     await self._deliver()
-                if self._clock.monotonic_us() - said_us >= SAY_S * 1e6:
-                    said_us = self._clock.monotonic_us()
+                if self._clock.monotonic_us() - output_sent_us >= SAY_S * 1e6:
+                    output_sent_us = self._clock.monotonic_us()
                     await self._tell_output()
                 failures = 0
             except (NoNode, Denied) as error:
@@ -349,22 +362,20 @@ class WorkerProgram:
                 failures += 1
 
     async def _deliver(self) -> None:
-        """Have the cluster take the first results; what comes too late is of no use to anybody."""
+        """Deliver the oldest results to the cluster. Results that arrive too late are dropped."""
         results = self._journal.undelivered(REPORT_MAX)
-        taken = await self._link.call(
+        response = await self._link.call(
             "POST", f"{self._path}/report", Report(ended=tuple(results)), Taken
         )
-        if taken.late:
-            log.info(
-                "results were not needed: known, or their runs are others' now", count=taken.late
-            )
+        if response.late:
+            log.info("results discarded as duplicate or reassigned", count=response.late)
         self._journal.delivered(results)
 
     async def _tell_output(self) -> None:
         wrote = []
-        for held, running in list(self._running.items())[:REPORT_MAX]:
+        for attempt, running in list(self._running.items())[:REPORT_MAX]:
             if running.said:
-                wrote.append(Wrote(held.execution_id, held.attempt, running.said))
+                wrote.append(Wrote(attempt.execution_id, attempt.attempt, running.said))
                 running.said = ""
         if wrote:
             await self._link.call("POST", f"{self._path}/report", Report(wrote=tuple(wrote)), Taken)
