@@ -1,8 +1,8 @@
-"""The programs `chronos` and `chronosctl`, and where an installation keeps their code.
+"""Entry points of `chronos` and `chronosctl`, and the location of their code.
 
-In a wheel, engine, analytics, app, pages and data lie in this folder, where no other distribution's
-`app` can overwrite them, and none is hidden by ours. Only our programs look here, before anywhere
-else. In a checkout the folders lie beside this one.
+In a wheel, engine, analytics, app, pages and data are inside this folder, so they cannot overwrite
+or shadow another distribution's `app` package. Only these entry points put the folder first on
+`sys.path`. In a source checkout, the packages are next to this folder.
 """
 
 from __future__ import annotations
@@ -17,22 +17,22 @@ ROOT: Final = _HERE if (_HERE / "engine").is_dir() else _HERE.parent
 
 
 def chronos() -> None:
-    """The program `chronos`."""
+    """Run the `chronos` server command."""
     _run("app.cli.serve")
 
 
 def chronosctl() -> None:
-    """The program `chronosctl`."""
+    """Run the `chronosctl` command-line client."""
     _run("app.cli.main")
 
 
 def rehearse() -> None:
-    """What `python -m chronos_cron.rehearsal` runs."""
+    """Run the scheduler simulation behind `python -m chronos_cron.rehearsal`."""
     _run("app.cli.rehearsal")
 
 
 def _run(module: str) -> None:
-    """Run a module's `main`; a library that an extra would bring is named in one sentence."""
+    """Run a module's `main`, exiting with an install hint if an optional library is missing."""
     sys.path.insert(0, str(ROOT))
     try:
         importlib.import_module(module).main()

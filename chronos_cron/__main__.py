@@ -1,4 +1,4 @@
-"""`python -m chronos_cron` is `chronos`."""
+"""Runs the `chronos` command as `python -m chronos_cron`."""
 
 from chronos_cron import chronos
 

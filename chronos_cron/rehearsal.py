@@ -1,4 +1,4 @@
-"""`python -m chronos_cron.rehearsal` says what jobs would do; the test kit of the SDK asks it."""
+"""Simulates when jobs would run. The SDK's test clock starts this as a subprocess."""
 
 from chronos_cron import rehearse
 
