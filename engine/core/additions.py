@@ -1,10 +1,10 @@
-"""What Python packages that are installed beside Chronos add to it, by their entry points.
+"""Loads the extensions that other installed Python packages provide as entry points.
 
     [project.entry-points."chronos.detectors"]
     quiet = "chronos_quiet.detector:Quiet"
 
-An entry is loaded with the registry that it is for. One that cannot be used is noted, and stops
-nothing.
+Each entry point is loaded together with the registry that it extends. If one cannot be used, the
+problem is recorded and loading continues.
 """
 
 from __future__ import annotations
@@ -20,16 +20,16 @@ from engine.core.version import VERSION
 
 PREFIX: Final = "chronos."
 OURS: Final = "chronos-cron"
-_UNREAD: Final = "nothing here reads its group"
+_UNREAD: Final = "is in an entry-point group that this process does not load"
 _problems: Final[dict[EntryPoint, str]] = {}
 
 
 class Unfit(ChronosError):
-    """An entry cannot be used; the message goes on after the name of its package."""
+    """An extension cannot be used. The message is written to follow its package's name."""
 
 
 class Addition(NamedTuple):
-    """An entry of a package; `problem` says why it cannot be used, and is empty where it can."""
+    """An extension from an installed package. `problem` is empty if it can be used."""
 
     name: str
     adds: str
@@ -39,12 +39,12 @@ class Addition(NamedTuple):
 
 
 def load(group: str, known: dict[str, Any], add: Callable[[str, Any], None]) -> None:
-    """Load what packages add to a registry.
+    """Load the extensions of an entry-point group into a registry.
 
     Args:
-        group: of their entry points.
-        known: what the registry has; what an entry at fault left there is taken out again.
-        add: takes a name and what it stands for; raises where it cannot.
+        group: the entry-point group.
+        known: the registry's contents. Anything that a failing extension added is removed again.
+        add: registers an object under a name, or raises an exception if it cannot.
     """
     for point in _points():
         if point.group != group:
@@ -53,7 +53,7 @@ def load(group: str, known: dict[str, Any], add: Callable[[str, Any], None]) -> 
         try:
             _check_version(point)
             add(point.name, point.load())
-        except (Exception, SystemExit) as error:  # whatever a package does as it is imported
+        except (Exception, SystemExit) as error:  # importing a package can raise anything
             for name in known.keys() - before:
                 del known[name]
             _problems[point] = _words(error)
@@ -62,56 +62,74 @@ def load(group: str, known: dict[str, Any], add: Callable[[str, Any], None]) -> 
 
 
 def names_in(group: str) -> list[str]:
-    """What packages add to a group, whether it can be used or not."""
+    """Return the names of all extensions in an entry-point group, usable or not."""
     return sorted({point.name for point in _points() if point.group == group})
 
 
 def refuse(group: str, name: str, problem: str) -> None:
-    """Note why what packages add under a name cannot be used."""
+    """Record why the extensions with a given group and name cannot be used."""
     for point in _points():
         if (point.group, point.name) == (group, name):
             _problems[point] = problem
 
 
 def problem_of(group: str, name: str) -> str:
-    """Why what a package adds under that name cannot be used; empty where nothing is wrong."""
-    found = (one for one in installed() if (PREFIX + one.adds, one.name) == (group, name))
-    return next((f"{one.package} {one.version} {one.problem}" for one in found if one.problem), "")
+    """Return why the named extension cannot be used, or "" if there is no problem."""
+    matches = (
+        extension
+        for extension in installed()
+        if (PREFIX + extension.adds, extension.name) == (group, name)
+    )
+    return next(
+        (
+            f"{extension.package} {extension.version} {extension.problem}"
+            for extension in matches
+            if extension.problem
+        ),
+        "",
+    )
 
 
 def installed() -> list[Addition]:
-    """All that packages add here."""
-    found = []
+    """Return all installed extensions, with any problems found while loading them."""
+    extensions = []
     for point in _points():
         package = version = ""
-        with suppress(Exception):  # what was cut off as it was installed has no metadata
+        with suppress(Exception):  # an interrupted installation has no metadata
             assert point.dist is not None
             package, version = point.dist.name, point.dist.version
         problem = _problems.get(point, _UNREAD)
         adds = point.group.removeprefix(PREFIX)
-        found.append(Addition(point.name, adds, package, version, problem))
-    return sorted(found)
+        extensions.append(Addition(point.name, adds, package, version, problem))
+    return sorted(extensions)
 
 
 @cache
 def _points() -> tuple[EntryPoint, ...]:
-    """Found once, and in the same order on all nodes; what is installed later needs a restart."""
-    known = entry_points()
-    groups = (group for group in known.groups if group.startswith(PREFIX))
-    points = (point for group in groups for point in known.select(group=group))
-    return tuple(sorted(points, key=lambda one: (one.group, one.name, one.value)))
+    """Return all Chronos entry points, in the same order on every node.
+
+    The result is cached, so packages that are installed later need a restart.
+    """
+    all_points = entry_points()
+    groups = (group for group in all_points.groups if group.startswith(PREFIX))
+    points = (point for group in groups for point in all_points.select(group=group))
+    return tuple(sorted(points, key=lambda point: (point.group, point.name, point.value)))
 
 
 def _check_version(point: EntryPoint) -> None:
-    wanted = [text for text in (point.dist and point.dist.requires) or () if OURS in text]
-    if not wanted:
+    requirements = [text for text in (point.dist and point.dist.requires) or () if OURS in text]
+    if not requirements:
         return
-    from packaging.requirements import Requirement  # only who has such packages needs it
+    from packaging.requirements import Requirement  # only needed if such packages are installed
 
-    for one in map(Requirement, wanted):
-        holds = one.marker is None or one.marker.evaluate({"extra": ""})
-        if holds and one.name == OURS and not one.specifier.contains(VERSION, prereleases=True):
-            raise Unfit(f"is for {OURS} {one.specifier}, and this is {VERSION}")
+    for requirement in map(Requirement, requirements):
+        holds = requirement.marker is None or requirement.marker.evaluate({"extra": ""})
+        if (
+            holds
+            and requirement.name == OURS
+            and not requirement.specifier.contains(VERSION, prereleases=True)
+        ):
+            raise Unfit(f"requires {OURS} {requirement.specifier}, but this is version {VERSION}")
 
 
 def _words(error: BaseException) -> str:

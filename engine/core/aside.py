@@ -1,4 +1,4 @@
-"""Damaged files: kept for whoever wants to look, out of the way of what takes their place."""
+"""Quarantines damaged files by renaming them, so that they can be inspected later."""
 
 from __future__ import annotations
 
@@ -11,9 +11,10 @@ _MARK = ".corrupt-"
 
 
 def set_aside(folder: Path, pattern: str, now_us: Instant) -> list[str]:
-    """Rename the files that match, but for those set aside before; their new paths.
+    """Quarantine the files that match a pattern, and return their new paths.
 
-    The name tells the time: `raft.journal.corrupt-20261127T175900Z`.
+    Files that are already quarantined are skipped. The new name includes the time:
+    `raft.journal.corrupt-20261127T175900Z`.
     """
     stamp = to_datetime(now_us).strftime("%Y%m%dT%H%M%SZ")
     moved = []
@@ -21,7 +22,7 @@ def set_aside(folder: Path, pattern: str, now_us: Instant) -> list[str]:
         if _MARK in path.name:
             continue
         target = path.with_name(f"{path.name}{_MARK}{stamp}")
-        if target.exists():  # twice within a second
+        if target.exists():  # quarantined twice in the same second
             target = path.with_name(f"{path.name}{_MARK}{stamp}-{now_us}")
         path.rename(target)
         moved.append(str(target))

@@ -1,4 +1,4 @@
-"""Whose certificates are trusted: as the usual variables say, otherwise as the system does."""
+"""Finds trusted certificate authorities from the standard variables or the system store."""
 
 from __future__ import annotations
 
@@ -12,15 +12,15 @@ from typing import Final
 import certifi
 
 FILES: Final = ("SSL_CERT_FILE", "CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE")
-"""Variables that name a file of certificates."""
+"""Environment variables that name a CA bundle file."""
 DIRECTORIES: Final = "SSL_CERT_DIR"
-"""Names directories, with colons between them, as `openssl rehash` makes them."""
+"""Variable with a colon-separated list of CA directories in `openssl rehash` format."""
 
 OWN: Final = "CHRONOS_CA_FILE"
-"""Names a file of authorities that are trusted besides."""
+"""Environment variable that names a file of additional trusted authorities."""
 CERTIFICATE: Final = "CHRONOS_CLIENT_CERT"
 KEY: Final = "CHRONOS_CLIENT_KEY"
-"""Name the files of a client's own certificate."""
+"""Environment variables that name the client's own certificate and key files."""
 
 SYSTEM: Final = (
     "/etc/ssl/certs/ca-certificates.crt",  # Debian, Alpine, Arch
@@ -35,39 +35,41 @@ _CERTIFICATE: Final = re.compile(
 
 
 def trusted_certificates(*more: Path, environment: Mapping[str, str] = os.environ) -> str:
-    """The certificates of all authorities that are trusted, as PEM.
+    """Return the certificates of all trusted authorities as PEM text.
 
-    They are those that the environment names, by whichever variable; where it names none, the
-    system's own; where it has none, those that Mozilla trusts.
+    The certificates named by environment variables are used if there are any. Otherwise the
+    system's store is used, or Mozilla's bundle if the system has none.
 
     Args:
-        more: files of certificates that are trusted besides.
-        environment: variables by their names.
+        more: files of additional certificates to trust.
+        environment: the environment variables.
 
     Raises:
-        OSError: one of `more` cannot be read.
-        ValueError: one of `more` holds no certificate.
+        OSError: a file in `more` cannot be read.
+        ValueError: a file in `more` contains no certificate.
     """
-    found = dict.fromkeys(_named(environment)) or dict.fromkeys(_system())
+    certificates = dict.fromkeys(_named(environment)) or dict.fromkeys(_system())
     for path in more:
-        own = _certificates(path.read_bytes())
-        if not own:
-            raise ValueError(f"{path} holds no certificate in PEM")
-        found |= dict.fromkeys(own)
-    return b"\n".join(found).decode("ascii") + "\n"
+        extra = _certificates(path.read_bytes())
+        if not extra:
+            raise ValueError(f"{path} contains no certificate in PEM format")
+        certificates |= dict.fromkeys(extra)
+    return b"\n".join(certificates).decode("ascii") + "\n"
 
 
 def client_context(environment: Mapping[str, str] = os.environ) -> ssl.SSLContext:
-    """TLS for a client that trusts these and `CHRONOS_CA_FILE`, and shows its own certificate.
+    """Create a client TLS context, with the client certificate if one is configured.
+
+    It trusts the default authorities and those in `CHRONOS_CA_FILE`.
 
     Raises:
-        ValueError: a file that a variable names cannot be used.
+        ValueError: a file named by an environment variable cannot be used.
     """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     authority, certificate, key = (environment.get(name, "") for name in (OWN, CERTIFICATE, KEY))
     try:
-        more = [Path(authority)] if authority else []
-        context.load_verify_locations(cadata=trusted_certificates(*more))
+        extra_files = [Path(authority)] if authority else []
+        context.load_verify_locations(cadata=trusted_certificates(*extra_files))
     except OSError as error:
         raise ValueError(f"{OWN} names {authority}: {error.strerror or error}") from None
     if certificate:
@@ -75,7 +77,9 @@ def client_context(environment: Mapping[str, str] = os.environ) -> ssl.SSLContex
             context.load_cert_chain(certificate, key or None, password="")
         except OSError as error:
             named = " and ".join(filter(None, [certificate, key]))
-            reason = f"{CERTIFICATE} and {KEY} name {named}: {error.strerror or error}"
+            reason = (
+                f"cannot load {named} (from {CERTIFICATE} and {KEY}): {error.strerror or error}"
+            )
             raise ValueError(reason) from None
     return context
 

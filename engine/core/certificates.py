@@ -1,4 +1,4 @@
-"""TLS of a listener, and of programs that know a listener by its certificate alone."""
+"""TLS contexts for listeners, and for clients that pin a listener's certificate."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ _HINT: Final = "name a PEM file"
 _NO_CHECK_TIME: Final = ssl.VerifyFlags(0x200000)
 """OpenSSL's X509_V_FLAG_NO_CHECK_TIME, which Python has no name for."""
 _ROUNDS: Final = 4
-"""Turns of a handshake, in each of which both sides speak once; it takes three at most."""
+"""Round trips allowed for an in-memory TLS handshake, which needs at most three."""
 
 
 class Files(NamedTuple):
-    """The files of a listener; `asks` says whether callers show a certificate, too."""
+    """A listener's TLS files. `asks` is whether clients must present a certificate."""
 
     cert: Path
     key: Path
@@ -30,14 +30,14 @@ class Files(NamedTuple):
 
 
 def listening(files: Files) -> ssl.SSLContext:
-    """TLS 1.2 or later for a listener.
+    """Create a server TLS context that requires TLS 1.2 or later.
 
     Raises:
-        OSError: a file cannot be read, or the certificate is not the key's (`ssl.SSLError`).
+        OSError: a file cannot be read, or the key does not match the certificate (`ssl.SSLError`).
     """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.minimum_version = ssl.TLSVersion.TLSv1_2
-    context.load_cert_chain(files.cert, files.key, password="")  # it never asks at a terminal
+    context.load_cert_chain(files.cert, files.key, password="")  # never prompt for a passphrase
     if files.client_ca is not None:
         context.load_verify_locations(files.client_ca)
     context.verify_mode = files.asks
@@ -45,20 +45,20 @@ def listening(files: Files) -> ssl.SSLContext:
 
 
 def shown_by(files: Files) -> str:
-    """The certificate that a listener shows, without those of its authorities."""
-    found = _CERTIFICATE.search(files.cert.read_text(encoding="ascii", errors="replace"))
-    return found.group() if found else ""
+    """Return a listener's own certificate as PEM, without the rest of its chain."""
+    match = _CERTIFICATE.search(files.cert.read_text(encoding="ascii", errors="replace"))
+    return match.group() if match else ""
 
 
 def knowing(certificate: str, own: Files | None = None) -> ssl.SSLContext:
-    """TLS for a client that speaks with whoever shows this very certificate, and nobody else.
+    """Create a client TLS context that accepts only one pinned server certificate.
 
-    Its name, its dates and its authority say nothing more, so that nodes reach each other by any
-    address, and while a clock is wrong.
+    The certificate's name, validity dates and issuer are not checked, so nodes can reach each other
+    at any address, even if a clock is wrong.
 
     Args:
-        certificate: as PEM.
-        own: what the client shows where it is asked.
+        certificate: the pinned certificate, as PEM.
+        own: the files of the certificate that the client presents if the server requests one.
     """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
@@ -70,7 +70,7 @@ def knowing(certificate: str, own: Files | None = None) -> ssl.SSLContext:
 
 
 def refusal(server: ssl.SSLContext, client: ssl.SSLContext) -> str:
-    """Why a server and a client would not speak with each other; empty where they would."""
+    """Try a TLS handshake in memory, and return why it fails, or "" if it succeeds."""
     to_server, to_client = ssl.MemoryBIO(), ssl.MemoryBIO()
     sides = (
         client.wrap_bio(to_client, to_server),
@@ -87,14 +87,14 @@ def refusal(server: ssl.SSLContext, client: ssl.SSLContext) -> str:
 
 
 def shows_to_others(files: Files) -> bool:
-    """Whether a node can show its certificate where other nodes ask as it does itself."""
+    """Return whether nodes with these TLS settings accept this node as a TLS client."""
     if files.asks is ssl.CERT_NONE:
         return False
     return not refusal(listening(files), knowing(shown_by(files), files))
 
 
 def faults(files: Files) -> Iterator[Problem]:
-    """What keeps a listener from using these files, each by the name of its setting."""
+    """Yield the problems that make a listener's TLS files unusable, by setting name."""
     named = {"cert_file": files.cert, "key_file": files.key, "client_ca_file": files.client_ca}
     texts = {}
     for field, path in named.items():
@@ -107,21 +107,27 @@ def faults(files: Files) -> Iterator[Problem]:
             continue
         if field == "key_file":
             if "PRIVATE KEY-----" not in texts[field]:
-                yield Problem(field, f"{path} holds no private key", _HINT)
+                yield Problem(field, f"{path} contains no private key", _HINT)
             elif "ENCRYPTED" in texts[field]:
-                reason = f"{path} is encrypted, and nobody is there to give its passphrase"
-                yield Problem(field, reason, "name a file without one, readable by the node only")
+                reason = f"{path} is encrypted, and the node cannot prompt for its passphrase"
+                yield Problem(
+                    field, reason, "use an unencrypted key file that only the node can read"
+                )
         elif not _CERTIFICATE.search(texts[field]):
-            yield Problem(field, f"{path} holds no certificate", _HINT)
+            yield Problem(field, f"{path} contains no certificate", _HINT)
 
 
 def mismatch(files: Files) -> Problem | None:
-    """What is wrong with files that are well by themselves; None where they fit each other."""
+    """Return the problem with loading a certificate and its key together, or None."""
     try:
         listening(files)
     except ssl.SSLError as error:
         if error.reason == "KEY_VALUES_MISMATCH":
-            return Problem("key_file", f"{files.key} is not the key of {files.cert}", "its own key")
+            return Problem(
+                "key_file",
+                f"{files.key} is not the key of {files.cert}",
+                "use the certificate's own private key",
+            )
         reason = (error.reason or str(error)).lower().replace("_", " ")
-        return Problem("cert_file", f"{files.cert} is refused: {reason}", "issue another")
+        return Problem("cert_file", f"{files.cert} was rejected: {reason}", "issue another")
     return None

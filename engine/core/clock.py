@@ -1,4 +1,4 @@
-"""The only reader of clocks. Wall time names moments, monotonic time measures intervals."""
+"""All access to clocks: wall time for timestamps, and monotonic time for intervals."""
 
 from __future__ import annotations
 
@@ -13,37 +13,37 @@ _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 SECOND_US = 1_000_000
 MINUTE_US = 60 * SECOND_US
 SECONDS_KEPT = 4_096
-"""Seconds whose text is kept: thousands of jobs fire, or were made, in the same one."""
+"""How many formatted seconds are cached. Thousands of jobs often share the same second."""
 _FIRST = -62_135_596_800 * SECOND_US  # 0001-01-01
 _LAST = 253_402_300_800 * SECOND_US - 1  # the end of 9999
 
 
 class Clock(Protocol):
-    """What the engine knows of time."""
+    """The interface through which the engine reads wall and monotonic time."""
 
     def now_us(self) -> Instant:
-        """Wall time, microseconds since the epoch, UTC."""
+        """Return the wall time in microseconds since the Unix epoch."""
         ...
 
     def monotonic_us(self) -> int:
-        """Microseconds of a clock that never runs backwards; only differences mean anything."""
+        """Return monotonic time in microseconds. Only differences between values are meaningful."""
         ...
 
 
 class SystemClock:
-    """The clock of the machine."""
+    """The machine's real clock."""
 
     def now_us(self) -> Instant:
-        """Wall time, microseconds since the epoch, UTC."""
+        """Return the wall time in microseconds since the Unix epoch."""
         return time.time_ns() // 1000
 
     def monotonic_us(self) -> int:
-        """Microseconds of the machine's monotonic clock."""
+        """Return the machine's monotonic time in microseconds."""
         return time.monotonic_ns() // 1000
 
 
 def to_datetime(instant: Instant) -> datetime:
-    """The aware UTC datetime of an instant.
+    """Convert microseconds since the Unix epoch to an aware UTC datetime.
 
     >>> to_datetime(0).isoformat()
     '1970-01-01T00:00:00+00:00'
@@ -52,10 +52,10 @@ def to_datetime(instant: Instant) -> datetime:
 
 
 def from_datetime(moment: datetime) -> Instant:
-    """The instant of an aware datetime; exact to the microsecond.
+    """Convert an aware datetime to exact microseconds since the Unix epoch.
 
     Raises:
-        ValueError: the datetime is naive; say which zone it is in.
+        ValueError: the datetime has no time zone.
     """
     if moment.tzinfo is None:
         raise ValueError("a datetime needs a time zone")
@@ -63,9 +63,9 @@ def from_datetime(moment: datetime) -> Instant:
 
 
 def rfc3339(instant: Instant | None) -> str | None:
-    """An instant as RFC 3339 text in UTC; fractions only where there are any.
+    """Format an instant as RFC 3339 in UTC, with fractional seconds only if nonzero.
 
-    What the calendar of RFC 3339 cannot tell (years below 1 or above 9999) is told as its end.
+    Instants outside the years 1 to 9999 are clamped to that range.
 
     >>> rfc3339(1_500_000)
     '1970-01-01T00:00:01.500000Z'

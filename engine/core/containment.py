@@ -23,15 +23,15 @@ LOG_INTERVAL_S: Final = 60.0
 LOG_BURST: Final = 20
 """A task logs at most this many tracebacks per interval, however many of its items fail."""
 EXPIRY_S: Final = 900.0
-"""An item that is not tried again, for example because it was deleted, is reported this long."""
+"""How long a failed item is reported if it is never retried, as when it was deleted."""
 RECOVERY_S: Final = 30.0
-"""An item that succeeds again is still reported this long, so that the notifier sees it."""
+"""How long a recovered item is still reported, so that the notifier sees its failure."""
 ITEMS_MAX: Final = 1000
 
 
 @dataclass(slots=True)
 class ItemFailure:
-    """The latest failure of one item. Times are monotonic seconds."""
+    """The latest failure of one item in a background task. Times are monotonic seconds."""
 
     kind: str
     name: str
@@ -41,7 +41,7 @@ class ItemFailure:
 
 
 class ItemFailures:
-    """The items that one task currently fails to process. Thread-safe."""
+    """Thread-safe record of the items that a background task is failing to process."""
 
     def __init__(self, task: str, now: Callable[[], float] = time.monotonic):
         self._task = task
@@ -52,7 +52,7 @@ class ItemFailures:
         self._burst_left = 0
 
     def record_failure(self, kind: str, name: str, error: BaseException) -> None:
-        """Remember that an item failed, and log the traceback unless it was logged recently."""
+        """Record that an item failed, and log the traceback unless it was logged recently."""
         now = self._now()
         with self._lock:
             item = self._items.pop((kind, name), None) or ItemFailure(kind, name)
@@ -77,12 +77,12 @@ class ItemFailures:
         )
 
     def record_success(self, kind: str, name: str) -> None:
-        """Let the alarm for an item resolve, if it had failed."""
+        """Record that an item succeeded, so that any alarm for it can resolve."""
         if self._items and (item := self._items.get((kind, name))):
             item.expires = min(item.expires, self._now() + RECOVERY_S)
 
     def current(self) -> list[ItemFailure]:
-        """The items that count as failing, the most recent failure last."""
+        """Return the items that count as failing, with the most recent failure last."""
         now = self._now()
         with self._lock:
             self._items = {key: item for key, item in self._items.items() if item.expires > now}
@@ -129,17 +129,17 @@ class contained:  # noqa: N801  # named like `contextlib.suppress`
 
 
 def report_item_failure(kind: str, name: str, error: BaseException) -> None:
-    """Report an error that the caller caught itself, as `contained` does."""
+    """Report an item's error that the caller has already caught, as `contained` would."""
     item_failures.get().record_failure(kind, name, error)
 
 
 def report_item_success(kind: str, name: str) -> None:
-    """Let the alarm for an item resolve, because it was processed or no longer exists."""
+    """Report that an item was processed or no longer exists, so its alarm can resolve."""
     item_failures.get().record_success(kind, name)
 
 
 def describe_error(error: BaseException) -> str:
-    """An unexpected error as a short text that can be stored as the reason for a failure.
+    """Format an unexpected exception as a short text to store as a failure's reason.
 
     >>> describe_error(ZeroDivisionError("division by zero"))
     'ZeroDivisionError: division by zero'

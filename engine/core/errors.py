@@ -1,11 +1,11 @@
-"""The exception tree of Chronos. Expected refusals are values; these are broken promises.
+"""The exception hierarchy of Chronos. Expected refusals are return values instead.
 
 ChronosError
-├── InvalidDocument      what a person wrote is wrong; carries one Problem per fault
+├── InvalidDocument      user input is invalid; has one Problem for each error
 ├── NotReady             no leader is known; retry after a moment
-├── OutcomeUnknown       a proposal was sent and not answered; retry with the same request id
-├── CorruptData          a file of ours does not have the bytes that were written
-└── Incompatible         data or a peer speaks a version that this build does not know
+├── OutcomeUnknown       a proposal got no response; retry with the same request ID
+├── CorruptData          a data file does not contain what was written to it
+└── Incompatible         data or a peer uses a version that this build does not support
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """One fault in what a person wrote: the field's path, what was wrong, what would be right."""
+    """One validation error in user input: the field's path, the reason and a hint."""
 
     field: str
     reason: str
@@ -28,11 +28,11 @@ class Problem:
 
 
 class ChronosError(Exception):
-    """Any error that Chronos raises on purpose."""
+    """Base class of all errors that Chronos raises deliberately."""
 
 
 class InvalidDocument(ChronosError):
-    """A document is not acceptable; mend each listed problem and send it again."""
+    """A document failed validation. Fix each listed problem and send it again."""
 
     def __init__(self, problems: Iterable[Problem]):
         self.problems = tuple(problems)
@@ -40,16 +40,16 @@ class InvalidDocument(ChronosError):
 
 
 class NotReady(ChronosError):
-    """No leader is known, or this node still catches up; retry after a moment."""
+    """No leader is known, or this node is still catching up. Retry after a moment."""
 
 
 class OutcomeUnknown(ChronosError):
-    """The proposal may or may not be committed; retry with the same request id."""
+    """A write may or may not have been committed. Retry it with the same request ID."""
 
 
 class CorruptData(ChronosError):
-    """A file does not hold what was written; move it aside and rebuild from peers."""
+    """A data file is corrupt. Quarantine it and rebuild its contents from other nodes."""
 
 
 class Incompatible(ChronosError):
-    """Data or a peer uses a version unknown to this build; upgrade this node first."""
+    """Data or a peer uses a version that this build does not support. Upgrade this node."""

@@ -1,7 +1,7 @@
-"""What an installation may lack: libraries by the extra of `chronos-cron` that brings them.
+"""Maps optional libraries to the `chronos-cron` extras that install them.
 
-A plain installation is `chronosctl` alone. Code imports what it needs; where the program begins, a
-library that is not there becomes one sentence.
+The base installation contains only `chronosctl`. Code imports libraries normally, and the entry
+points turn a missing one into a one-line install hint.
 """
 
 from __future__ import annotations
@@ -45,11 +45,11 @@ LIBRARIES: Final = {
     "plugins": ("wasmtime",),
     "console": ("streamlit", "anyio", "starlette"),
 }
-"""Each library under the first extra that names it."""
+"""The libraries of each extra. A shared library is attributed to the first extra listed."""
 
 
 def lacks(extra: str) -> str | None:
-    """Why what an extra brings cannot be done here; None where it can."""
+    """Return an install hint if a library of an extra is missing, or None otherwise."""
     for library in LIBRARIES[extra]:
         if find_spec(library) is None:
             return _sentence(library, extra)
@@ -57,7 +57,7 @@ def lacks(extra: str) -> str | None:
 
 
 def explain(error: ModuleNotFoundError) -> str | None:
-    """What to install so that an import works; None where no extra brings it."""
+    """Return an install hint for a failed import, or None if no extra provides the library."""
     library = (error.name or "").partition(".")[0]
     for extra, libraries in LIBRARIES.items():
         if library in libraries:

@@ -1,4 +1,4 @@
-"""Which hosts are the machine that asks."""
+"""Detects URLs that refer to the local machine."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 
 
 def is_this_machine(url: str) -> bool:
-    """Whether a URL names the machine that asks.
+    """Return whether a URL's host is localhost or a loopback address.
 
     >>> is_this_machine("http://127.0.0.1:8080"), is_this_machine("http://[::1]:1/a")
     (True, True)

@@ -1,6 +1,7 @@
-"""A value that holds for a while only: whoever wants it for longer gives it again.
+"""A value that expires unless it is renewed.
 
-So each fault on purpose has its own end where it acts. Nobody has to be there to take it back.
+Injected faults use it so that they end on their own, even if nothing is left running to remove
+them.
 """
 
 from __future__ import annotations
@@ -14,14 +15,14 @@ T = TypeVar("T")
 _MACHINE: Final = SystemClock()
 
 LASTS_US: Final = 4 * SECOND_US
-"""So long a fault holds that is not given again: with its way here less than 5 s."""
+"""How long an injected fault lasts unless renewed. With delivery time it is under 5 s."""
 
 
 class Lasting(Generic[T]):
-    """See the module; given in one thread, and read in any.
+    """A value that expires unless it is renewed. Set it in one thread and read it in any.
 
     Args:
-        monotonic_us: microseconds of a clock that nobody sets.
+        monotonic_us: returns the monotonic time in microseconds.
 
     Attributes:
         hits: incremented by the code that applies the value, each time it changes an outcome.
@@ -35,11 +36,11 @@ class Lasting(Generic[T]):
         self.hits = 0
 
     def give(self, value: T, lasts_us: int) -> None:
-        """Have it hold for so long from now on; not at all where that is 0."""
+        """Set the value for `lasts_us` microseconds from now, or clear it if that is 0."""
         self._held = (value, self._monotonic_us() + lasts_us) if lasts_us > 0 else None
 
     @property
     def value(self) -> T | None:
-        """What holds now."""
-        held = self._held
-        return held[0] if held is not None and self._monotonic_us() < held[1] else None
+        """The current value, or None if it has expired or was never set."""
+        entry = self._held
+        return entry[0] if entry is not None and self._monotonic_us() < entry[1] else None

@@ -1,6 +1,7 @@
-"""A module of ours as a process of its own, whatever lies in the working folder or on PYTHONPATH.
+"""Runs a Chronos module as a subprocess, regardless of working directory or PYTHONPATH.
 
-`python -m` would look in the working folder first, and take a user's `app.py` for ours.
+`python -m` would search the working directory first, and could import a user's `app.py` instead of
+the Chronos package.
 """
 
 from __future__ import annotations
@@ -11,11 +12,11 @@ from pathlib import Path
 from typing import Final
 
 ROOT: Final = Path(__file__).resolve().parents[2]
-"""Where engine, analytics, app, pages and data lie."""
+"""The directory that contains engine, analytics, app, pages and data."""
 
 
 def program(module: str, *arguments: str) -> list[str]:
-    """The command line that runs a module, found among ours first."""
+    """Return the command line that runs a module with the Chronos packages first on the path."""
     return [sys.executable, "-P", str(Path(__file__).resolve()), module, *arguments]
 
 

@@ -1,8 +1,8 @@
-"""One name, one object: how a protocol, or anything else that is one file, is found.
+"""Registries that look up pluggable components, such as protocols, by name.
 
-A registry scans the package where its kind lives, and adds what installed packages bring. A module
-whose library is absent is not an error until somebody asks for it; then the answer says what to
-install.
+A registry scans the package that holds its components, and adds extensions from installed packages.
+A module whose library is missing causes no error until it is requested, and then the error says
+what to install.
 """
 
 from __future__ import annotations
@@ -22,24 +22,27 @@ T = TypeVar("T")
 
 
 def import_all(package: str, path: Iterable[str]) -> None:
-    """Import every module of a package, so that what each declares is known; called by itself."""
+    """Import every module of a package, so that their declarations are registered.
+
+    The package calls this on itself.
+    """
     for module in iter_modules(path):
         import_module(f"{package}.{module.name}")
 
 
 class UnknownName(ChronosError):
-    """Nothing is registered under the name; the message names what is, and the nearest."""
+    """Nothing is registered under a name. The message suggests valid or similar names."""
 
 
 class Registry(Generic[T]):
-    """Objects of one kind by name; filled by the first question that is asked of it.
+    """Components of one kind by name, loaded lazily on the first lookup.
 
     Args:
-        noun: what one of them is called in messages, "protocol".
-        package: the package whose every module is imported, each registering what it holds.
-        group: the entry-point group of other distributions; the entry's name is the object's.
-        modules: by name, the module that registers it where that has another name.
-        has: what an object of another distribution must have to be one.
+        noun: what a component is called in messages, such as "protocol".
+        package: the package whose modules register the built-in components when imported.
+        group: the entry-point group for extensions. An entry point's name is the component's name.
+        modules: maps a component's name to the module that registers it, if the two differ.
+        has: the attributes that a component from an extension must have.
     """
 
     def __init__(
@@ -65,17 +68,18 @@ class Registry(Generic[T]):
         _REGISTRIES.append(self)
 
     def register(self, name: str) -> Callable[[T], T]:
-        """Decorate the object that `name` means.
+        """Return a decorator that registers a component under `name`.
 
         Raises:
-            ValueError: the name is taken by another object.
+            ValueError: another component is already registered under the name.
         """
 
         def keep(thing: T) -> T:
             if self._known.get(name, thing) is not thing:
                 if name not in self._added:
                     raise ValueError(f"the {self._noun} {name} is registered twice")
-                self._added -= {name}  # ours was imported later, and goes first
+                # a built-in component overrides an extension that was loaded earlier
+                self._added -= {name}
                 refuse(self._group, name, self._taken(name))
             self._known[name] = thing
             return thing
@@ -83,12 +87,12 @@ class Registry(Generic[T]):
         return keep
 
     def get(self, name: str) -> T:
-        """The object of that name.
+        """Return the component registered under a name, importing it if necessary.
 
         Raises:
-            UnknownName: there is none, or its library is not installed.
+            UnknownName: there is no such component, or its library is not installed.
         """
-        if name not in self._known:  # no other module is imported than that which registers it
+        if name not in self._known:  # first import only the module that should register it
             module = self._modules.get(name, name)
             if module.isidentifier():
                 self._load(module)
@@ -109,43 +113,48 @@ class Registry(Generic[T]):
         raise UnknownName(f"{name!r} is not a known {self._noun}; {hint}")
 
     def names(self) -> tuple[str, ...]:
-        """Every name that `get` answers, sorted."""
+        """Return the sorted names of all available components."""
         self._scan()
         return tuple(sorted(self._known))
 
     def is_added(self, name: str) -> bool:
-        """Whether another package brought it."""
+        """Return whether a component comes from an extension package."""
         return name in self._added
 
     def add_installed(self) -> None:
-        """Add what installed packages bring, once."""
+        """Load the components from installed extension packages, if not already done."""
         with self._lock:
             if not self._looked:
                 self._looked = True
                 self._load_entry_points()
 
     def _load_entry_points(self) -> None:
-        ours, before = frozenset(self._known), dict[str, Any](self._known)
+        built_in, before = frozenset(self._known), dict[str, Any](self._known)
 
-        def add(name: str, thing: Any) -> None:
+        def add(name: str, component: Any) -> None:
             module = f"{self._package}.{self._modules.get(name, name)}"
-            known = before.get(name, thing)
-            if known is not thing or (name.isidentifier() and find_spec(module)):
+            existing = before.get(name, component)
+            if existing is not component or (name.isidentifier() and find_spec(module)):
                 raise Unfit(self._taken(name))
             if name not in self._known:  # it may have registered itself
-                self.register(name)(thing)
-            before[name] = thing
-            if lacking := [one for one in self._has if not hasattr(self._known[name], one)]:
-                raise Unfit(f"cannot be loaded: it is no {self._noun}, as it has no {lacking[0]}")
+                self.register(name)(component)
+            before[name] = component
+            if missing := [
+                attribute for attribute in self._has if not hasattr(self._known[name], attribute)
+            ]:
+                raise Unfit(
+                    f"cannot be loaded: it is not a valid {self._noun} because it has no "
+                    f"{missing[0]}"
+                )
 
         load(self._group, self._known, add)
-        self._added = frozenset(self._known) - ours
+        self._added = frozenset(self._known) - built_in
 
     def _taken(self, name: str) -> str:
-        return f"cannot be loaded: the {self._noun} {name} is there already"
+        return f"cannot be loaded: the {self._noun} {name} already exists"
 
     def _load(self, module: str) -> None:
-        """Import a module of the package, if there is one and its library is here."""
+        """Import a module of the package if it exists, and record any missing library."""
         path = f"{self._package}.{module}"
         try:
             import_module(path)
@@ -167,6 +176,6 @@ _REGISTRIES: Final[list[Registry[Any]]] = []
 
 
 def add_installed() -> None:
-    """Add what installed packages bring to all registries that this process has."""
+    """Load installed extensions into all registries in this process."""
     for registry in _REGISTRIES:
         registry.add_installed()

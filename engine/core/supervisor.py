@@ -33,7 +33,7 @@ URGENT_DELAY_S_MAX: Final = 5.0
 STABLE_S: Final = 60.0
 """A restarted task has recovered, and its backoff is reset, once it has run this long."""
 RECURRENCE_S: Final = 1800.0
-"""A task that fails again within this time must outlast that interval twice to recover."""
+"""A task that fails again within this time must run twice that gap to count as recovered."""
 STOP_POLL_S: Final = 0.05
 
 Work = Callable[[], Coroutine[Any, Any, None]]
@@ -46,12 +46,12 @@ class UnexpectedExitError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class TaskStatus:
-    """The condition of the tasks or threads that share one name.
+    """The status of the background tasks or threads that share one name.
 
     Attributes:
         state: "restarting" during the backoff, then "recovering" until the task is stable.
-        restarts: since the node started.
-        error: the type of the exception, until the task has recovered. Never its message.
+        restarts: the number of restarts since the node started.
+        error: the exception's type, until the task has recovered. Never its message.
         failing_items: how many jobs, runs, files or resources the task cannot process.
     """
 
@@ -63,7 +63,7 @@ class TaskStatus:
 
     @property
     def is_failing(self) -> bool:
-        """Whether the task raises an alarm."""
+        """Whether the task has failed or has failing items, which raises an alarm."""
         return self.state != "running" or self.failing_items > 0
 
 
@@ -94,7 +94,7 @@ class _Task:
         ran_s = self._now() - self._resumed
         is_first = self.state == "running"
         self._delay_s = FIRST_DELAY_S if is_first else min(2 * self._delay_s, delay_s_max)
-        # Otherwise the alarm of a task that fails in each of its rare rounds would come and go.
+        # Otherwise the alarm would flap for a task that runs rarely and fails every time.
         self._recurrence_s = ran_s if self.error and ran_s < RECURRENCE_S else 0.0
         self._resumed = self._now() + self._delay_s
         self.error = type(error).__name__
@@ -102,11 +102,11 @@ class _Task:
 
 
 class Supervisor:
-    """Knows the background tasks of one node. Thread-safe.
+    """Thread-safe tracker of a node's background tasks and their failures.
 
     Args:
         on_fatal: called with the reason when a critical thread fails, in that thread.
-        now: monotonic seconds.
+        now: returns the monotonic time in seconds.
     """
 
     def __init__(
@@ -121,11 +121,11 @@ class Supervisor:
         self._restarts: Counter[str] = Counter()
 
     def activate(self) -> None:
-        """Supervise whatever the calling task or thread starts from now on."""
+        """Make this the supervisor of all tasks that the calling task or thread starts."""
         _current.set(self)
 
     def statuses(self) -> list[TaskStatus]:
-        """The tasks that run now, sorted by name."""
+        """Return the status of the current background tasks, sorted by name."""
         by_name: dict[str, list[_Task]] = {}
         with self._lock:
             for task in self._tasks:
@@ -133,7 +133,7 @@ class Supervisor:
         return [self._status(name, by_name[name]) for name in sorted(by_name)]
 
     def restarts(self) -> dict[str, int]:
-        """The number of restarts of every task that has run on this node, by name."""
+        """Return the restart count of every task that has run on this node, by name."""
         with self._lock:
             return dict(self._restarts)
 
@@ -172,7 +172,7 @@ class Supervisor:
 
 
 _current: Final = contextvars.ContextVar("supervisor", default=Supervisor())  # noqa: B039
-"""Outside a node, tasks are restarted and logged all the same, but nothing reads their status."""
+"""The active supervisor. Outside a node, a default one restarts and logs failed tasks."""
 
 
 def spawn(
@@ -187,7 +187,7 @@ def spawn(
     """Start a task that calls `work` again, with exponential backoff, whenever it fails.
 
     Args:
-        name: see the module's description.
+        name: a fixed name, never user input, because it appears in metrics and `/health`.
         work: must be safe to call again after it failed at any point.
         item: the resource that this task serves, if there is one task per resource.
         may_return: whether `work` is finite. Otherwise returning counts as a failure.
@@ -229,13 +229,13 @@ def spawn(
 def supervised_thread(
     name: str, work: Callable[[], None], *, is_stopped: Callable[[], bool] | None = None
 ) -> threading.Thread:
-    """A daemon thread, not yet started, that calls `work` again whenever it fails.
+    """Return an unstarted daemon thread that calls `work` again whenever it fails.
 
     Args:
-        name: see the module's description.
+        name: a fixed name, never user input, because it appears in metrics and `/health`.
         work: must be safe to call again after it failed at any point.
-        is_stopped: whether the owner has asked `work` to end. Returning before that counts as a
-            failure. None if `work` is finite.
+        is_stopped: returns whether the owner has asked `work` to end. Returning before that counts
+            as a failure. None if `work` is finite.
     """
     supervisor = _current.get()
     stopped = is_stopped or (lambda: False)
@@ -263,7 +263,7 @@ def supervised_thread(
 
 
 def critical_thread(name: str, work: Callable[[], None]) -> threading.Thread:
-    """A daemon thread, not yet started, that cannot be restarted: its failure stops the node."""
+    """Return an unstarted daemon thread that is never restarted: its failure stops the node."""
     supervisor = _current.get()
 
     def supervise() -> None:

@@ -1,8 +1,8 @@
-"""What the most numerous nouns are made of: frozen structs that cost little room and no collection.
+"""Base classes for compact, frozen structs that the garbage collector does not track.
 
-Garbage collection never looks at a value, so that a million jobs do not hold up a tick; for that it
-must not be part of a cycle, which a frozen thing cannot. As JSON a field at its default is left
-out where it *is* the default's object; `engine/model/sharing.py` sees to that for what is kept.
+Because they are untracked, a million jobs do not delay a scheduler tick. This requires that they
+are never part of a reference cycle, which being frozen guarantees. A field is omitted from JSON
+only if its value *is* the default object, which interning ensures for stored values.
 """
 
 from __future__ import annotations
@@ -11,8 +11,8 @@ import msgspec
 
 
 class Value(msgspec.Struct, frozen=True, kw_only=True, gc=False, omit_defaults=True):
-    """Base of values; change one with `msgspec.structs.replace`."""
+    """Base class of immutable values. Use `msgspec.structs.replace` to get a changed copy."""
 
 
 class Record(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """Base of what is made in thousands, as by each run; as JSON it says all of its fields."""
+    """Base class of high-volume records, such as one per run. JSON includes all fields."""

@@ -1,26 +1,26 @@
-"""The version of Chronos and the level of its log format."""
+"""The Chronos release version and its log format level."""
 
 VERSION = "0.1.2"
-"""Unique to each release. `tests/tidy/test_version.py` checks the copies in packaging files."""
+"""The release version. A test checks that the copies in packaging files match it."""
 
 BUILT_US = 1_796_083_200_000_000
-"""The first of the month of the release: a clock that shows less is wrong."""
+"""The first day of the release month. A clock that shows an earlier time is wrong."""
 
 LEVEL = 4
-"""Up to where this build understands the log; `engine/state/features.py` says what needs which.
+"""The highest log format level that this build supports. Each level adds features.
 
-0: all that was there before levels were counted.
-1: dialects, clock-change policies, bounds, drawn windows, catch-up windows, calendars, pauses,
-   backfills, and superseded fire times in edits.
-2: attempts that a living dispatcher lost; snapshots in lines (`engine/state/snapshot.py`); enabling
-   and backfills by a generation.
-3: entries that say by which level's rules they are decided (`engine/state/entry.py`): attempts that
-   end with a cancelled run, the version that sent an attempt, runs that end with a disabled job,
-   fire times in line, waits that a target asks for, answers after which nothing is tried again; a
-   time of the log that can be set back (`engine/state/rules/time.py`); what was sent under a
-   caller's key; edits that change nothing make no version; redrives.
-4: the rules of release 0.1.2, which `engine/state/rules` applies where `context.level >= 4`.
+- 0: everything that existed before levels were introduced.
+- 1: cron dialects, clock-change policies, schedule bounds, random start windows, catch-up windows,
+  calendars, pauses, backfills, and superseded fire times in edits.
+- 2: attempts lost by a dispatcher that is still alive; line-based snapshots; enabling and backfills
+  tied to a schedule generation.
+- 3: entries that record which level's rules apply to them; attempts that end when their run is
+  cancelled; the job version that sent an attempt; runs that end when their job is disabled; queued
+  fire times; retry delays requested by a target; responses that are never retried; setting the
+  log's time back; digests of requests sent with an idempotency key; no new version for edits that
+  change nothing; redrives.
+- 4: the rules of release 0.1.2, which the state machine applies where `context.level >= 4`.
 """
 
 RELEASED_LEVEL = 2
-"""Up to where the first release understands the log, and so every node, whatever it runs."""
+"""The log format level of the first release, which every node therefore supports."""

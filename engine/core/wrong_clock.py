@@ -1,4 +1,4 @@
-"""A clock that an experiment may have ahead, for as long as it looks after it."""
+"""A clock that a chaos experiment can set ahead, for as long as it renews the fault."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from engine.core.lasting import Lasting
 
 
 class WrongClock:
-    """The clock of the machine, and by how much it is ahead on purpose.
+    """Wraps a clock and adds a deliberate, expiring offset to its wall time.
 
     Attributes:
-        ahead_us: microseconds; what measures intervals stays right.
+        ahead_us: the offset in microseconds. Monotonic time is not affected.
     """
 
     def __init__(self, clock: Clock):
@@ -20,7 +20,7 @@ class WrongClock:
         self.ahead_us: Lasting[int] = Lasting(clock.monotonic_us)
 
     def now_us(self) -> Instant:
-        """Wall time as it would be read, microseconds since the epoch, UTC."""
+        """Return the wall time in microseconds since the Unix epoch, plus any injected offset."""
         if ahead_us := self.ahead_us.value:
             self.ahead_us.hits += 1
             return self._now_us() + ahead_us
