@@ -1,6 +1,7 @@
-"""An HTTP/1.1 answer as it comes in: where it ends, what is kept of it, what follows for its link.
+"""Incremental parser for HTTP/1.1 responses. It does no I/O.
 
-Pure: bytes go in, nothing is read or written here.
+It finds where a response ends, stores the start of its body, and determines whether the connection
+can be reused.
 """
 
 from __future__ import annotations
@@ -17,18 +18,18 @@ from engine.dispatch.notes import Notes, notes_of
 from engine.dispatch.prepared import shown_headers
 
 READ_BYTES_MAX: Final = 1 << 20
-"""A longer answer is cut off; its status code has been read by then."""
+"""Longer response bodies are cut off. The status code has been read by then."""
 
 HEAD_BYTES_MAX: Final = 256 << 10
 LINE_BYTES_MAX: Final = 4096
-"""Of a chunk's size with its extensions."""
+"""Maximum length of a chunk-size line, including its extensions."""
 
 SWITCHED: Final = 101
 BODILESS: Final = (SWITCHED, 204, 304)
 
 _HEAD_CACHED_MAX: Final = 2048
 _MARGIN_US: Final = 1_000_000
-"""So much before the target closes an idle connection, it is not used any more."""
+"""An idle connection is retired this long before the target would close it."""
 
 _END: Final = re.compile(rb"\n\r?\n")
 _STATUS: Final = re.compile(rb"HTTP/1\.([01]) +([1-9][0-9][0-9])(?: .*)?\r?")
@@ -38,20 +39,21 @@ _encode = msgspec.json.Encoder().encode
 
 
 class BadAnswer(Exception):
-    """What came is no HTTP answer; the message says why."""
+    """A target's response is not valid HTTP. The message gives the reason."""
 
 
 @dataclass(frozen=True, slots=True)
 class Head:
-    """Status and headers of an answer.
+    """The status line and headers of an HTTP response.
 
     Attributes:
-        version: of HTTP, such as 1.1.
-        length: bytes of the body; None where it ends by itself or with the connection.
-        keeps: whether the connection may be used again.
-        idle_us: for how long, where the target said so; 0 otherwise.
-        shown: the headers as a JSON object, secrets hidden.
-        notes: what else they say.
+        version: the HTTP version, such as 1.1.
+        length: the body length in bytes, or None if the body is chunked or ends with the
+            connection.
+        keeps: whether the connection can be reused.
+        idle_us: how long the connection may stay idle, if the target specified it. Otherwise 0.
+        shown: the headers as a JSON object, with secrets redacted.
+        notes: other information parsed from the headers.
     """
 
     version: str
@@ -65,10 +67,10 @@ class Head:
 
 
 def read_head(data: bytes) -> Head:
-    """Read the bytes from the status line to the last header.
+    """Parse the status line and headers of an HTTP response.
 
     Raises:
-        BadAnswer: they are none.
+        BadAnswer: the bytes are not a valid response head.
     """
     return _cached(data) if len(data) <= _HEAD_CACHED_MAX else _read(data)
 
@@ -77,7 +79,7 @@ def _read(data: bytes) -> Head:
     lines = data.split(b"\n")
     status = _STATUS.fullmatch(lines[0])
     if status is None:
-        raise BadAnswer("the answer is not HTTP/1")
+        raise BadAnswer("the response is not HTTP/1")
     headers: dict[str, str] = {}
     lengths: set[str] = set()
     codings = connection = ""
@@ -100,24 +102,24 @@ def _read(data: bytes) -> Head:
     keeps = "close" not in options and (version == "1.1" or "keep-alive" in options)
     idle = _IDLE.search(next((headers[n] for n in headers if n.lower() == "keep-alive"), ""))
     idle_us = max(1, int(idle[1]) * 1_000_000 - _MARGIN_US) if idle else 0
-    shown = _encode(shown_headers(headers)).decode()
-    return Head(version, code, length, chunked, keeps, idle_us, shown, notes_of(headers))
+    redacted = _encode(shown_headers(headers)).decode()
+    return Head(version, code, length, chunked, keeps, idle_us, redacted, notes_of(headers))
 
 
 _cached = lru_cache(maxsize=1024)(_read)
 
 
-def _length(found: set[str]) -> int | None:
-    if not found:
+def _length(values: set[str]) -> int | None:
+    if not values:
         return None
-    text = found.pop()
-    if found or not text.isascii() or not text.isdigit() or len(text) > 18:
-        raise BadAnswer("the answer's Content-Length cannot be read")
+    text = values.pop()
+    if values or not text.isascii() or not text.isdigit() or len(text) > 18:
+        raise BadAnswer("the response has an invalid Content-Length")
     return int(text)
 
 
 class _Chunk(Enum):
-    """What comes next of an answer in chunks."""
+    """The part of a chunked HTTP response that the parser expects next."""
 
     SIZE = 1
     DATA = 2
@@ -126,16 +128,17 @@ class _Chunk(Enum):
 
 
 class Answer:
-    """See the module; `take` what comes until it says that the answer is over.
+    """Incremental HTTP response parser. Pass received bytes to `take` until it returns True.
 
     Args:
-        kept_max: so many bytes of the body are kept.
-        bodiless: the answer has no body whatever its headers say: it is one to HEAD.
+        kept_max: the maximum number of body bytes to store.
+        bodiless: whether the response has no body regardless of its headers, as for a HEAD request.
 
     Attributes:
-        head: None until it has come.
-        body: the kept bytes; `total` counts all so far, and beyond `READ_BYTES_MAX` it is `cut`.
-        clean: it ended where its head said, and nothing came behind it.
+        head: the status and headers, or None until they have arrived.
+        body: the stored part of the body. `total` counts all body bytes so far, and `cut` is set
+            once they exceed `READ_BYTES_MAX`.
+        clean: whether the response ended where its headers said, with no trailing data.
     """
 
     __slots__ = (
@@ -163,10 +166,10 @@ class Answer:
         self.cut = self.clean = False
 
     def take(self, data: bytes) -> bool:
-        """Take what came; True when the answer is over.
+        """Parse newly received bytes, and return whether the response is complete.
 
         Raises:
-            BadAnswer: it is no HTTP answer.
+            BadAnswer: the bytes are not a valid HTTP response.
         """
         if self.head is None:
             data = self._take_head(self._buffer + data if self._buffer else data)
@@ -184,16 +187,16 @@ class Answer:
 
     @property
     def ends_with_connection(self) -> bool:
-        """Whether only the end of the connection ends the answer."""
+        """Whether the response body ends only when the connection closes."""
         return self.head is not None and self._chunk is None and self._left is None
 
     def _take_head(self, data: bytes) -> bytes:
-        """Read the head of the final answer, if it is there; the bytes behind it."""
+        """Parse the final response's head if it is complete, and return the bytes after it."""
         while (end := _END.search(data)) is not None:
             head = read_head(data[: end.start()])
             data = data[end.end() :]
             if head.status // 100 == 1 and head.status != SWITCHED:
-                continue  # an interim answer: the final one follows
+                continue  # an interim response; the final one follows
             self._buffer = b""
             self.head = head
             if self._bodiless or head.status in BODILESS:
@@ -203,7 +206,7 @@ class Answer:
                 self._chunk = _Chunk.SIZE if head.chunked else None
             return data
         if len(data) > HEAD_BYTES_MAX:
-            raise BadAnswer(f"the answer's headers are longer than {HEAD_BYTES_MAX} bytes")
+            raise BadAnswer(f"the response headers are longer than {HEAD_BYTES_MAX} bytes")
         self._buffer = data
         return b""
 
@@ -212,9 +215,9 @@ class Answer:
             if self._chunk is _Chunk.DATA:
                 assert self._left is not None
                 self._keep(data[: self._left])
-                taken = min(self._left, len(data))
-                self._left -= taken
-                data = data[taken:]
+                consumed = min(self._left, len(data))
+                self._left -= consumed
+                data = data[consumed:]
                 if self.cut:
                     return True
                 if not self._left:
@@ -223,7 +226,7 @@ class Answer:
             line, mark, behind = data.partition(b"\n")
             if not mark or len(line) > LINE_BYTES_MAX:
                 if len(line) > LINE_BYTES_MAX:
-                    raise BadAnswer("a chunk of the answer cannot be read")
+                    raise BadAnswer("the response contains a malformed chunk")
                 break
             data = behind
             if self._chunk is _Chunk.TRAILER and not line.strip():
@@ -234,22 +237,22 @@ class Answer:
         return False
 
     def _turn(self, line: bytes) -> None:
-        """Read a line between the data of two chunks."""
+        """Parse a chunk-size line, or the line break that ends a chunk's data."""
         if self._chunk is _Chunk.SIZE:
             size = _SIZE.match(line)
             if size is None:
-                raise BadAnswer("a chunk of the answer cannot be read")
+                raise BadAnswer("the response contains a malformed chunk")
             self._left = int(size[0], 16)
             self._chunk = _Chunk.DATA if self._left else _Chunk.TRAILER
         elif self._chunk is _Chunk.END:
             if line:
-                raise BadAnswer("a chunk of the answer is longer than it said")
+                raise BadAnswer("a chunk of the response is longer than its declared size")
             self._chunk = _Chunk.SIZE
 
     def _keep(self, data: bytes) -> None:
         self.total += len(data)
         if self.total > READ_BYTES_MAX:
             self.cut = True
-        room = self._kept_max - len(self.body)
-        if room > 0 and data:
-            self.body += data[:room]
+        capacity = self._kept_max - len(self.body)
+        if capacity > 0 and data:
+            self.body += data[:capacity]

@@ -1,4 +1,4 @@
-"""Protocols that call the API of a cloud: by httpx, on the ways that HTTP targets are reached."""
+"""Base for protocols that call a cloud API, using httpx with the node's HTTP settings."""
 
 from __future__ import annotations
 
@@ -24,21 +24,21 @@ from engine.model.connection import Connection
 from engine.model.targets.server import Server, hosts_of
 
 NOT_CONNECTED: Final = (httpx.ConnectError, httpx.ConnectTimeout)
-"""Errors after which it is certain that nothing left."""
+"""Errors that guarantee that the request was never sent."""
 IDLE_MAX: Final = 10
-"""The client looks at each idle connection before each call."""
+"""Maximum idle connections. It is low because httpx checks each one before every call."""
 _KEPT_ALIVE: Final = (
     (socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1),
     (socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 60),
     (socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 60),
 )
-"""An answer may take 15 minutes, and gateways forget who is silent for six."""
+"""TCP keepalive options. A response may take 15 minutes; gateways drop idle links at 6."""
 
 Wanted = TypeVar("Wanted", bound=Server, contravariant=True)
 
 
 class Api:
-    """The API of one server, which many attempts call at once."""
+    """HTTP client for one server's API, shared by concurrent attempts."""
 
     def __init__(self, server: Connection, client: httpx.AsyncClient):
         self.server = server
@@ -46,36 +46,36 @@ class Api:
 
     @property
     def is_open(self) -> bool:
-        """Whether it can be called: it connects by itself."""
+        """Whether the client is still usable. It connects on demand until it is closed."""
         return not self._client.is_closed
 
     async def call(
         self, method: str, url: str, headers: Mapping[str, str], body: bytes = b""
     ) -> Answer:
-        """Ask, and give the answer; of a long one its beginning.
+        """Send a request and return the response, truncated if the body is very long.
 
         Raises:
-            httpx.HTTPError: there is none.
+            httpx.HTTPError: no response was received.
         """
         content = bytearray()
-        asking = self._client.stream(method, url, headers=dict(headers), content=body)
-        async with asking as answer:
-            async for part in answer.aiter_bytes():
+        stream = self._client.stream(method, url, headers=dict(headers), content=body)
+        async with stream as response:
+            async for part in response.aiter_bytes():
                 content += part
                 if len(content) > READ_BYTES_MAX:
                     break
-        return Answer(answer.status_code, bytes(content), answer.headers)
+        return Answer(response.status_code, bytes(content), response.headers)
 
     async def close(self) -> None:
-        """Give its connections back."""
+        """Close the client's connections."""
         await self._client.aclose()
 
 
 class ApiCarrier(Carrier[Wanted]):
-    """See `Carrier`.
+    """A `Carrier` for protocols that call an HTTP API.
 
     Args:
-        settings: what the node's operator decides about HTTP targets.
+        settings: the node's settings for HTTP targets, such as proxies.
     """
 
     def __init__(
@@ -93,17 +93,17 @@ class ApiCarrier(Carrier[Wanted]):
         super().__init__(reactor, limits, clock, may_send)
 
     def api(self, server: Connection, answer_s: float | None = None) -> Api:
-        """The API of a server, which is not connected yet.
+        """Create an API client for a server, without connecting yet.
 
         Args:
-            server: the connection.
-            answer_s: how long it may be silent; None where the job's time-out alone says it.
+            server: the connection's address and credentials.
+            answer_s: the read timeout in seconds, or None to rely on the job's timeout alone.
 
         Raises:
-            ValueError: the connection's certificate cannot be used, or it names several hosts.
+            ValueError: the connection's certificate cannot be used, or it lists several hosts.
         """
         if len(hosts_of(server)) > 1:
-            raise ValueError("it names several hosts, and an API has one")
+            raise ValueError("the connection lists several hosts, but an API can have only one")
         client = http_client(
             self._route,
             server,
@@ -121,6 +121,6 @@ class ApiCarrier(Carrier[Wanted]):
         return self._route.settings
 
     async def leave(self) -> None:
-        """As in `Looped`."""
+        """Close all clients and the shared HTTP connection settings."""
         await super().leave()
         self.ways.close()

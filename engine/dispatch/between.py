@@ -1,6 +1,6 @@
-"""What stands between the log and a target: users' own code, which changes what is sent and judged.
+"""Hooks through which users' code can change a request or the verdict on its response.
 
-It works in threads of its own, and the worker's never waits for it.
+Hooks run in their own threads. The dispatch thread never waits for them.
 """
 
 from __future__ import annotations
@@ -13,44 +13,43 @@ from engine.model.execution import AttemptResult
 
 
 class Between(Protocol):
-    """Asked in the worker's thread, at once for attempts that nobody wants to see."""
+    """Hooks that run before an attempt is sent and after its response arrives.
+
+    They are called in the dispatch thread, and return immediately for attempts without hooks.
+    """
 
     def prepares(self, request: Request) -> bool:
-        """Whether an attempt is to be prepared before it waits for its place."""
+        """Return whether a hook must prepare this attempt before it is queued for a slot."""
         ...
 
     def prepare(self, request: Request, then: Callable[[Request | Unsendable], None]) -> None:
-        """Have it prepared; `then` is called once, in any thread, with what is to be sent."""
+        """Run the request hooks, then call `then` once, in any thread, with what to send."""
         ...
 
     def judges(self, request: Request) -> bool:
-        """Whether somebody wants to see its answer before it counts."""
+        """Return whether a hook must evaluate this attempt's response before it is recorded."""
         ...
 
     def judge(
         self, request: Request, result: AttemptResult, then: Callable[[AttemptResult], None]
     ) -> None:
-        """Have an answer judged; `then` is called once, in any thread, with what it comes to."""
+        """Run the response hooks, then call `then` once, in any thread, with the final result."""
         ...
 
 
 class Nothing:
-    """Nothing stands between."""
+    """Dispatch hooks that do nothing, used when no plugins are configured."""
 
     def prepares(self, request: Request) -> bool:
-        """As in `Between`."""
         return False
 
     def prepare(self, request: Request, then: Callable[[Request | Unsendable], None]) -> None:
-        """As in `Between`."""
         then(request)
 
     def judges(self, request: Request) -> bool:
-        """As in `Between`."""
         return False
 
     def judge(
         self, request: Request, result: AttemptResult, then: Callable[[AttemptResult], None]
     ) -> None:
-        """As in `Between`."""
         then(result)

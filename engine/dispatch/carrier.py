@@ -1,7 +1,8 @@
-"""Protocols whose client library lives on an event loop: one client a server.
+"""Base classes for protocols with an asyncio client library, with one client per server.
 
-A protocol says how a server is connected to, and how an attempt is sent by a client. Time-outs and
-clients that are used again are here. One whose attempts end in another way is a `Keeper` itself.
+A protocol defines how to connect to a server and how to send an attempt. Timeouts and client reuse
+are handled here. A protocol whose attempts do not end with a single reply subclasses `Keeper`
+directly.
 """
 
 from __future__ import annotations
@@ -35,48 +36,48 @@ from engine.model.targets.server import HEADERS_BYTES_MAX, Server, bytes_of
 log = structlog.get_logger(__name__)
 
 CLOSE_S: Final = 2.0
-"""So long clients have to say good-bye when the node stops."""
+"""How long clients have to close cleanly when the node stops."""
 SWEEP_S: Final = 5.0
 
 Wanted = TypeVar("Wanted", bound=Server, contravariant=True)
-"""The options of a protocol."""
+"""The type of a protocol's target options."""
 T = TypeVar("T")
 
 
 class Kept(Protocol):
-    """A client of one server, which carries many attempts at once."""
+    """A client for one server, shared by concurrent attempts."""
 
     @property
     def is_open(self) -> bool:
-        """Whether it can carry another attempt; a client that lost its server is replaced."""
+        """Whether the client can send more attempts. A disconnected client is replaced."""
 
     async def close(self) -> None:
-        """Give everything back."""
+        """Close the client and release its resources."""
 
 
 K = TypeVar("K", bound=Kept)
 
 
 class Client(Kept, Protocol[Wanted]):
-    """What a `Carrier` sends by."""
+    """A client through which a `Carrier` sends attempts."""
 
     async def send(self, options: Wanted, headers: dict[str, str], request: Request) -> Reply:
-        """Carry an attempt; cancelled where its time is over.
+        """Send one attempt and return the reply. The call is cancelled if it times out.
 
         Args:
-            options: of the target, with secrets in them.
-            headers: by which a target knows the fire, and those of the options.
+            options: the target's options, with secrets resolved.
+            headers: the headers that identify the run, plus those from the options.
             request: the attempt.
 
         Raises:
-            Refusal: the target said no.
-            NotSent: nothing left.
-            Exception: any other: nobody knows whether it had its effect.
+            Refusal: the target rejected the attempt.
+            NotSent: nothing was sent.
+            Exception: any other error means that the attempt may or may not have taken effect.
         """
 
 
 class _Used(Generic[K]):
-    """A client, or the attempt to connect one, and since when nobody uses it."""
+    """A pooled client or its pending connection, with its user count and idle time."""
 
     __slots__ = ("idle_since_us", "making", "users")
 
@@ -87,10 +88,10 @@ class _Used(Generic[K]):
 
 
 class Keeper(Looped, Generic[K]):
-    """A `Dispatcher` that has a client for each server; how it carries an attempt is left open."""
+    """A `Dispatcher` that pools one client per server. Subclasses define how to send."""
 
     SHARES: ClassVar[bool] = True
-    """Whether attempts share a client; else each has one of its own, which is closed after it."""
+    """Whether attempts share a client. If not, each gets its own, which is closed afterwards."""
 
     def __init__(self, reactor: Reactor, limits: WorkerLimits, clock: Clock, may_send: MaySend):
         self.limits = limits
@@ -98,93 +99,96 @@ class Keeper(Looped, Generic[K]):
         self._may_send = may_send
         self._clients: dict[tuple[Connection, str], _Used[K]] = {}
         self._replaced: list[_Used[K]] = []
-        """Clients that lost their servers, and may have attempts that wait for an answer."""
+        """Disconnected clients that may still have attempts waiting for a reply."""
         self._closing: set[asyncio.Task[None]] = set()
         super().__init__(reactor)
 
     @abstractmethod
     async def connect(self, server: Connection) -> K:
-        """A client of a server.
+        """Connect and log in to a server, and return the client.
 
         Raises:
-            Exception: any: it cannot be reached, or refuses to be logged in to.
+            Exception: of any type, if the server is unreachable or rejects the login.
         """
 
     def check(self, server: Connection) -> str:
-        """Connect to a server, log in and leave it; blocks, and is for any thread but the worker's.
+        """Test a connection by logging in to the server and disconnecting.
+
+        This blocks, so do not call it in the dispatch thread.
 
         Returns:
-            A warning if the login could not be checked, else an empty string.
+            A warning if the login could not be checked, otherwise an empty string.
 
         Raises:
-            NotSent: why that cannot be.
+            NotSent: the connection or login failed.
         """
         return asyncio.run_coroutine_threadsafe(self._looked_at(server), self._loop).result()
 
     async def _looked_at(self, server: Connection) -> str:
         client = await self._connected(server)
-        with contextlib.suppress(Exception):  # it was logged in to, and that is the question
+        # the login succeeded, which is all that is being tested
+        with contextlib.suppress(Exception):
             await client.close()
         return ""
 
     def target(self, request: Request) -> str:
-        """The server."""
+        """Return the name of the server that an attempt is sent to."""
         return reached_by(request.job.spec)
 
-    # ---- on the loop --------------------------------------------------------------------------
+    # ---- on the event loop --------------------------------------------------------------------
 
     async def leave(self) -> None:
-        """Leave the servers."""
-        for kept in (*self._clients.values(), *self._replaced):
-            self._let_go(kept)
+        """Close the clients of all servers."""
+        for entry in (*self._clients.values(), *self._replaced):
+            self._let_go(entry)
         self._clients.clear()
         if self._closing:
             await asyncio.wait(self._closing, timeout=CLOSE_S)
 
     @asynccontextmanager
     async def client(self, request: Request) -> AsyncIterator[K]:
-        """The client for an attempt, connected, while leadership is certain.
+        """Provide a connected client for an attempt, after confirming leadership.
 
         Raises:
-            Refusal: its server may not be called.
-            NotSent: it cannot be reached, or the next leader sends it.
+            Refusal: the job is not allowed to call this server.
+            NotSent: the server is unreachable, or this node may no longer be the leader.
         """
         server = request.server
         assert server is not None
         if request.reach is not None and request.reach.needs_addresses:
             await self._check_addresses(request.reach, server)
         key = server, "" if self.SHARES else f"{request.execution.id}/{request.execution.attempt}"
-        kept = self._kept(key)
-        kept.users += 1
+        entry = self._kept(key)
+        entry.users += 1
         try:
-            client = await asyncio.shield(kept.making)
+            client = await asyncio.shield(entry.making)
             self.check_lease()
             yield client
         finally:
-            kept.users -= 1
-            kept.idle_since_us = self._clock.monotonic_us()
+            entry.users -= 1
+            entry.idle_since_us = self._clock.monotonic_us()
             if not self.SHARES and key in self._clients:
                 self._let_go(self._clients.pop(key))
 
     def check_lease(self) -> None:
-        """Let an attempt go on that is about to be sent.
+        """Confirm that this node is still the leader, just before an attempt is sent.
 
         Raises:
-            NotSent: the next leader sends it.
+            NotSent: leadership is uncertain, so the next leader will send the attempt.
         """
         if not self._may_send():
             raise NotSent("leadership was in doubt once it was connected")
 
     def _kept(self, key: tuple[Connection, str]) -> _Used[K]:
-        """The client of a server, which may not be connected yet."""
-        kept = self._clients.get(key)
-        if kept is not None:
-            if not kept.making.done() or _is_open(kept.making):
-                return kept
-            if _is_made(kept.making):
-                self._replaced.append(kept)
-        kept = self._clients[key] = _Used(self._loop.create_task(self._connected(key[0])))
-        return kept
+        """Return the pool entry for a server, starting a new connection if necessary."""
+        entry = self._clients.get(key)
+        if entry is not None:
+            if not entry.making.done() or _is_open(entry.making):
+                return entry
+            if _is_made(entry.making):
+                self._replaced.append(entry)
+        entry = self._clients[key] = _Used(self._loop.create_task(self._connected(key[0])))
+        return entry
 
     async def _check_addresses(self, reach: Reach, server: Connection) -> None:
         """Raise `Refusal` if any address of the server is not allowed."""
@@ -194,7 +198,7 @@ class Keeper(Looped, Generic[K]):
             raise Refusal(str(refusal), is_final=True) from None
 
     def _proxy_settings(self) -> HttpSettings:
-        """Which hosts the clients call through a proxy; only the names of those are checked."""
+        """Return the clients' proxy settings. Proxied hosts are checked by name only."""
         return HttpSettings(no_proxy="*")
 
     async def _connected(self, server: Connection) -> K:
@@ -204,44 +208,44 @@ class Keeper(Looped, Generic[K]):
         except TimeoutError:
             waited_s = self.limits.connect_us_max / 1e6
             raise NotSent(f"no connection within {waited_s:.1f} s") from None
-        except Exception as fault:
-            raise NotSent(f"not connected: {reason_of(fault)}") from fault
+        except Exception as error:
+            raise NotSent(f"not connected: {reason_of(error)}") from error
 
     async def tend(self) -> None:
-        """Leave servers that nobody needs any more."""
+        """Periodically close idle clients, and replaced clients that are no longer in use."""
         self._loop.set_exception_handler(_note)
         while True:
             await asyncio.sleep(SWEEP_S)
             since_us = self._clock.monotonic_us() - self.limits.idle_connection_us_max
-            for key, kept in tuple(self._clients.items()):
-                if not kept.users and kept.idle_since_us < since_us:
+            for key, entry in tuple(self._clients.items()):
+                if not entry.users and entry.idle_since_us < since_us:
                     del self._clients[key]
-                    self._let_go(kept)
-            for kept in [one for one in self._replaced if not one.users]:
-                self._replaced.remove(kept)
-                self._let_go(kept)
+                    self._let_go(entry)
+            for entry in [replaced for replaced in self._replaced if not replaced.users]:
+                self._replaced.remove(entry)
+                self._let_go(entry)
 
-    def _let_go(self, kept: _Used[K]) -> None:
-        """Close a client while others go on."""
-        closing = self._loop.create_task(self._close(kept))
+    def _let_go(self, entry: _Used[K]) -> None:
+        """Close a client in a background task."""
+        closing = self._loop.create_task(self._close(entry))
         self._closing.add(closing)
         closing.add_done_callback(self._closing.discard)
 
-    async def _close(self, kept: _Used[K]) -> None:
-        kept.making.cancel()
-        await asyncio.wait((kept.making,))
-        if _is_made(kept.making):
+    async def _close(self, entry: _Used[K]) -> None:
+        entry.making.cancel()
+        await asyncio.wait((entry.making,))
+        if _is_made(entry.making):
             try:
-                await kept.making.result().close()
-            except Exception as fault:
-                log.debug("a client was not closed", error=str(fault))
+                await entry.making.result().close()
+            except Exception as error:
+                log.debug("failed to close a client", error=str(error))
 
 
 class Carrier(Keeper[Client[Wanted]], Generic[Wanted]):
-    """A `Keeper` whose attempts are sent, and answered; see the module."""
+    """A pooled dispatcher for protocols in which each attempt is one request and reply."""
 
     async def carry(self, request: Request) -> AttemptResult:
-        """Send an attempt, and report what came of it."""
+        """Send an attempt and return its result."""
         request = message_event(request)
         attempt = Progress(request, self._clock, self.limits.kept_of(request.execution))
         try:
@@ -249,23 +253,25 @@ class Carrier(Keeper[Client[Wanted]], Generic[Wanted]):
                 result = attempt.ended(await self._sent(request, attempt))
         except TimeoutError:
             result = self.overdue(request, attempt)
-        except Refusal as no:
-            attempt.reached = no.is_doubtful
-            result = attempt.ended(no.reply, str(no), is_final=no.is_final, wait_us=no.wait_us)
-            if not no.is_doubtful:
+        except Refusal as refusal:
+            attempt.reached = refusal.is_doubtful
+            result = attempt.ended(
+                refusal.reply, str(refusal), is_final=refusal.is_final, wait_us=refusal.wait_us
+            )
+            if not refusal.is_doubtful:
                 result = Answered(**structs.asdict(result))
-        except NotSent as fault:
+        except NotSent as error:
             attempt.reached = False
-            result = attempt.ended(NOTHING, str(fault))
-        except Exception as fault:  # whatever a library raises is an answer of the target's side
-            result = attempt.ended(NOTHING, reason_of(fault))
+            result = attempt.ended(NOTHING, str(error))
+        except Exception as error:  # any library exception is reported as a failure of the target
+            result = attempt.ended(NOTHING, reason_of(error))
         return result
 
     def overdue(self, request: Request, attempt: Progress) -> AttemptResult:
-        """The report of an attempt whose time is over."""
+        """Return the result of an attempt that timed out."""
         waited_s = request.job.spec.timeout_us / 1e6
-        wanted = "answer" if attempt.reached else "connection"
-        reason = f"no {wanted} within {waited_s:.1f} s"
+        awaited = "answer" if attempt.reached else "connection"
+        reason = f"no {awaited} within {waited_s:.1f} s"
         return attempt.ended(NOTHING, reason, AttemptOutcome.TIMEOUT)
 
     async def _sent(self, request: Request, attempt: Progress) -> Reply:
@@ -273,25 +279,30 @@ class Carrier(Keeper[Client[Wanted]], Generic[Wanted]):
         assert options is not None
         async with self.client(request) as client:
             attempt.is_connected()
-            own: dict[str, str] = getattr(options, "headers", {})
-            if bytes_of(own) > HEADERS_BYTES_MAX:
-                raise NotSent(f"with their secrets, headers are over {HEADERS_BYTES_MAX} bytes")
+            option_headers: dict[str, str] = getattr(options, "headers", {})
+            if bytes_of(option_headers) > HEADERS_BYTES_MAX:
+                raise NotSent(
+                    f"the headers exceed {HEADERS_BYTES_MAX} bytes once their secrets are filled in"
+                )
             attempt.reached = True
-            headers = own | named_identity(request)
-            return await client.send(options, headers, request)  # type: ignore[arg-type]  # of its protocol
+            headers = option_headers | named_identity(request)
+            # the options match the protocol
+            return await client.send(options, headers, request)  # type: ignore[arg-type]
 
 
 async def first_of(
     hosts: Sequence[tuple[str, int]], reach: Callable[[str, int], Awaitable[T]], within_us: int
 ) -> T:
-    """What the first of these hosts gives that can be reached; each has its share of the time.
+    """Try the hosts in order and return the first successful result.
+
+    The time limit is divided equally among the hosts.
 
     Raises:
-        Exception: that of the last one.
+        Exception: the last host's error, if all of them fail.
     """
     share_s = within_us / 1e6 / len(hosts)
-    *others, last = hosts
-    for host, port in others:
+    *earlier_hosts, last = hosts
+    for host, port in earlier_hosts:
         with contextlib.suppress(Exception):
             async with asyncio.timeout(share_s):
                 return await reach(host, port)
@@ -327,10 +338,13 @@ def spawn_connection_task(
     return spawn(name, run_once, may_return=True)
 
 
-def _note(_: asyncio.AbstractEventLoop, about: dict[str, Any]) -> None:
-    """What a library's own task met; its attempts say so, and nobody needs a traceback."""
-    fault = about.get("exception")
-    log.debug("a client's task failed", error=reason_of(fault) if fault else about["message"])
+def _note(_: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+    """Log an error from a library's own task without a traceback. Attempts report it too."""
+    error = context.get("exception")
+    log.debug(
+        "background task of a client failed",
+        error=reason_of(error) if error else context["message"],
+    )
 
 
 def _is_made(making: asyncio.Task[Any]) -> bool:

@@ -1,4 +1,4 @@
-"""Whether a connection works: tried by the protocol of its scheme, before a job needs it."""
+"""Tests a connection with the protocol for its URL scheme, before any job uses it."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from engine.model.connection import Connection
 from engine.model.targets.server import WEB, hosts_of, protocol_of
 
 CONNECT_US_MAX: Final = 10_000_000
-"""Somebody waits for it."""
+"""The connect timeout for a connection test. It is short because a user is waiting."""
 _WEB_LOGIN_UNCHECKED: Final = (
     "the login was not checked, because the test sends no HTTP request; run a job to check it"
 )
@@ -30,14 +30,14 @@ _ONLY_PROXY_CHECKED: Final = (
 
 @runtime_checkable
 class Checks(Protocol):
-    """A dispatcher that can look at a server; every `Carrier` does."""
+    """A dispatcher that can test a connection to a server. Every `Carrier` can."""
 
     def check(self, server: Connection) -> str | None:
-        """Connect, log in and leave, or raise `NotSent`; returns a warning if there is one."""
+        """Connect, log in and disconnect, or raise `NotSent`. Return a warning if there is one."""
 
 
 class Tried(NamedTuple):
-    """How long it took, and what is wrong; no secret of the connection is in it."""
+    """The duration and any error of a connection test, with credentials redacted."""
 
     took_us: int
     fault: str
@@ -47,21 +47,21 @@ class Tried(NamedTuple):
 def try_server(
     server: Connection, limits: WorkerLimits, clock: Clock, route: Route | None = None
 ) -> Tried:
-    """Connect to a server, log in and leave it; blocks, for about ten seconds at most.
+    """Test a connection by logging in to its server. This blocks for up to about 10 seconds.
 
     `route` is the one that `Egress.open` returned with the server.
     """
     limits = replace(limits, connect_us_max=min(CONNECT_US_MAX, limits.connect_us_max))
-    begun_us, fault, warning = clock.monotonic_us(), "", ""
+    begun_us, failure, warning = clock.monotonic_us(), "", ""
     try:
         if server.scheme in WEB:
             warning = _connect(server, route or Route.of_node(limits), limits, clock)
         else:
             warning = _log_in(server, limits, clock)
     except (ChronosError, NotSent, OSError, ValueError) as error:
-        fault = str(error) or type(error).__name__
+        failure = str(error) or type(error).__name__
     took_us, secrets = clock.monotonic_us() - begun_us, credentials_of(server)
-    return Tried(took_us, redact(fault, secrets), redact(warning, secrets))
+    return Tried(took_us, redact(failure, secrets), redact(warning, secrets))
 
 
 def _log_in(server: Connection, limits: WorkerLimits, clock: Clock) -> str:
@@ -69,12 +69,12 @@ def _log_in(server: Connection, limits: WorkerLimits, clock: Clock) -> str:
     if not protocol:
         raise ValueError(f"no protocol of this node reaches {server.scheme}://")
     make = dispatchers.get(protocol)
-    # One of its own: the worker's belongs to the worker's thread.
+    # Use a separate reactor, because the dispatcher's belongs to the dispatch thread.
     reactor = Reactor(clock)
     dispatcher = make(reactor, limits, clock, lambda: False)
     try:
         if not isinstance(dispatcher, Checks):
-            raise NotSent(f"{protocol} is tried by running a job")
+            raise NotSent(f"{protocol} connections can only be tested by running a job")
         return dispatcher.check(server) or ""
     finally:
         dispatcher.close()
@@ -82,17 +82,17 @@ def _log_in(server: Connection, limits: WorkerLimits, clock: Clock) -> str:
 
 
 def _connect(server: Connection, route: Route, limits: WorkerLimits, clock: Clock) -> str:
-    """Connect to a web server without sending a request; returns a warning if there is one."""
+    """Connect to a web server without sending a request, and return any warning."""
     timeout_s = limits.connect_us_max / 1e6
     warning = _WEB_LOGIN_UNCHECKED if server.password else ""
-    for place in hosts_of(server):
-        if route.proxy_for(server.scheme, place.host):
+    for endpoint in hosts_of(server):
+        if route.proxy_for(server.scheme, endpoint.host):
             with closing(Ways(route.settings, clock)) as ways:
-                ways.connect(f"{server.scheme}://{place}/", server, route.reach, timeout_s)
+                ways.connect(f"{server.scheme}://{endpoint}/", server, route.reach, timeout_s)
             warning = warning if server.scheme == "https" else _ONLY_PROXY_CHECKED
             continue
-        with route.connect(*place, timeout_s) as plain:
+        with route.connect(*endpoint, timeout_s) as plain:
             if server.scheme == "https":
                 context = tls_context(server, limits.ca_file)
-                context.wrap_socket(plain, server_hostname=place.host).close()
+                context.wrap_socket(plain, server_hostname=endpoint.host).close()
     return warning

@@ -1,6 +1,6 @@
-"""A run as a CloudEvent 1.0: headers and body, by the binding of the protocol that carries it.
+"""Encodes a run as a CloudEvent 1.0, using the binding of the protocol that sends it.
 
-All attempts of a run are one event: they have one `source` and one `id`.
+All attempts of a run are the same event, with the same `source` and `id`.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ from engine.model.cloudevent import BINDINGS, HTTP, KAFKA, MODE, STRUCTURED, Bin
 from engine.model.targets.server import Message
 
 TYPE: Final = "chronos.job.fired"
-"""The type of an event whose job names none."""
+"""The CloudEvents type that is used if the job does not set one."""
 FORMAT: Final = "application/cloudevents+json; charset=UTF-8"
 _PLAIN: Final = "!#$&'()*+,-./:;<=>?@[\\]^_`{|}~"
-"""What stands in a header as it is, beside letters and digits."""
+"""Characters, besides letters and digits, that are not percent-encoded in headers."""
 _encode = msgspec.json.Encoder().encode
 _raw = msgspec.json.Decoder(msgspec.Raw).decode
 
@@ -33,36 +33,40 @@ def event_of(
     headers: Mapping[str, str],
     body: str,
 ) -> tuple[dict[str, str], str]:
-    """The headers and the body of a run that is sent as an event.
+    """Return the headers and body that send a run as a CloudEvent.
 
     Args:
-        request: the run.
-        written: the attributes that its job names.
-        binding: of the protocol.
-        headers: of the job; `Content-Type` says what its body is.
-        body: of the job, which becomes the event's data.
+        request: the attempt to send.
+        written: the CloudEvents attributes that the job sets.
+        binding: the protocol's CloudEvents binding.
+        headers: the job's headers. `Content-Type` gives the type of its body.
+        body: the job's body, which becomes the event's data.
     """
-    own = {name: value for name, value in headers.items() if name.lower() != "content-type"}
-    named = next((headers[name] for name in headers if name not in own), "")
+    event_headers = {
+        name: value for name, value in headers.items() if name.lower() != "content-type"
+    }
+    named = next((headers[name] for name in headers if name not in event_headers), "")
     data = _json(body)
     data_type = named or ("application/json" if data else "text/plain; charset=utf-8")
     attributes = _attributes(request, written)
     if written.get(MODE) != STRUCTURED:
         if body:
-            own[binding.data_type] = data_type
+            event_headers[binding.data_type] = data_type
         for name, value in attributes.items():
-            own[binding.prefix + name] = quote(value, _PLAIN) if binding.is_encoded else value
-        return own, body
+            event_headers[binding.prefix + name] = (
+                quote(value, _PLAIN) if binding.is_encoded else value
+            )
+        return event_headers, body
     event: dict[str, Any] = dict(attributes)
     if body:
         event["datacontenttype"] = data_type
         event["data"] = data if data and _is_json(data_type) else body
-    own[binding.content_type] = FORMAT
-    return own, _encode(event).decode()
+    event_headers[binding.content_type] = FORMAT
+    return event_headers, _encode(event).decode()
 
 
 def webhook_event(request: Request) -> Request:
-    """The attempt of a webhook that sends events."""
+    """Return a webhook attempt with its headers and body rewritten as a CloudEvent."""
     job, webhook = request.job, request.job.spec.webhook
     assert webhook.cloudevent is not None
     headers, body = event_of(request, webhook.cloudevent, HTTP, webhook.headers, webhook.body)
@@ -73,7 +77,7 @@ def webhook_event(request: Request) -> Request:
 
 
 def message_event(request: Request) -> Request:
-    """The same attempt; where its message is an event, with the headers and the body of one."""
+    """Rewrite a message attempt as a CloudEvent if its job asks for that."""
     options = request.options
     if not isinstance(options, Message) or not options.cloudevent:
         return request
@@ -97,7 +101,7 @@ def _attributes(request: Request, written: Mapping[str, str]) -> dict[str, str]:
 
 
 def _json(body: str) -> msgspec.Raw | None:
-    """The body as a value of JSON; None where it is none, or is nested too deeply."""
+    """Return a body as raw JSON, or None if it is not JSON or is nested too deeply."""
     try:
         return _raw(body) if body else None
     except (msgspec.DecodeError, RecursionError):
@@ -105,7 +109,7 @@ def _json(body: str) -> msgspec.Raw | None:
 
 
 def _is_json(content_type: str) -> bool:
-    """Whether data of this type stands in an event as a value, and not as a text.
+    """Return whether a content type is JSON, which an event embeds as a value, not text.
 
     >>> _is_json("application/problem+json; charset=utf-8"), _is_json("text/xml")
     (True, False)

@@ -1,4 +1,4 @@
-"""HTTP on libcurl's multi interface: TLS, HTTP/2, proxies, and whatever else is not plain."""
+"""HTTP transport on libcurl's multi interface, for TLS, HTTP/2, proxies and the like."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class _Transfer:
 
 
 class CurlHttp:
-    """Carries attempts of any kind; connections are kept and used again per target."""
+    """Sends any kind of HTTP attempt with libcurl, reusing connections to each target."""
 
     def __init__(
         self,
@@ -58,22 +58,22 @@ class CurlHttp:
         self._idle_handles: list[Any] = []
         self._silence = Silence(clock, limits.idle_connection_us_max)
         self._multi: Any = pycurl.CurlMulti()
-        # Libcurl counts connections in use, too: with room for idle ones only, a burst would close
-        # each connection after one request.
-        kept = limits.in_flight_max + limits.idle_connections_max
-        self._multi.setopt(pycurl.M_MAXCONNECTS, kept)
+        # libcurl's limit includes connections in use. If it covered only idle ones, a burst would
+        # close each connection after one request.
+        connections_max = limits.in_flight_max + limits.idle_connections_max
+        self._multi.setopt(pycurl.M_MAXCONNECTS, connections_max)
         self._multi.setopt(pycurl.M_SOCKETFUNCTION, self._watch)
         self._multi.setopt(pycurl.M_TIMERFUNCTION, self._set_timer)
 
     def begin(self, request: Request, prepared: Prepared) -> None:
-        """Hand the request to libcurl, which connects and sends as sockets allow.
+        """Pass a request to libcurl, which connects and sends it without blocking.
 
         Raises:
-            Unsendable: libcurl does not take the URL or a header.
+            Unsendable: libcurl rejects the URL or a header.
         """
         started_us = self._clock.now_us()
         handle = self._idle_handles.pop() if self._idle_handles else pycurl.Curl()
-        answer = transfer.Answer(
+        response = transfer.Answer(
             self._limits.kept_of(request.execution), is_poll=request.execution.lease is not None
         )
         try:
@@ -81,7 +81,7 @@ class CurlHttp:
                 handle,
                 request,
                 prepared,
-                answer,
+                response,
                 self._ways,
                 connect_us_max=self._limits.connect_us_max,
                 idle_us_max=self._limits.idle_connection_us_max,
@@ -89,21 +89,21 @@ class CurlHttp:
             )
         except (pycurl.error, OSError, ValueError, TypeError) as error:
             raise Unsendable(str(error)) from error
-        self._running[handle] = _Transfer(request, prepared, handle, answer, started_us)
+        self._running[handle] = _Transfer(request, prepared, handle, response, started_us)
         self._multi.add_handle(handle)
 
     def collect(self) -> list[AttemptResult | Ended]:
-        """What libcurl has finished since the last call."""
+        """Return the results of the transfers that libcurl has finished since the last call."""
         results: list[AttemptResult | Ended] = []
         while True:
-            left, good, bad = self._multi.info_read()
+            queued, good, bad = self._multi.info_read()
             over: list[tuple[Any, tuple[int, str] | None]] = [(handle, None) for handle in good]
             over += [(handle, (number, text)) for handle, number, text in bad]
-            for handle, fault in over:
+            for handle, error in over:
                 running = self._running.get(handle)
                 if running is not None:
-                    self._listen(running, fault)
-                    result = self._conclude(running, fault)
+                    self._listen(running, error)
+                    result = self._conclude(running, error)
                     if result.status_code in REDIRECTS and follows(
                         running.prepared.webhook, self._settings
                     ):
@@ -113,17 +113,17 @@ class CurlHttp:
                     else:
                         results.append(result)
                     self._release(handle)
-            if not left:
+            if not queued:
                 return results
 
-    def _listen(self, running: _Transfer, fault: tuple[int, str] | None) -> None:
+    def _listen(self, running: _Transfer, error: tuple[int, str] | None) -> None:
         url, timeout_us = running.prepared.url, running.request.job.spec.timeout_us
-        if fault is None:
+        if error is None:
             self._silence.heard(url)
-        elif fault[0] == pycurl.E_OPERATION_TIMEDOUT:
+        elif error[0] == pycurl.E_OPERATION_TIMEDOUT:
             self._silence.waited(url, timeout_us)
 
-    def _conclude(self, running: _Transfer, fault: tuple[int, str] | None) -> AttemptResult:
+    def _conclude(self, running: _Transfer, curl_error: tuple[int, str] | None) -> AttemptResult:
         try:
             return transfer.conclude(
                 running.handle,
@@ -132,26 +132,26 @@ class CurlHttp:
                 running.answer,
                 self._settings,
                 started_us=running.started_us,
-                fault=fault,
+                fault=curl_error,
             )
         except Exception as error:
-            # Whatever one target sent that we cannot read: its attempt ends, and the others go on.
-            log.exception("an answer could not be read", execution=running.request.execution.id)
+            # An unreadable response fails only its own attempt. The others continue.
+            log.exception("failed to read a response", execution=running.request.execution.id)
             return AttemptResult(
                 execution_id=running.request.execution.id,
                 attempt=running.request.execution.attempt,
                 outcome=AttemptOutcome.FAILED,
                 started_us=running.started_us,
                 finished_us=self._clock.now_us(),
-                error=f"the answer could not be read: {type(error).__name__}",
+                error=f"the response could not be read: {type(error).__name__}",
             )
 
     def abort(self, request: Request) -> bool:
-        """Close the transfer's connection, or take it out of libcurl's queue; if it was here."""
-        wanted = request.execution
+        """Abort an attempt's transfer, and return whether this transport had it."""
+        target = request.execution
         for handle, running in self._running.items():
             execution = running.request.execution
-            if execution.id == wanted.id and execution.attempt == wanted.attempt:
+            if execution.id == target.id and execution.attempt == target.attempt:
                 self._release(handle)
                 return True
         return False
@@ -171,11 +171,11 @@ class CurlHttp:
 
     # ---- called by libcurl and by the reactor ---------------------------------------------------
 
-    def _watch(self, what: int, descriptor: int, _multi: Any, _data: Any) -> None:
-        if what == pycurl.POLL_REMOVE:
+    def _watch(self, action: int, descriptor: int, _multi: Any, _data: Any) -> None:
+        if action == pycurl.POLL_REMOVE:
             self._reactor.unwatch(descriptor)
         else:
-            self._reactor.watch(descriptor, _MASKS[what], self._ready)
+            self._reactor.watch(descriptor, _MASKS[action], self._ready)
 
     def _set_timer(self, wait_ms: int) -> None:
         self._reactor.call_after(None if wait_ms < 0 else wait_ms * 1000, self._timed_out)

@@ -1,4 +1,4 @@
-"""Many deadlines on one timer: adding and removing cost the same however many there are."""
+"""A timer wheel: many deadlines on one timer, with constant-time adding and removing."""
 
 from __future__ import annotations
 
@@ -11,16 +11,17 @@ from engine.dispatch.reactor import Reactor
 
 SLOT_US: Final = 20_000
 AHEAD_US: Final = 60 * SECOND_US
-"""What is due later is looked at again after so long: few slots, whatever the time-outs are."""
+"""Later deadlines are rechecked after this long, which limits the number of buckets."""
 
 T = TypeVar("T")
 
 
 class Deadlines(Generic[T]):
-    """Tells `due` of each item, some 20 ms after its time at most; used in the reactor's thread.
+    """Calls `due` for each item within about 20 ms of its deadline, in the reactor's thread.
 
     Args:
-        due: called with an item that is due, or that is to be added again; it is removed by then.
+        due: called with an item, already removed, that is either due or must be added again because
+            its deadline is far off.
     """
 
     def __init__(self, reactor: Reactor, clock: Clock, due: Callable[[T], None]):
@@ -31,7 +32,7 @@ class Deadlines(Generic[T]):
         self._order: list[int] = []
 
     def add(self, item: T, now_us: int, at_us: int) -> int:
-        """The slot of an item that is due at a monotonic time; `remove` wants it back."""
+        """Schedule an item for a monotonic time, and return the bucket to pass to `remove`."""
         slot = min(at_us, now_us + AHEAD_US) // SLOT_US + 1
         items = self._slots.get(slot)
         if items is not None:
@@ -44,7 +45,7 @@ class Deadlines(Generic[T]):
         return slot
 
     def remove(self, item: T, slot: int) -> None:
-        """Forget an item."""
+        """Cancel an item's deadline."""
         if (items := self._slots.get(slot)) is not None:
             items.discard(item)
 

@@ -1,8 +1,8 @@
-"""What is sent, and the contract of whoever sends it.
+"""The `Dispatcher` interface that every protocol implements, and the requests it sends.
 
-A protocol is one module in `protocols/` that registers a `Dispatcher`. The worker owns the thread,
-the bounds, the lease and the life of an attempt; a dispatcher only carries it.
-`tests/contract/test_dispatchers.py` holds every registered one to what is promised here.
+Each protocol is a module that registers a `Dispatcher`. The dispatch worker owns the thread, the
+limits, the leader lease and the lifecycle of an attempt; a dispatcher only sends it. Contract tests
+check every registered dispatcher against this interface.
 """
 
 from __future__ import annotations
@@ -34,16 +34,20 @@ STEP_RESPONSE_MAX: Final = 64 * 1024
 
 
 class Request(Record, frozen=True, kw_only=True):
-    """One attempt to make: the execution as it runs now, and its job.
+    """One attempt to send: the run in its current state, and its job.
 
-    `bounds` are the secrets in it that may be sent to some hosts only. Whoever sends it asks
-    `withheld` before each request, also before those that follow an answer. `server` is where a
-    `Server` of `options` is, or the connection of a webhook; both are as they are sent, with
-    secrets in them. Options of other protocols still name them. `secrets` has the values of all
-    that `options` names, by `namespace/name`. `reach` is what the job's namespace may call, where
-    that is not everything; whoever connects asks it for each address. `lines` are headers of this
-    attempt alone, each after a CRLF, and `own` what its options say otherwise. `is_sampled` tells
-    the target whether the trace is kept.
+    Attributes:
+        bounds: the secrets in the request that may only be sent to certain hosts. The sender must
+            check `withheld` before each request, including follow-up requests.
+        server: the connection of a webhook or of `Server` options, with secrets resolved.
+        options: the protocol's options. Secrets are resolved in `Server` options, and remain
+            references in others.
+        reach: the hosts that the job's namespace may call, if it is restricted. Each address must
+            be checked before connecting.
+        lines: extra headers for this attempt only, each preceded by CRLF.
+        own: option values that are overridden for this attempt only.
+        secrets: the values of all secrets that `options` refers to, by `namespace/name`.
+        is_sampled: whether the trace is sampled, which is passed on to the target.
     """
 
     execution: Execution
@@ -60,11 +64,12 @@ class Request(Record, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WorkerLimits:
-    """Bounds of one node's dispatch.
+    """A node's limits for dispatching attempts.
 
-    `per_target_max` counts attempts at one target as its protocol names it, for HTTP a host and
-    port. `per_job_max` 0 means no bound beyond the job's own concurrency policy. `ca_file` has
-    authorities that are trusted besides; `proxy` and `no_proxy` are as in `HttpSettings`.
+    `per_target_max` limits concurrent attempts per target, as the protocol defines it (host and
+    port for HTTP). A `per_job_max` of 0 means no limit beyond the job's own concurrency policy.
+    `ca_file` lists additional trusted authorities. `proxy` and `no_proxy` work as in
+    `HttpSettings`.
     """
 
     in_flight_max: int = 1000
@@ -79,7 +84,7 @@ class WorkerLimits:
     no_proxy: str = ""
 
     def kept_of(self, execution: Execution) -> int:
-        """How many bytes of a response to read into memory for an execution."""
+        """Return how many bytes of a response to read into memory for a run."""
         if execution.part is None:
             return self.response_bytes_max
         needed = OUTPUT_BYTES_MAX if execution.captures_output else STEP_RESPONSE_MAX
@@ -87,7 +92,7 @@ class WorkerLimits:
 
 
 class Ended(msgspec.Struct, frozen=True, gc=False):
-    """An attempt that is over, and whose result is made when there is time for it."""
+    """A finished attempt whose result is built lazily, when the dispatcher has time."""
 
     execution_id: ExecutionId
     attempt: int
@@ -95,18 +100,18 @@ class Ended(msgspec.Struct, frozen=True, gc=False):
 
 
 class Answered(AttemptResult, frozen=True, kw_only=True):
-    """A fault of the attempt alone: its target is there, and others may do well."""
+    """A failed attempt whose target did respond, so other attempts to it may succeed."""
 
 
 def result_of(ended: AttemptResult | Ended) -> AttemptResult:
-    """The result itself."""
+    """Return an attempt's result, building it first if it was deferred."""
     return ended.make() if isinstance(ended, Ended) else ended
 
 
 class Unsendable(ChronosError):
-    """The request cannot be made into something to send; the message says why.
+    """A request cannot be built or sent. The message gives the reason.
 
-    `is_final` where another attempt would meet the same.
+    `is_final` is set if another attempt would fail in the same way.
     """
 
     def __init__(self, reason: str, *, is_final: bool = False):
@@ -115,45 +120,50 @@ class Unsendable(ChronosError):
 
 
 class Dispatcher(Protocol):
-    """Carries attempts of one protocol. Made, called and closed in the worker's thread only.
+    """Sends the attempts of one protocol. Create, call and close it in the dispatch thread.
 
-    An implementation that lives on an event loop or a thread of its own hands what it finished to
-    `collect` and calls `Reactor.wake`.
+    An implementation with its own event loop or thread queues its results for `collect` and calls
+    `Reactor.wake`.
     """
 
     def target(self, request: Request) -> str:
-        """Whatever shares one bound: what is reached by the same connection."""
+        """Return the key of an attempt's target. Attempts with the same key share one limit."""
 
     def expect(self, job: Job) -> None:
-        """A job of this protocol is about to fire: make ready what all its attempts share.
+        """Prepare whatever the attempts of a job that is about to fire have in common.
 
-        A hint, that need not come; what cannot be made ready is told of when it is begun.
+        This is only a hint and may not be called. Errors are reported later, when an attempt
+        begins.
         """
 
     def begin(self, request: Request) -> None:
-        """Send; return at once. What a remote side does wrong is a result, never an error here.
+        """Start sending an attempt without blocking. Remote errors become results.
 
         Raises:
-            Unsendable: nothing was sent, and nothing will be reported.
+            Unsendable: nothing was sent, and no result will be reported.
         """
 
     def collect(self) -> Sequence[AttemptResult | Ended]:
-        """What has ended since the last call: each begun attempt once, unless it was aborted.
+        """Return the attempts that have finished since the last call.
 
-        Secrets are redacted, the response is cut to `WorkerLimits.response_bytes_max`, and an
-        attempt ends within its job's time-out.
+        Every attempt that was begun and not aborted is returned exactly once, within its job's
+        timeout. Secrets are redacted, and the response is truncated to
+        `WorkerLimits.response_bytes_max`.
         """
 
     def abort(self, request: Request) -> None:
-        """Let go of an attempt that was begun; nothing is reported of it any more."""
+        """Abandon an attempt in progress. No result is reported for it."""
 
     def close(self) -> None:
-        """Abort everything and give back descriptors and threads."""
+        """Abort all attempts, and release descriptors and threads."""
 
 
 MaySend = Callable[[], bool]
-"""Whether this node's leadership is certain right now. The worker asks before each `begin`; a
-dispatcher asks again before it sends something later of the same attempt."""
+"""Callback that returns whether this node is certain to be the leader right now.
+
+The dispatch worker checks it before each `begin`. A dispatcher checks it again before any later
+send in the same attempt.
+"""
 
 MakeDispatcher = Callable[[Reactor, WorkerLimits, Clock, MaySend], Dispatcher]
 
@@ -163,17 +173,17 @@ dispatchers: Registry[MakeDispatcher] = Registry(
     group="chronos.dispatchers",
     modules={"lambda": "aws_lambda"},
 )
-"""Every protocol by the name that a job gives it."""
+"""The dispatcher factory of every protocol, by the name that jobs use."""
 
 
-def with_more(name: str, **more: Any) -> MakeDispatcher:
-    """What makes the dispatcher of a registered protocol that its node gives more than others.
+def with_more(name: str, **extra: Any) -> MakeDispatcher:
+    """Return a factory that creates a protocol's dispatcher with extra keyword arguments.
 
-    Its library is imported with the first job that needs it, as that of others.
+    As with other protocols, its library is imported only when a job first needs it.
     """
 
     def make(reactor: Reactor, limits: WorkerLimits, clock: Clock, may_send: MaySend) -> Dispatcher:
-        known: Callable[..., Dispatcher] = dispatchers.get(name)
-        return known(reactor, limits, clock, may_send, **more)
+        factory: Callable[..., Dispatcher] = dispatchers.get(name)
+        return factory(reactor, limits, clock, may_send, **extra)
 
     return make

@@ -1,4 +1,4 @@
-"""Injects the faults of experiments into attempts, and labels the attempts that it affects.
+"""Injects the faults of chaos experiments into attempts, and labels those it affects.
 
 The list of faults expires after a few seconds unless it is renewed, so no fault outlives the leader
 that ordered it. An attempt is held only while its own fault is on the list.
@@ -24,7 +24,7 @@ from engine.model.selecting import matches_name
 
 
 class Fault(NamedTuple):
-    """What happens to a share of the attempts of some jobs."""
+    """A fault that a chaos experiment injects into a percentage of some jobs' attempts."""
 
     experiment: str
     kind: str
@@ -37,7 +37,7 @@ class Fault(NamedTuple):
     """The scheduled times of the runs that the experiment's verdict counts."""
 
     def meets(self, request: Request) -> bool:
-        """Whether it affects an attempt. The answer for one attempt is always the same."""
+        """Return whether this fault applies to an attempt. The result is deterministic."""
         spec, run = request.job.spec, request.execution
         return (
             spec.namespace == self.namespace
@@ -46,7 +46,7 @@ class Fault(NamedTuple):
         )
 
     def label(self, effect: Effect, *, is_held: bool = False) -> Injection:
-        """The label of an attempt that it affects."""
+        """Return the label that marks an attempt as affected by this fault."""
         return Injection(experiment=self.experiment, effect=effect, is_held=is_held)
 
 
@@ -59,10 +59,10 @@ class _Held(NamedTuple):
 
 
 class Disturber:
-    """Stands between a worker and its dispatchers. Only the worker's thread uses it.
+    """Injects faults between the dispatch worker and its dispatchers, in the worker's thread.
 
     Args:
-        on_held: is notified when an attempt is held, so that its run is labelled while it is open.
+        on_held: called when an attempt is held, so that its run is labelled while still open.
     """
 
     def __init__(
@@ -82,7 +82,7 @@ class Disturber:
         """By experiment, the start of the latest period in which one of its runs was affected."""
 
     def obey(self, faults: Iterable[Fault]) -> None:
-        """Inject these faults for the next few seconds, and release what other faults hold."""
+        """Inject these faults for the next few seconds, and release attempts held by any others."""
         self._faults = tuple(faults)
         self._until_us = self._clock.monotonic_us() + LASTS_US
         self._reactor.call_after(LASTS_US if self._faults else None, self._expire)
@@ -91,7 +91,7 @@ class Disturber:
                 self._end(attempt, held.early)
 
     def takes(self, request: Request) -> bool:
-        """Fail or hold an attempt if a fault applies. If so, it must not be sent."""
+        """Fail or hold an attempt if a fault applies. If this returns True, do not send it."""
         fault = self._fault_of(request, is_slow=False) if self._faults else None
         if fault is None:
             return False
@@ -123,9 +123,11 @@ class Disturber:
                 fault,
                 request.job.spec.timeout_us,
                 due=partial(
-                    failed, f"the experiment {name} gave no answer", AttemptOutcome.TIMEOUT
+                    failed,
+                    f"the experiment {name} simulated a target that never responds",
+                    AttemptOutcome.TIMEOUT,
                 ),
-                early=partial(failed, f"it hung until the experiment {name} ended"),
+                early=partial(failed, f"the attempt hung until the experiment {name} ended"),
             )
         return True
 
@@ -166,11 +168,11 @@ class Disturber:
         return True
 
     def abort(self, request: Request) -> bool:
-        """Forget an attempt, and return whether it was held."""
+        """Discard an attempt, and return whether it was being held."""
         return self._forget((request.execution.id, request.execution.attempt))
 
     def collect(self) -> Sequence[AttemptResult]:
-        """The attempts that have ended since the last call."""
+        """Return the results of the attempts that have ended since the last call."""
         ended, self._ended = self._ended, []
         return ended
 

@@ -24,11 +24,11 @@ from engine.model.targets.server import WEB, hosts_of
 
 @dataclass(frozen=True)
 class Route:
-    """How one caller reaches other hosts.
+    """The proxies, certificate authorities and allowed hosts for one caller's requests.
 
     Attributes:
         settings: the node's proxies and certificate authorities.
-        reach: the hosts that the caller may connect to; None if it may connect to any.
+        reach: the hosts that the caller may connect to, or None if it may connect to any.
     """
 
     settings: HttpSettings = field(default_factory=HttpSettings)
@@ -36,7 +36,7 @@ class Route:
 
     @classmethod
     def of_node(cls, limits: WorkerLimits) -> Route:
-        """The route for a dispatcher or source, whose hosts have been checked by its caller."""
+        """Return the route for a dispatcher or source whose caller has checked its hosts."""
         return cls(
             HttpSettings(proxy=limits.proxy, no_proxy=limits.no_proxy, ca_file=limits.ca_file)
         )
@@ -46,14 +46,14 @@ class Route:
         return proxies_of(self.settings)
 
     def proxy_for(self, scheme: str, host: str) -> str:
-        """The URL of the proxy for a host, or "" for a direct connection. Only HTTP is proxied."""
+        """Return a host's proxy URL, or "" for a direct connection. Only HTTP is proxied."""
         if scheme not in WEB or is_direct(host, self._proxies.direct):
             return ""
         proxy = self._proxies.https if scheme == "https" else self._proxies.http
         return proxy if not proxy or "://" in proxy else f"http://{proxy}"
 
     def bypassing_proxy(self, urls: Iterable[str]) -> Route:
-        """A route on which the hosts of these URLs are called directly."""
+        """Return a copy of the route that calls the hosts of these URLs without a proxy."""
         hosts = [host for url in urls if (host := urlsplit(url).hostname)]
         if not hosts or self._proxies.direct == "*":
             return self
@@ -61,7 +61,7 @@ class Route:
         return replace(self, settings=replace(self.settings, no_proxy=no_proxy))
 
     def authorities(self, server: Connection) -> str:
-        """The certificate authorities that are trusted for a server, as PEM."""
+        """Return the certificate authorities that are trusted for a server, as PEM."""
         return authorities(server, self.settings.ca_file)
 
     def check_host(self, host: str, port: int, address: str = "") -> None:
@@ -75,22 +75,22 @@ class Route:
         A proxy resolves names itself, so only the name of a proxied host is checked.
 
         Raises:
-            HostRefused: it is not allowed.
-            ChronosError: its name cannot be resolved.
+            HostRefused: the host is not allowed.
+            ChronosError: the host name cannot be resolved.
         """
         self.check_host(host, port)
         if self.reach is None or not self.reach.needs_addresses or self.proxy_for(scheme, host):
             return
         loop = asyncio.get_running_loop()
         try:
-            found = await loop.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+            addresses = await loop.getaddrinfo(host, port, type=socket.SOCK_STREAM)
         except (OSError, UnicodeError) as error:
             raise ChronosError(f"{host} cannot be resolved: {error}") from error
-        for *_, address in found:
+        for *_, address in addresses:
             self.check_host(host, port, str(address[0]))
 
     async def check_server(self, server: Connection) -> None:
-        """Apply `check` to each host of a connection."""
+        """Check that every host of a connection, with all its addresses, is allowed."""
         for host, port in hosts_of(server) if self.reach is not None else ():
             await self.check(server.scheme, host, port)
 
@@ -134,24 +134,24 @@ class Egress:
         self._open_connection = open_connection
 
     def route(self, namespace: str = "", connection: str = "") -> Route:
-        """The route for a resource; a cluster-wide one has no namespace.
+        """Return the outbound route for a resource. A cluster-wide one has no namespace.
 
-        The rules of the resource's namespace and those of its connection's both apply.
+        The rules of both the resource's namespace and its connection's namespace apply.
         """
         return Route(self._settings, reach_through(self._reach_of, namespace, connection))
 
     async def open(
         self, connection: str, namespace: str = "", *, check: bool = True
     ) -> tuple[Connection, Route]:
-        """Open a connection by `namespace/name`, and return it with its route.
+        """Open a connection, and return it with its outbound route.
 
         Args:
-            connection: its name.
-            namespace: that of the resource that uses it.
-            check: False if the client checks each request, as those of `http_client` do.
+            connection: the connection's `namespace/name`.
+            namespace: the namespace of the resource that uses the connection.
+            check: False if the client checks each request itself, as those of `http_client` do.
 
         Raises:
-            ChronosError: it cannot be opened, or one of its hosts is not allowed.
+            ChronosError: the connection cannot be opened, or one of its hosts is not allowed.
         """
         server = await settled(lambda: self._open_connection(connection))
         route = self.route(namespace, connection)

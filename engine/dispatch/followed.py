@@ -1,7 +1,7 @@
-"""Work that a server goes on with by itself, such as a container: started, and followed to its end.
+"""Starts work that a server runs on its own, such as a container, and waits for its end.
 
-It outlives whoever started it. So an attempt first looks for what an earlier one of its run has
-left: after a change of leadership nothing is started again that runs already.
+The work outlives the node that started it. An attempt therefore first looks for work from an
+earlier attempt of the same run, so that nothing is started twice after a leader change.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from engine.model.execution import Execution
 log = structlog.get_logger(__name__)
 
 GONE_S: Final = 10.0
-"""So long a server may be away that has work of ours; then the attempt fails, in doubt."""
+"""How long a server running our work may be unreachable before the attempt is in doubt."""
 AGAIN_S: Final = 0.5
 STOP_S: Final = 3.0
 
@@ -28,38 +28,40 @@ T = TypeVar("T")
 
 
 class Work(ABC, Generic[Handle]):
-    """The work of one attempt at a server; a handle is how that knows it.
+    """One attempt's work on a remote server, which identifies the work by a handle.
 
-    Each method may raise `Refusal` and `NotSent` as `Client.send` does, and any other error where
-    the server is not to be reached: then it is called again.
+    Each method may raise `Refusal` and `NotSent` as `Client.send` does. Any other error means that
+    the server is unreachable, and the method is called again.
     """
 
     @abstractmethod
     async def find(self) -> Handle | None:
-        """What the run has there already and is under way or did well, whichever attempt began it.
+        """Return the run's running or successful work from any attempt, or None.
 
-        Work that failed is not meant: its failure was reported.
+        Failed work is ignored, because its failure has already been reported.
         """
 
     @abstractmethod
     async def start(self) -> Handle:
-        """Start it by its `name_of`; one of that name is the same work, and is taken as it is."""
+        """Start the work under its `name_of` name, or adopt existing work with that name."""
 
     @abstractmethod
     async def outcome(self, handle: Handle) -> Reply:
-        """Wait until it has ended, and say how.
+        """Wait until the remote work has ended, and return its result.
 
         Raises:
-            Refusal: it failed.
+            Refusal: the work failed.
         """
 
     @abstractmethod
     async def stop(self, handle: Handle) -> None:
-        """End it: its time is over, or its run was cancelled."""
+        """Stop the remote work because it timed out or its run was cancelled."""
 
 
 def name_of(execution: Execution) -> str:
-    """Of the work of an attempt; the same one after an attempt that was lost, as servers take it.
+    """Return the name of an attempt's remote work, in a format that servers accept.
+
+    The name changes after a failed attempt, but not after a lost one.
 
     >>> from engine.model.execution import Status, Trigger
     >>> run = {"job_id": "", "job_version": 1, "trigger": Trigger.SCHEDULE, "scheduled_us": 0}
@@ -71,12 +73,13 @@ def name_of(execution: Execution) -> str:
 
 
 async def follow(work: Work[Handle], execution: Execution, is_leaving: Callable[[], bool]) -> Reply:
-    """Start work, unless it is there, and wait for its end.
+    """Start remote work unless it already exists, and wait for its result.
 
     Args:
-        work: of the attempt.
-        execution: its run.
-        is_leaving: whether a cancellation means that the node stops: its successor goes on then.
+        work: the attempt's work.
+        execution: the run that the work belongs to.
+        is_leaving: returns whether a cancellation is due to node shutdown. If so, the work keeps
+            running for the next leader.
     """
     handle = None
     try:
@@ -93,19 +96,19 @@ async def follow(work: Work[Handle], execution: Execution, is_leaving: Callable[
 
 
 async def _end(work: Work[Handle], handle: Handle | None) -> None:
-    """Stop what may have been started."""
+    """Stop any remote work that the attempt may have started."""
     try:
         async with asyncio.timeout(STOP_S):
             handle = handle if handle is not None else await _reached(work.find)
             if handle is not None:
                 begun = handle
                 await _reached(lambda: work.stop(begun))
-    except Exception as fault:
-        log.warning("work goes on that nobody waits for", error=reason_of(fault))
+    except Exception as error:
+        log.warning("failed to stop abandoned remote work", error=reason_of(error))
 
 
 async def _reached(call: Callable[[], Awaitable[T]]) -> T:
-    """What a call gives, once its server is there."""
+    """Return the result of a call, retrying for a while if the server is unreachable."""
     loop = asyncio.get_running_loop()
     until = 0.0
     while True:
@@ -114,11 +117,11 @@ async def _reached(call: Callable[[], Awaitable[T]]) -> T:
             return await call()
         except (Refusal, NotSent):
             raise
-        except Exception as fault:
-            # It was there when a call that lasted began to wait.
+        except Exception as error:
+            # A call that blocked for a long time had reached the server, so restart the timeout.
             if not until or loop.time() - began > GONE_S:
                 until = loop.time() + GONE_S
             if loop.time() >= until:
                 raise
-            log.debug("a server with work of ours is away", error=reason_of(fault))
+            log.debug("server running remote work is unreachable", error=reason_of(error))
         await asyncio.sleep(AGAIN_S)

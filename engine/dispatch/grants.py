@@ -1,4 +1,4 @@
-"""How credentials become a token: OAuth2 client credentials, and those of Google and Azure."""
+"""Exchanges credentials for bearer tokens: OAuth2 client credentials, Google and Azure."""
 
 from __future__ import annotations
 
@@ -15,24 +15,24 @@ from engine.core.ids import Instant
 from engine.model.connection import Connection
 
 LASTS_S: Final = 300.0
-"""So long a token is used that does not say how long it lasts."""
+"""How long a token is used if the server does not state its lifetime."""
 ASSERTION_S: Final = 3600
 SHOWN: Final = 300
 AZURE: Final = "https://login.microsoftonline.com"
 GOOGLE_SCOPE: Final = "https://www.googleapis.com/auth/cloud-platform"
 GOOGLE_APIS: Final = (".googleapis.com",)
-"""Hosts that want an access token; all others of Google want to know who calls."""
+"""Google hosts that need an access token. All others need an identity token."""
 _JWT: Final = "urn:ietf:params:oauth:grant-type:jwt-bearer"
 _ABOUT_CLIENT: Final = ("invalid_client", "invalid_request", None)
-"""What servers say that want the client's name and secret in another way."""
+"""OAuth2 errors that may mean the server expects client credentials in another format."""
 
 
 class NoToken(ChronosError):
-    """There is none; the message says why."""
+    """No access token could be obtained. The message gives the reason."""
 
 
 class Call(NamedTuple):
-    """A request for a token: a POST of `form`, or a GET where there is none."""
+    """An HTTP request for a token: a POST of `form`, or a GET if there is no form."""
 
     url: str
     form: Mapping[str, str] | None = None
@@ -40,46 +40,46 @@ class Call(NamedTuple):
 
 
 class Token(NamedTuple):
-    """What is sent as a bearer, and for how many seconds it is good."""
+    """A bearer token and its lifetime in seconds."""
 
     text: str
     lasts_s: float
 
 
 class Own(NamedTuple):
-    """Where this node asks who it is itself, by its operator's settings; nowhere where empty."""
+    """URLs of the cloud metadata servers that give this node's identity. Empty disables one."""
 
     google: str = ""
     azure: str = ""
 
 
 Send = Callable[[Call], tuple[int, bytes]]
-"""Gives status and body of the answer; waits for it."""
+"""A blocking function that sends a token request and returns the status and body."""
 
 
-def token_of(server: Connection, own: Own, send: Send, now_us: Instant) -> Token:
-    """A token by which a server lets in whoever has these credentials.
+def token_of(server: Connection, metadata: Own, send: Send, now_us: Instant) -> Token:
+    """Obtain a bearer token for a connection's credentials.
 
     Raises:
-        NoToken: it was refused, or the credentials are none.
+        NoToken: the request was rejected, or the credentials are invalid.
     """
     if server.auth == "google":
-        return _google(server, own, send, now_us)
+        return _google(server, metadata, send, now_us)
     if server.auth == "azure":
-        return _azure(server, own, send)
+        return _azure(server, metadata, send)
     return _oauth2(server, send)
 
 
 def _oauth2(server: Connection, send: Send) -> Token:
     form = {"grant_type": "client_credentials"} | _named(server, "scope", "audience")
     client = server.username, server.password
-    # By RFC 6749 both are encoded in a header; many servers want them as they are, or in the form.
-    ways = [
+    # RFC 6749 puts both URL-encoded in a header, but many servers expect them raw or in the form.
+    basic_calls = [
         Call(server.token_url, form, {"Authorization": f"Basic {_base64(text)}"})
         for text in dict.fromkeys([":".join(map(quote_plus, client)), ":".join(client)])
     ]
     secret = {"client_id": server.username, "client_secret": server.password}
-    for call in (*ways, Call(server.token_url, form | secret)):
+    for call in (*basic_calls, Call(server.token_url, form | secret)):
         status, body = send(call)
         if status not in (400, 401) or _said(body).get("error") not in _ABOUT_CLIENT:
             break
@@ -90,7 +90,7 @@ def _base64(text: str) -> str:
     return base64.b64encode(text.encode()).decode()
 
 
-def _azure(server: Connection, own: Own, send: Send) -> Token:
+def _azure(server: Connection, metadata: Own, send: Send) -> Token:
     scope = server.scope or f"{server.origin}/.default"
     if server.password:
         url = server.token_url or f"{AZURE}/{server.tenant or 'common'}/oauth2/v2.0/token"
@@ -101,66 +101,72 @@ def _azure(server: Connection, own: Own, send: Send) -> Token:
             "scope": scope,
         }
         return _read(url, *send(Call(url, form)))
-    asked = {"api-version": "2018-02-01", "resource": scope.removesuffix("/.default")}
-    asked |= {"client_id": server.username} if server.username else {}
-    url = f"{_allowed(own.azure, 'azure')}/metadata/identity/oauth2/token?{urlencode(asked)}"
+    query = {"api-version": "2018-02-01", "resource": scope.removesuffix("/.default")}
+    query |= {"client_id": server.username} if server.username else {}
+    url = f"{_allowed(metadata.azure, 'azure')}/metadata/identity/oauth2/token?{urlencode(query)}"
     return _read(url, *send(Call(url, headers={"Metadata": "true"})))
 
 
-def _google(server: Connection, own: Own, send: Send, now_us: Instant) -> Token:
+def _google(server: Connection, metadata: Own, send: Send, now_us: Instant) -> Token:
     host = urlsplit(server.url).hostname or ""
     scope = server.scope or (
         GOOGLE_SCOPE if not server.audience and host.endswith(GOOGLE_APIS) else ""
     )
-    wanted = {"scope": scope} if scope else {"target_audience": server.audience or server.origin}
+    token_claims = (
+        {"scope": scope} if scope else {"target_audience": server.audience or server.origin}
+    )
     if not server.password:
-        return _google_itself(server, _allowed(own.google, "google"), wanted, send)
-    url, assertion = _assertion(server.password, wanted, now_us // SECOND_US)
+        return _google_itself(server, _allowed(metadata.google, "google"), token_claims, send)
+    url, assertion = _assertion(server.password, token_claims, now_us // SECOND_US)
     return _read(url, *send(Call(url, {"grant_type": _JWT, "assertion": assertion})))
 
 
-def _assertion(key_file: str, wanted: Mapping[str, str], now_s: int) -> tuple[str, str]:
-    """Where a service account gets tokens, and what it shows there."""
+def _assertion(key_file: str, token_claims: Mapping[str, str], now_s: int) -> tuple[str, str]:
+    """Return a Google service account's token URL and the signed JWT to present there."""
     import jwt
 
     try:
         key = msgspec.json.decode(key_file)
         account, url = key["client_email"], key["token_uri"]
-        said = {
+        claims = {
             "iss": account,
             "sub": account,
             "aud": url,
             "iat": now_s,
             "exp": now_s + ASSERTION_S,
-            **wanted,
+            **token_claims,
         }
         named = {"kid": key.get("private_key_id", "")}
-        return url, jwt.encode(said, key["private_key"], "RS256", headers=named)
+        return url, jwt.encode(claims, key["private_key"], "RS256", headers=named)
     except (msgspec.DecodeError, KeyError, TypeError, ValueError, jwt.PyJWTError) as error:
-        # Not what it says: it may quote the key.
-        reason = "the connection's password is no JSON key of a service account"
+        # Omit the error's message, which may quote the key.
+        reason = "the connection's password is not a JSON key for a service account"
         raise NoToken(f"{reason} ({type(error).__name__})") from None
 
 
-def _google_itself(server: Connection, where: str, wanted: Mapping[str, str], send: Send) -> Token:
-    account = f"{where}/computeMetadata/v1/instance/service-accounts/{server.username or 'default'}"
+def _google_itself(
+    server: Connection, endpoint: str, token_claims: Mapping[str, str], send: Send
+) -> Token:
+    account = (
+        f"{endpoint}/computeMetadata/v1/instance/service-accounts/{server.username or 'default'}"
+    )
     headers = {"Metadata-Flavor": "Google"}
-    if scope := wanted.get("scope"):
+    if scope := token_claims.get("scope"):
         url = f"{account}/token?{urlencode({'scopes': ','.join(scope.split())})}"
         return _read(url, *send(Call(url, headers=headers)))
-    asked = urlencode({"audience": wanted["target_audience"], "format": "full"})
-    url = f"{account}/identity?{asked}"
+    query = urlencode({"audience": token_claims["target_audience"], "format": "full"})
+    url = f"{account}/identity?{query}"
     status, body = send(Call(url, headers=headers))
     if status != 200:
         return _read(url, status, body)
     return Token(body.decode(errors="replace").strip(), LASTS_S)
 
 
-def _allowed(where: str, whose: str) -> str:
-    if not where:
-        hint = f"write a password, or let it: dispatcher.http.{whose}_identity"
-        raise NoToken(f"this node may not call as itself: {hint}")
-    return where.rstrip("/")
+def _allowed(endpoint: str, provider: str) -> str:
+    if not endpoint:
+        hint = f"set a password on the connection, or configure dispatcher.http.{provider}_identity"
+        raise NoToken(f"this node is not allowed to use its own cloud identity: {hint}")
+    return endpoint.rstrip("/")
 
 
 def _named(server: Connection, *fields: str) -> dict[str, str]:
@@ -169,25 +175,27 @@ def _named(server: Connection, *fields: str) -> dict[str, str]:
 
 def _said(body: bytes) -> dict[str, Any]:
     try:
-        said = msgspec.json.decode(body)
+        document = msgspec.json.decode(body)
     except msgspec.DecodeError:
         return {}
-    return said if isinstance(said, dict) else {}
+    return document if isinstance(document, dict) else {}
 
 
 def _read(url: str, status: int, body: bytes) -> Token:
-    """The token of an answer; those that tell who calls have a name of their own."""
-    said = _said(body)
-    token = said.get("access_token") or said.get("id_token")
+    """Extract the access token or identity token from a token server's response."""
+    document = _said(body)
+    token = document.get("access_token") or document.get("id_token")
     if 200 <= status < 300 and isinstance(token, str) and token.isprintable():
-        return Token(token, _seconds(said.get("expires_in")))
-    why = ": ".join(str(said[name]) for name in ("error", "error_description") if name in said)
-    place = urlsplit(url).netloc.rpartition("@")[2]
-    raise NoToken(f"{place} gave no token: HTTP {status}{why and ': '}{why[:SHOWN]}")
+        return Token(token, _seconds(document.get("expires_in")))
+    detail = ": ".join(
+        str(document[name]) for name in ("error", "error_description") if name in document
+    )
+    host = urlsplit(url).netloc.rpartition("@")[2]
+    raise NoToken(f"{host} returned no token: HTTP {status}{detail and ': '}{detail[:SHOWN]}")
 
 
 def _seconds(value: Any) -> float:
-    try:  # some say it as text
+    try:  # some servers send it as a string
         return max(0.0, float(value))
     except (TypeError, ValueError):
         return LASTS_S

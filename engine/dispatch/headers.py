@@ -1,4 +1,4 @@
-"""What every target receives, whatever its job says."""
+"""The headers that Chronos sends to every target, such as run IDs and trace context."""
 
 from __future__ import annotations
 
@@ -28,10 +28,11 @@ _TAKEN: Final = frozenset(map(str.lower, _OURS))
 
 
 def identity(request: Request) -> str:
-    """The headers by which a target knows the fire, as `Name: value` lines with CRLF between them.
+    """Return the headers that identify a run, as CRLF-separated `Name: value` lines.
 
-    One fire time has one `Idempotency-Key`, whatever fails over in between. Job and execution go by
-    two names each: many receivers know those that end in `-ID`. The attempt's own lines follow.
+    Each fire time has one `Idempotency-Key`, even across failovers. The job and run IDs are each
+    sent under two names, because many receivers expect the ones that end in `-ID`. The attempt's
+    extra header lines come last.
     """
     execution = request.execution
     execution_id, job_id, attempt = execution.id, execution.job_id, execution.attempt
@@ -49,41 +50,43 @@ def identity(request: Request) -> str:
 
 
 def named_identity(request: Request) -> dict[str, str]:
-    """The same headers by their names, for protocols that have their own way to write them."""
+    """Return the headers that identify a run as a dict, for protocols other than HTTP."""
     execution = request.execution
     run, job, attempt = execution.id, execution.job_id, execution.attempt
-    at = _written(execution.scheduled_us)
+    scheduled_time = _written(execution.scheduled_us)
     trace = traceparent(run, attempt, request.is_sampled, execution.root)
-    return dict(zip(_OURS, (run, job, job, run, run, str(attempt), str(at), trace), strict=True))
+    return dict(
+        zip(_OURS, (run, job, job, run, run, str(attempt), str(scheduled_time), trace), strict=True)
+    )
 
 
 def with_content_type(headers: Mapping[str, str]) -> tuple[str, dict[str, str]]:
-    """The content type that headers say, and the others, for protocols that keep it apart.
+    """Split the content type from the other headers, for protocols that send it separately.
 
     >>> with_content_type({"content-type": "text/csv", "A": "b"}), with_content_type({})
     (('text/csv', {'A': 'b'}), ('application/json', {}))
     """
-    content_type, others = "application/json", {}
+    content_type, remaining = "application/json", {}
     for name, value in headers.items():
         if name.lower() == "content-type":
             content_type = value
         else:
-            others[name] = value
-    return content_type, others
+            remaining[name] = value
+    return content_type, remaining
 
 
 _written = lru_cache(maxsize=1024)(rfc3339)
-"""Thousands of attempts have one fire time."""
+"""Cached because thousands of attempts share the same fire time."""
 
-# A hash that is copied costs half of one that is set up.
+# Copying a hash object costs half as much as creating one.
 _TRACE = blake2b(digest_size=16)
 _SPAN = blake2b(digest_size=8)
 
 
 def traceparent(execution_id: str, attempt: int, is_sampled: bool = True, root: str = "") -> str:
-    """The W3C trace context of an attempt: one trace an execution, one span an attempt.
+    """Return an attempt's W3C `traceparent`, with one trace per run and one span per attempt.
 
-    A step is part of the trace of `root`, its outermost workflow run.
+    A workflow step is part of the trace of `root`, its outermost workflow run.
 
     >>> traceparent("exe_1", 1)
     '00-2a47fd9cc2df31bcadc5a14db655e571-57064a9013c9b35f-01'
@@ -95,7 +98,7 @@ def traceparent(execution_id: str, attempt: int, is_sampled: bool = True, root: 
 
 
 def trace_id(execution_id: str) -> bytes:
-    """The trace of an execution, as in `traceparent`.
+    """Return the trace ID of a run, the same one that `traceparent` uses.
 
     >>> trace_id("exe_1").hex()
     '2a47fd9cc2df31bcadc5a14db655e571'
@@ -106,7 +109,7 @@ def trace_id(execution_id: str) -> bytes:
 
 
 def span_id(execution_id: str, part: object) -> bytes:
-    """A span within that trace; the part of an attempt is its number.
+    """Return a span ID within a run's trace. For an attempt, `part` is the attempt number.
 
     >>> span_id("exe_1", 1).hex()
     '57064a9013c9b35f'
@@ -119,20 +122,20 @@ def span_id(execution_id: str, part: object) -> bytes:
 def own_headers(
     headers: Mapping[str, str], auth: WebhookAuth | None, *, has_body: bool
 ) -> list[str]:
-    """The job's own headers and credentials, as `Name: value` lines.
+    """Return a job's configured headers and credentials as `Name: value` lines.
 
-    They win over what we would say by default, but not over the identity of the fire: a header of
-    such a name is left out, and so is one that the job's credentials take the place of.
+    They override the default headers, but not those that identify the run. A header with such a
+    name is dropped, as is one that the job's credentials replace.
 
     Raises:
-        ValueError: a line break or NUL would let one header become two.
+        ValueError: a header contains a line break or NUL, which would allow header injection.
     """
-    taken = set(_TAKEN)
+    reserved = set(_TAKEN)
     if auth is not None:
-        taken.add(auth_header(auth).partition(":")[0].lower())
-    own = {name: value for name, value in headers.items() if name.lower() not in taken}
-    lines = [f"{name}: {value}" if value else f"{name};" for name, value in own.items()]
-    names = {name.lower() for name in own}
+        reserved.add(auth_header(auth).partition(":")[0].lower())
+    allowed = {name: value for name, value in headers.items() if name.lower() not in reserved}
+    lines = [f"{name}: {value}" if value else f"{name};" for name, value in allowed.items()]
+    names = {name.lower() for name in allowed}
     if "user-agent" not in names:
         lines.append(f"User-Agent: {USER_AGENT}")
     if has_body and "content-type" not in names:
@@ -140,12 +143,12 @@ def own_headers(
     if auth is not None:
         lines.append(auth_header(auth))
     if any(mark in line for line in lines for mark in "\r\n\0"):
-        raise ValueError("a header holds a line break")
+        raise ValueError("a header contains a line break")
     return lines
 
 
 def auth_header(auth: WebhookAuth) -> str:
-    """The header that carries the credentials."""
+    """Return the header line that carries a webhook's credentials."""
     if auth.type == "basic":
         pair = base64.b64encode(f"{auth.username}:{auth.password}".encode()).decode()
         return f"Authorization: Basic {pair}"

@@ -1,4 +1,4 @@
-"""Asynchronous HTTP clients that follow a `Route`."""
+"""Asynchronous HTTP clients that apply the node's proxies, CAs and allowed hosts."""
 
 from __future__ import annotations
 
@@ -24,15 +24,15 @@ def http_client(
     socket_options: Iterable[tuple[int, int, int]] | None = None,
     **options: Any,
 ) -> httpx.AsyncClient:
-    """A client that checks the host of each request, and uses the node's proxies and CAs.
+    """Create an HTTP client that checks each request's host and uses the node's proxies.
 
     A request to a host that is not allowed raises `httpx.ConnectError` with the reason.
 
     Args:
-        route: the caller's.
+        route: the caller's proxies, certificate authorities and allowed hosts.
         server: provides additional authorities and the client certificate.
-        limits: of the connection pool.
-        socket_options: for each new socket.
+        limits: the limits of the connection pool.
+        socket_options: options to set on each new socket.
         options: passed to `httpx.AsyncClient`.
 
     Raises:
@@ -44,7 +44,7 @@ def http_client(
 
 
 class _RoutedTransport(httpx.AsyncBaseTransport):
-    """Keeps one connection pool for each proxy, and one for direct connections."""
+    """An httpx transport with one connection pool per proxy, and one for direct calls."""
 
     def __init__(self, route: Route, **options: Any):
         self._route = route

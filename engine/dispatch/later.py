@@ -1,8 +1,8 @@
-"""Targets that work on after they answered: how they report, and how they are asked meanwhile.
+"""Support for asynchronous targets, which keep working after they respond.
 
-A job says by `webhook.accepted` that `202 Accepted` means "not done yet". Then its target is given
-a token by which it reports, and if the response names a status URL, that URL is polled until it
-reports the end.
+With `webhook.accepted`, a job treats `202 Accepted` as "not finished yet". Its target receives a
+token with which to report the result. If the response names a status URL, that URL is polled until
+it reports a final state.
 """
 
 from __future__ import annotations
@@ -25,9 +25,9 @@ ACCEPTED: Final = 202
 RESULT_CODES: Final = (201, 303)
 """The status codes that mean success without a state. A 302 may lead to a login page instead."""
 URL_HEADER: Final = "X-Chronos-Callback"
-TOKEN_HEADER: Final = "X-Chronos-Token"  # noqa: S105  # a name
+TOKEN_HEADER: Final = "X-Chronos-Token"  # noqa: S105  # a header name, not a secret
 ASK_US: Final = 10 * SECOND_US
-"""So often a status is asked whose target names no `Retry-After`."""
+"""How often a status URL is polled if the target sends no `Retry-After`."""
 ASK_US_MIN, ASK_US_MAX = SECOND_US, 3600 * SECOND_US
 QUESTION_US_MAX: Final = 30 * SECOND_US
 URL_MAX: Final = 8_000
@@ -41,7 +41,7 @@ NO_STATE: Final = (
 
 
 class Verdict(NamedTuple):
-    """The meaning of a response for an attempt.
+    """What a response from an asynchronous target means for an attempt.
 
     Attributes:
         outcome: how the attempt ended.
@@ -57,52 +57,49 @@ class Verdict(NamedTuple):
 
 
 class Callback(NamedTuple):
-    """Where a target reports an attempt, and the token that it shows there."""
+    """The URL to which a target reports an attempt's result, and the token to send with it."""
 
     url: str
     token: str
 
 
 class Callbacks(Protocol):
-    """Makes tokens, and keeps the addresses of targets as secrets are kept."""
+    """Issues callback tokens, and encrypts status URLs for storage like secrets."""
 
     def of(self, execution_id: ExecutionId, attempt: int) -> Callback:
-        """How an attempt is reported.
+        """Return the callback URL and token for an attempt.
 
         Raises:
-            ChronosError: there is no key for tokens yet.
+            ChronosError: the key for signing tokens does not exist yet.
         """
 
     def seal(self, url: str) -> str:
-        """An address as the log may have it."""
+        """Encrypt a status URL for storage in the Raft log."""
 
     def open(self, sealed: str) -> str:
-        """The address itself."""
+        """Decrypt a status URL that `seal` encrypted."""
 
 
 class NoCallbacks:
-    """Where nobody takes reports."""
+    """A `Callbacks` implementation for dispatchers that cannot receive callbacks."""
 
     def of(self, execution_id: ExecutionId, attempt: int) -> Callback:
-        """As in `Callbacks`."""
-        raise ChronosError("nobody here takes reports of attempts")
+        raise ChronosError("this node does not accept callbacks for attempts")
 
     def seal(self, url: str) -> str:
-        """As in `Callbacks`."""
         return url
 
     def open(self, sealed: str) -> str:
-        """As in `Callbacks`."""
         return sealed
 
 
 def with_callback(request: Request, callbacks: Callbacks) -> tuple[Request, str]:
-    """The request as it is sent to a target that may work on, and what of it must not be shown.
+    """Prepare a request for an asynchronous target, and return it with the secret to redact.
 
-    That is a question where the target works on already.
+    If the target is already working on the attempt, the request polls its status URL instead.
 
     Raises:
-        Unsendable: there is no token to be had, or nothing to ask.
+        Unsendable: no callback token is available, or the status URL is unusable.
     """
     execution, job = request.execution, request.job
     webhook, spec = job.spec.webhook, job.spec
@@ -119,12 +116,12 @@ def with_callback(request: Request, callbacks: Callbacks) -> tuple[Request, str]
             secret = callbacks.open(execution.lease.status_url)
             webhook = next_webhook(webhook, 303, secret)
         except (ChronosError, ValueError) as error:
-            raise Unsendable(f"its status cannot be asked: {error}") from error
+            raise Unsendable(f"the status URL cannot be polled: {error}") from error
         codes = (*webhook.success_codes, "200-299")
         webhook = structs.replace(webhook, method="GET", body="", success_codes=codes)
         spec = structs.replace(spec, timeout_us=min(spec.timeout_us, QUESTION_US_MAX))
         execution = structs.replace(execution, asks_first=False)
-    # What attempts of a version share is kept by its number: these have one of their own.
+    # Prepared requests are cached by job version, so these use the negated version.
     job = structs.replace(job, spec=structs.replace(spec, webhook=webhook), version=-job.version)
     return structs.replace(request, execution=execution, job=job), secret
 
@@ -139,16 +136,16 @@ def judged(
     is_lasting: bool,
     now_us: Instant,
 ) -> Verdict:
-    """What an answer means where the target may work on.
+    """Interpret a response from a target that may still be working.
 
     Args:
-        request: as it was sent.
-        status: of the answer; 0 where there is none.
-        notes: of its headers.
-        body: of the answer.
-        ended: what it would mean otherwise.
-        is_lasting: whether the same question would get the same answer.
-        now_us: when it came.
+        request: the request as it was sent.
+        status: the response's status code, or 0 if there was no response.
+        notes: the parsed response headers.
+        body: the response body.
+        ended: the outcome and error that the response would have for an ordinary target.
+        is_lasting: whether repeating the request would get the same response.
+        now_us: when the response arrived.
     """
     is_success, lease = ended[0] is AttemptOutcome.SUCCESS, request.execution.lease
     if status == ACCEPTED or (lease is None and is_success and notes.operation):
@@ -158,16 +155,20 @@ def judged(
         return Verdict(*ended)
     if not is_success and status not in SEE_OTHER:
         if is_lasting:
-            return Verdict(AttemptOutcome.FAILED, f"its status says {ended[1]}", is_ambiguous=True)
+            return Verdict(
+                AttemptOutcome.FAILED,
+                f"polling the status URL failed: {ended[1]}",
+                is_ambiguous=True,
+            )
         # The work may go on although its status is not available.
         return _running(request, notes, now_us, notes.location, is_heard=False)
     from engine.dispatch.operation_status import OperationState, operation_state
 
-    state, word = operation_state(body, notes)
+    state, state_name = operation_state(body, notes)
     if state is OperationState.RUNNING:  # a `Location` here is that of the future result
         return _running(request, notes, now_us, notes.operation, expects_state=True)
     if state is OperationState.FAILED:
-        return Verdict(AttemptOutcome.FAILED, f"its target says: {word}")
+        return Verdict(AttemptOutcome.FAILED, f"the target reported the state: {state_name}")
     if state is OperationState.UNREADABLE:
         return Verdict(AttemptOutcome.FAILED, UNREADABLE, is_ambiguous=True)
     is_result = status in RESULT_CODES or not lease.expects_state
@@ -185,12 +186,12 @@ def _running(
     is_heard: bool = True,
     expects_state: bool = False,
 ) -> Verdict:
-    """The verdict that the target is still working; `status_url` is what to poll next, if new."""
+    """Return the verdict that the target is still working, and when and where to poll next."""
     execution, webhook = request.execution, request.job.spec.webhook
     assert webhook.accepted is not None
     location = urljoin(webhook.url, status_url) if status_url else ""
     if execution.lease is not None and not location:
-        location = webhook.url  # where it was asked
+        location = webhook.url  # keep polling the same URL
     if execution.lease is not None and location == webhook.url:
         expects_state = expects_state or execution.lease.expects_state
     if urlsplit(location).scheme not in ("http", "https") or len(location) > URL_MAX:
@@ -208,9 +209,9 @@ def _running(
 
 
 def sealed(result: AttemptResult, callbacks: Callbacks) -> AttemptResult:
-    """The same, with the address of its status as the log may have it."""
+    """Return an attempt's result with its status URL encrypted for the Raft log."""
     lease = result.lease
     if lease is UNSET or not lease.status_url:
         return result
-    kept = structs.replace(lease, status_url=callbacks.seal(lease.status_url))
-    return structs.replace(result, lease=kept)
+    encrypted = structs.replace(lease, status_url=callbacks.seal(lease.status_url))
+    return structs.replace(result, lease=encrypted)

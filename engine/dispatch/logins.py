@@ -1,4 +1,4 @@
-"""Attempts that need a token: they wait for it, and have another where a server refuses it."""
+"""Obtains bearer tokens for attempts, and retries once with a new token after a 401."""
 
 from __future__ import annotations
 
@@ -22,16 +22,16 @@ from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.job import WebhookAuth
 
 BY_TOKEN: Final = frozenset({"oauth2", "google", "azure"})
-"""Credentials that are not sent themselves."""
+"""Authentication types whose credentials are exchanged for a token, not sent directly."""
 REFUSED: Final = 401
 
 Key = tuple[ExecutionId, int]
 
 
 class _Login(msgspec.Struct, eq=False):
-    """An attempt that waits for its token, or was sent with it.
+    """An attempt that is waiting for a token or has been sent with one.
 
-    `first` is what came of it by a token that was refused.
+    `first` is the result of an earlier try whose token was rejected.
     """
 
     request: Request
@@ -44,25 +44,25 @@ class _Login(msgspec.Struct, eq=False):
 
 
 class Logins:
-    """See the module; used in the reactor's thread.
+    """Sends attempts that need a bearer token. Use it only in the reactor's thread.
 
     Args:
-        ask: gets a token.
-        may_send: asked again before an attempt is sent that had to wait.
-        carry: sends an attempt with its token.
+        fetch: fetches a token.
+        may_send: confirms leadership again before sending an attempt that had to wait.
+        carry: sends an attempt that has its token.
     """
 
     def __init__(
         self,
         reactor: Reactor,
         clock: Clock,
-        ask: Ask,
+        fetch: Ask,
         may_send: MaySend,
         carry: Callable[[Request], None],
     ):
         self._reactor = reactor
         self._clock = clock
-        self._tokens = Tokens(reactor.order, clock, ask)
+        self._tokens = Tokens(reactor.order, clock, fetch)
         self._may_send = may_send
         self._carry = carry
         self._deadlines: Deadlines[_Login] = Deadlines(reactor, clock, self._due)
@@ -72,39 +72,39 @@ class Logins:
 
     @staticmethod
     def needs_token(request: Request) -> bool:
-        """Whether an attempt is sent by `send`."""
+        """Return whether an attempt needs a token, and so must be sent through `send`."""
         server = request.server
         has_own = request.job.spec.webhook.auth is not None
         return server is not None and server.auth in BY_TOKEN and not has_own
 
     @property
     def is_idle(self) -> bool:
-        """Whether none was sent, or ended, since it was asked last."""
+        """Whether there are no attempts in flight and no results waiting to be collected."""
         return not self._sent and not self._ended
 
     def send(self, request: Request, first: AttemptResult | None = None) -> None:
-        """Send with a token that is there, or once there is one.
+        """Send an attempt with a cached token, or as soon as a token has been fetched.
 
         Raises:
-            Unsendable: as whoever carries it says.
+            Unsendable: the transport cannot send the request.
         """
         assert request.server is not None
-        wanted, now_us = (request.server, request.reach), self._clock.monotonic_us()
-        login = _Login(request, wanted, now_us, self._reactor.wall_us(now_us), first=first)
-        if token := self._tokens.known(wanted):
+        token_key, now_us = (request.server, request.reach), self._clock.monotonic_us()
+        login = _Login(request, token_key, now_us, self._reactor.wall_us(now_us), first=first)
+        if token := self._tokens.known(token_key):
             self._start(login, token)
             return
         self._waiting[_key(request)] = login
         self._await(login, now_us)
-        self._tokens.find(wanted, partial(self._found, login))
+        self._tokens.find(token_key, partial(self._found, login))
 
     def collect(self) -> list[AttemptResult]:
-        """What has ended without being sent."""
+        """Return the results of the attempts that ended without being sent."""
         ended, self._ended = self._ended, []
         return ended
 
     def take(self, ended: AttemptResult | Ended) -> AttemptResult | Ended | None:
-        """The same without its token; None where it is sent once more, by another one."""
+        """Return a result with its token redacted, or None if it is retried with a new token."""
         login = self._sent.pop((ended.execution_id, ended.attempt), None)
         if login is None:
             return ended
@@ -123,13 +123,13 @@ class Logins:
         return None
 
     def abort(self, request: Request) -> None:
-        """Forget an attempt."""
+        """Discard an attempt that is waiting for a token or in flight."""
         self._sent.pop(_key(request), None)
         if (login := self._waiting.pop(_key(request), None)) is not None:
             self._deadlines.remove(login, login.slot)
 
     def close(self) -> None:
-        """Forget all of them."""
+        """Discard all waiting attempts and stop fetching tokens."""
         self._waiting.clear()
         self._tokens.close()
 
@@ -142,12 +142,12 @@ class Logins:
         self._carry(structs.replace(request, job=structs.replace(request.job, spec=spec)))
         self._sent[key] = login
 
-    def _found(self, login: _Login, token: str, fault: str) -> None:
+    def _found(self, login: _Login, token: str, token_error: str) -> None:
         if self._waiting.get(_key(login.request)) is not login:
-            return  # over while it waited
+            return  # the attempt ended while it waited
         self._forget(login)
         if not token:
-            self._end(login, f"not logged in: {fault}")
+            self._end(login, f"not logged in: {token_error}")
         elif not self._may_send():  # the next leader sends it
             self._end(login, "leadership was in doubt once there was a token: not sent")
         else:
@@ -184,11 +184,11 @@ class Logins:
         *,
         is_final: bool = False,
     ) -> None:
-        """End an attempt that was not sent, or not again."""
-        self._reactor.wake()  # nothing else would have it collected
+        """Finish an attempt that could not be sent, or could not be resent with a new token."""
+        self._reactor.wake()  # nothing else would trigger collecting the result
         if login.first is not None:
-            said = f"{login.first.error}; then {reason}"
-            self._ended.append(structs.replace(login.first, error=said))
+            message = f"{login.first.error}; then {reason}"
+            self._ended.append(structs.replace(login.first, error=message))
             return
         execution = login.request.execution
         result = AttemptResult(

@@ -1,4 +1,4 @@
-"""Host names to addresses, beside the thread that waits: the system's resolver blocks."""
+"""Resolves host names in background threads, because the system resolver blocks."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ THREADS_MAX: Final = 8
 
 Address = tuple[socket.AddressFamily, Any]
 Found = Callable[[list[Address], str], None]
-"""Takes the addresses, or none and why."""
+"""Callback that receives the resolved addresses, or an empty list and the error."""
 
 
 class Lookup:
-    """Finds addresses and keeps them for a minute; used in the reactor's thread."""
+    """Resolves host names and caches them for a minute. Use it in the reactor's thread."""
 
     def __init__(self, reactor: Reactor, clock: Clock):
         self._reactor = reactor
@@ -35,73 +35,73 @@ class Lookup:
         self._questions: queue.SimpleQueue[Place | None] = queue.SimpleQueue()
         self._threads = 0
 
-    def find(self, place: Place, found: Found) -> None:
-        """Call `found` with the addresses of a place: at once where they are known."""
-        known = self._known.get(place)
-        if known is None and (address := _literal(place)) is not None:
-            known = self._known[place] = (1 << 62, [address])
-        if known is not None and known[0] > self._clock.monotonic_us():
-            found(known[1], "")
-        elif (waiting := self._asked.get(place)) is not None:
+    def find(self, endpoint: Place, found: Found) -> None:
+        """Call `found` with the addresses of a host and port, immediately if they are cached."""
+        cached = self._known.get(endpoint)
+        if cached is None and (address := _literal(endpoint)) is not None:
+            cached = self._known[endpoint] = (1 << 62, [address])
+        if cached is not None and cached[0] > self._clock.monotonic_us():
+            found(cached[1], "")
+        elif (waiting := self._asked.get(endpoint)) is not None:
             waiting.append(found)
         else:
-            self._asked[place] = [found]
+            self._asked[endpoint] = [found]
             if self._threads < min(THREADS_MAX, len(self._asked)):
                 self._threads += 1
-                # A daemon: a name server that does not answer must not hold up the exit.
+                # A daemon thread, so that an unresponsive name server cannot delay the exit.
                 supervised_thread("lookup", self._run).start()
-            self._questions.put(place)
+            self._questions.put(endpoint)
 
-    def prefer(self, place: Place, address: Address) -> None:
-        """Have the address that connected first tried first, as long as it is kept."""
-        known = self._known.get(place)
-        if known is not None and address in known[1] and known[1][0] != address:
-            others = [one for one in known[1] if one != address]
-            self._known[place] = known[0], [address, *others]
+    def prefer(self, endpoint: Place, address: Address) -> None:
+        """Move the address that connected first to the front of the cached list."""
+        cached = self._known.get(endpoint)
+        if cached is not None and address in cached[1] and cached[1][0] != address:
+            remaining = [candidate for candidate in cached[1] if candidate != address]
+            self._known[endpoint] = cached[0], [address, *remaining]
 
     def close(self) -> None:
-        """Let the threads end; what they find is not heard any more."""
+        """Stop the resolver threads, and discard the results of pending lookups."""
         self._asked.clear()
         for _ in range(self._threads):
             self._questions.put(None)
 
     def _run(self) -> None:
-        while (place := self._questions.get()) is not None:
-            self._reactor.order(partial(self._answer, place, *_ask(place)))
+        while (endpoint := self._questions.get()) is not None:
+            self._reactor.order(partial(self._answer, endpoint, *_ask(endpoint)))
 
-    def _answer(self, place: Place, addresses: list[Address], fault: str) -> None:
+    def _answer(self, endpoint: Place, addresses: list[Address], error: str) -> None:
         if addresses:
-            self._known[place] = (self._clock.monotonic_us() + KEPT_US, addresses)
-        for found in self._asked.pop(place, ()):
-            found(addresses, fault)
+            self._known[endpoint] = (self._clock.monotonic_us() + KEPT_US, addresses)
+        for callback in self._asked.pop(endpoint, ()):
+            callback(addresses, error)
 
 
-def _ask(place: Place) -> tuple[list[Address], str]:
+def _ask(endpoint: Place) -> tuple[list[Address], str]:
     try:
-        found = socket.getaddrinfo(*place, type=socket.SOCK_STREAM)
-    except Exception as error:  # every question needs an answer, or its host is never asked again
+        results = socket.getaddrinfo(*endpoint, type=socket.SOCK_STREAM)
+    except Exception as error:  # every lookup must complete, or its host would stay pending forever
         return [], str(error)
-    return _interleaved([(family, address) for family, _, _, _, address in found]), ""
+    return _interleaved([(family, address) for family, _, _, _, address in results]), ""
 
 
 def _interleaved(addresses: list[Address]) -> list[Address]:
-    """The families by turns, each in the resolver's order: RFC 8305, section 4.
+    """Interleave the address families, each in the resolver's order (RFC 8305, section 4).
 
     >>> _interleaved([(6, "a"), (6, "b"), (4, "c")])
     [(6, 'a'), (4, 'c'), (6, 'b')]
     """
-    seen: Counter[int] = Counter()
+    counts: Counter[int] = Counter()
     turns = []
     for address in addresses:
-        turns.append((seen[address[0]], address))
-        seen[address[0]] += 1
+        turns.append((counts[address[0]], address))
+        counts[address[0]] += 1
     return [address for _, address in sorted(turns, key=itemgetter(0))]
 
 
-def _literal(place: Place) -> Address | None:
-    """The address of a host that is one already."""
+def _literal(endpoint: Place) -> Address | None:
+    """Return the socket address if the host is an IPv4 literal, or None otherwise."""
     try:
-        host = str(ipaddress.IPv4Address(place[0]))
+        host = str(ipaddress.IPv4Address(endpoint[0]))
     except ValueError:
         return None
-    return socket.AF_INET, (host, place[1])
+    return socket.AF_INET, (host, endpoint[1])

@@ -1,4 +1,4 @@
-"""Protocols whose attempts are coroutines: an event loop in a thread of its own."""
+"""Base class for protocols that run attempts as coroutines on a dedicated event loop."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from engine.model.execution import AttemptResult
 from engine.model.job import Job
 
 LEAVE_S: Final = 4.0
-"""So long what is cancelled has to end when the node stops."""
+"""How long cancelled tasks have to finish when the node stops."""
 
 
 class Looped(ABC):
-    """A `Dispatcher`; see the module."""
+    """A `Dispatcher` that runs attempts as coroutines on an event loop in its own thread."""
 
     def __init__(self, reactor: Reactor):
         self._reactor = reactor
@@ -28,48 +28,48 @@ class Looped(ABC):
         self._ended: deque[AttemptResult] = deque()
         self._running: dict[tuple[ExecutionId, int], asyncio.Task[None]] = {}
         self.is_leaving = False
-        """Whether attempts are cancelled because the node stops, and not for their own sake."""
+        """Whether attempts are being cancelled because the node is shutting down."""
         self._loop = asyncio.new_event_loop()
         self._thread = critical_thread("dispatch-io", self._run)
         self._thread.start()
 
     @abstractmethod
     async def carry(self, request: Request) -> AttemptResult:
-        """Make an attempt within its job's time-out, and report what came of it.
+        """Make an attempt within its job's timeout, and return the result.
 
-        Cancelled where it is aborted; nothing is reported then.
+        If the attempt is aborted, this coroutine is cancelled and nothing is reported.
         """
 
-    async def tend(self) -> None:  # noqa: B027  # many have nothing
-        """What there is to do beside attempts; cancelled at the end."""
+    async def tend(self) -> None:  # noqa: B027  # optional for subclasses
+        """Do background maintenance alongside the attempts, until cancelled at shutdown."""
 
-    async def leave(self) -> None:  # noqa: B027  # many have nothing
-        """Give everything back: no attempt will come any more."""
+    async def leave(self) -> None:  # noqa: B027  # optional for subclasses
+        """Release all resources at shutdown, when no more attempts will arrive."""
 
-    # ---- in the worker's thread ---------------------------------------------------------------
+    # ---- in the dispatch thread ---------------------------------------------------------------
 
     @abstractmethod
     def target(self, request: Request) -> str:
-        """As in `Dispatcher`."""
+        """Return the key of an attempt's target. Attempts with the same key share one limit."""
 
-    def expect(self, job: Job) -> None:  # noqa: B027  # as it says
-        """Nothing is made ready."""
+    def expect(self, job: Job) -> None:  # noqa: B027  # optional for subclasses
+        """Do nothing, because by default attempts need no preparation."""
 
     def begin(self, request: Request) -> None:
-        """Hand the attempt to the loop."""
+        """Queue an attempt to start on the event loop."""
         self._begun.append(request)
-        if len(self._begun) == 1:  # else they are taken together with the one before
+        if len(self._begun) == 1:  # otherwise a wakeup is already pending
             self._loop.call_soon_threadsafe(self._start)
 
     def collect(self) -> list[AttemptResult]:
-        """What has ended since the last call."""
-        found = []
-        while self._ended:  # to the end: only the first of several wakes the worker
-            found.append(self._ended.popleft())
-        return found
+        """Return the results of the attempts that have ended since the last call."""
+        results = []
+        while self._ended:  # drain it, because only the first result wakes the dispatch thread
+            results.append(self._ended.popleft())
+        return results
 
     def abort(self, request: Request) -> None:
-        """Cancel an attempt; what ended meanwhile is not reported."""
+        """Cancel an attempt, and discard its result if it has just finished."""
         key = request.execution.id, request.execution.attempt
 
         def cancel() -> None:
@@ -77,16 +77,16 @@ class Looped(ABC):
                 task.cancel()
 
         self._loop.call_soon_threadsafe(cancel)
-        for one in tuple(self._ended):
-            if (one.execution_id, one.attempt) == key:
-                self._ended.remove(one)
+        for result in tuple(self._ended):
+            if (result.execution_id, result.attempt) == key:
+                self._ended.remove(result)
 
     def close(self) -> None:
-        """Cancel everything, and give it back."""
+        """Cancel all attempts, release resources and stop the event loop."""
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join(LEAVE_S)
 
-    # ---- on the loop --------------------------------------------------------------------------
+    # ---- on the event loop --------------------------------------------------------------------
 
     def _run(self) -> None:
         asyncio.set_event_loop(self._loop)
@@ -104,15 +104,16 @@ class Looped(ABC):
             task.cancel()
         await self.leave()
         await asyncio.wait((*running, tending), timeout=LEAVE_S)
-        others = asyncio.all_tasks() - {asyncio.current_task()}
-        for one in others:
-            one.cancel()
-        await asyncio.gather(*others, return_exceptions=True)
-        if closing := asyncio.all_tasks() - {asyncio.current_task()}:  # what those had open
+        other_tasks = asyncio.all_tasks() - {asyncio.current_task()}
+        for other_task in other_tasks:
+            other_task.cancel()
+        await asyncio.gather(*other_tasks, return_exceptions=True)
+        # cleanup tasks started by the cancelled ones
+        if closing := asyncio.all_tasks() - {asyncio.current_task()}:
             await asyncio.wait(closing, timeout=LEAVE_S)
         for transport in [*getattr(self._loop, "_transports", {}).values()]:
-            transport.abort()  # one whose server hangs would send the rest first
-        await asyncio.sleep(0)  # a transport is given back one round after it is closed
+            transport.abort()  # closing would wait to flush data to a hung server
+        await asyncio.sleep(0)  # a transport is released one loop iteration after it is closed
 
     def _start(self) -> None:
         while self._begun:
@@ -125,7 +126,7 @@ class Looped(ABC):
         key = request.execution.id, request.execution.attempt
         try:
             result = await self.carry(request)
-        except Exception as error:  # the worker ends it, once its time is over
+        except Exception as error:  # the dispatch worker ends the attempt when it times out
             log_protocol_failure(request, error, secrets_of(request))
             return
         if self._running.pop(key, None) is not None:

@@ -1,6 +1,6 @@
-"""What an answer's headers say beyond its framing: how to read it, where it points, when to retry.
+"""Interprets HTTP response headers: character set, compression, redirects and retries.
 
-Pure, and the same for both HTTP clients.
+These functions do no I/O and are shared by both HTTP clients.
 """
 
 from __future__ import annotations
@@ -21,26 +21,26 @@ from engine.core.ids import Instant
 
 UTF_8: Final = "utf-8"
 _ZLIB: Final = {"gzip": 47, "x-gzip": 47, "deflate": 47}
-"""Codings by zlib's window bits; these take the formats of both gzip and zlib."""
+"""zlib window bits for each content encoding. 47 accepts both gzip and zlib formats."""
 _ARROW: Final = {"br": "brotli", "zstd": "zstd"}
-"""Codings by what Arrow calls them, which the node has for its history."""
+"""Arrow's codec name for each content encoding. Nodes already have Arrow for history."""
 _PIECE: Final = 512
 _ASCII: Final = "".join(map(chr, range(33, 127)))
 _RAW_DEFLATE: Final = -15
 _SECONDS: Final = re.compile(r"[0-9]{1,9}(?:\.[0-9]*)?")
-"""Whole ones by the standard; some services tell parts of them, too."""
+"""`Retry-After` seconds. The standard requires integers, but some services send decimals."""
 _UTF_16: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 
 
 class Notes(msgspec.Struct, frozen=True, gc=False):
-    """Headers that matter; empty where the answer has none of them.
+    """The response headers that Chronos acts on. A field is empty if its header is absent.
 
     Attributes:
-        charset: by which its text is read; empty where it does not say.
-        coding: how its body is compressed; it was asked not to be.
-        location: where a redirect points.
-        retry_after: seconds, or an HTTP date.
-        date: when the target sent it, by its own clock; kept beside `retry_after` only.
+        charset: the character set of the body, if the response declares one.
+        coding: the body's compression, which a target may use although it was not requested.
+        location: the destination of a redirect.
+        retry_after: a number of seconds, or an HTTP date.
+        date: when the response was sent, by the target's clock. Only stored with `retry_after`.
         operation: the status URL of a long-running operation that the request has started.
     """
 
@@ -56,21 +56,21 @@ NOTHING_NOTED: Final = Notes()
 
 
 def notes_of(headers: Mapping[str, str]) -> Notes:
-    """What the headers of an answer say.
+    """Extract the headers that Chronos acts on from an HTTP response.
 
     >>> notes_of({"Content-Type": 'text/plain; charset="ISO-8859-1"', "Location": "/b"})
     Notes(charset='iso-8859-1', coding='', location='/b', retry_after='', date='', operation='')
     """
-    found = {name.strip().lower(): value for name, value in headers.items()}
-    retry_after = found.get("retry-after", "")
-    operation = found.get("azure-asyncoperation") or found.get("operation-location", "")
+    by_name = {name.strip().lower(): value for name, value in headers.items()}
+    retry_after = by_name.get("retry-after", "")
+    operation = by_name.get("azure-asyncoperation") or by_name.get("operation-location", "")
     notes = Notes(
-        charset=_charset(found.get("content-type", "")),
-        coding=found.get("content-encoding", "").strip().lower().replace("identity", ""),
-        # Some send it in UTF-8, though a header holds Latin-1.
-        location=quote(found.get("location", "").encode("latin-1", "replace"), safe=_ASCII),
+        charset=_charset(by_name.get("content-type", "")),
+        coding=by_name.get("content-encoding", "").strip().lower().replace("identity", ""),
+        # Some servers send this in UTF-8, although headers are Latin-1.
+        location=quote(by_name.get("location", "").encode("latin-1", "replace"), safe=_ASCII),
         retry_after=retry_after,
-        date=found.get("date", "") if retry_after else "",
+        date=by_name.get("date", "") if retry_after else "",
         operation=operation and quote(operation.encode("latin-1", "replace"), safe=_ASCII),
     )
     return NOTHING_NOTED if notes == NOTHING_NOTED else notes
@@ -85,12 +85,12 @@ def _charset(content_type: str) -> str:
 
 
 def text_of(body: bytes, notes: Notes, most: int) -> str:
-    """The answer as a person reads it, or the beginning of it where the body was cut.
+    """Decompress and decode a response body, which may be truncated, for display.
 
     Args:
-        body: the bytes that were kept.
-        notes: of the answer.
-        most: so many bytes of a compressed body are unpacked.
+        body: the stored bytes of the body.
+        notes: the response's parsed headers.
+        most: the maximum number of bytes to decompress.
     """
     if notes.coding:
         plain = unpacked(body, notes.coding, most)
@@ -102,37 +102,38 @@ def text_of(body: bytes, notes: Notes, most: int) -> str:
 
 
 def decoded(body: bytes, charset: str) -> str:
-    """A body as text, in its declared character set or in a guessed one."""
+    """Decode a body with its declared character set, or with a guessed one."""
     charset = charset or _guessed(body)
     if charset != UTF_8:
         if charset in ("iso-8859-1", "latin1", "us-ascii"):
-            charset = "cp1252"  # as browsers read it: many say the one and send the other
+            charset = "cp1252"  # as browsers do, since many servers mislabel cp1252
         try:
             text = body.decode(charset, "replace")
-            return text.encode("utf-8", "replace").decode()  # no half of a surrogate pair
-        except (LookupError, ValueError):  # nobody knows it, or it cannot go on after a fault
+            return text.encode("utf-8", "replace").decode()  # remove lone surrogates
+        # an unknown codec, or one that cannot recover from errors
+        except (LookupError, ValueError):
             pass
     return body.removeprefix(codecs.BOM_UTF8).decode(UTF_8, "replace")
 
 
 def _guessed(body: bytes) -> str:
-    """The encoding of a text that does not say its own."""
+    """Guess the character set of a body that does not declare one."""
     if body.startswith(_UTF_16):
         return "utf-16"
     try:
         body.decode()
-    except UnicodeDecodeError as fault:
-        if fault.reason != "unexpected end of data":  # else it was cut
+    except UnicodeDecodeError as error:
+        if error.reason != "unexpected end of data":  # otherwise it is just truncated UTF-8
             return "cp1252"
     return UTF_8
 
 
 def unpacked(body: bytes, coding: str, most: int) -> bytes | None:
-    """The beginning of what was compressed; None where it cannot be read."""
+    """Decompress up to `most` bytes of a body, or return None if that is not possible."""
     bits = _ZLIB.get(coding)
     if bits is None:
         return _by_arrow(body, _ARROW[coding], most) if coding in _ARROW else None
-    for window in (bits, _RAW_DEFLATE):  # some send `deflate` without zlib's frame
+    for window in (bits, _RAW_DEFLATE):  # some servers send `deflate` without the zlib wrapper
         try:
             return zlib.decompressobj(window).decompress(body, most)
         except zlib.error:
@@ -148,7 +149,7 @@ def _by_arrow(body: bytes, codec: str, most: int) -> bytes | None:
         while len(plain) < most:
             try:
                 piece = stream.read(min(_PIECE, most - len(plain)))
-            except OSError:  # it was cut, or is none
+            except OSError:  # truncated, or not in this format
                 break
             if not piece:
                 break
@@ -157,9 +158,9 @@ def _by_arrow(body: bytes, codec: str, most: int) -> bytes | None:
 
 
 def asked_wait_us(notes: Notes, now_us: Instant) -> int:
-    """How long the target asks to be left alone, microseconds; 0 where it does not.
+    """Return the delay that a target requests with `Retry-After` in microseconds, or 0.
 
-    A date is measured by the target's own clock where the answer tells its time.
+    A date is measured against the response's `Date` header, if it has one.
 
     >>> asked_wait_us(Notes(retry_after="8"), 0)
     8000000

@@ -41,7 +41,7 @@ class OperationState(Enum):
 
 
 def operation_state(body: bytes, notes: Notes) -> tuple[OperationState, str]:
-    """The state in a successful response, and for a failed operation the service's word for it."""
+    """Return the operation state in a status response, and the service's name for a failure."""
     plain = unpacked(body, notes.coding, READ_BYTES_MAX) if notes.coding and body else body
     if plain is None:
         return OperationState.UNREADABLE, ""
@@ -63,7 +63,7 @@ def operation_state(body: bytes, notes: Notes) -> tuple[OperationState, str]:
 
 
 def _states(document: dict[str, Any]) -> Iterator[str]:
-    """Every state that a document names; an empty string for a state that is not a word."""
+    """Yield every state in a status document, with "" for a state that is not a string."""
     for name, value in document.items():
         if _normalized(name) in FIELDS:
             if isinstance(value, str):

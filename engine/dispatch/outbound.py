@@ -1,4 +1,4 @@
-"""What a node's operator decides about HTTP targets: ways, certificates, redirects, retries."""
+"""A node's settings for HTTP targets: proxies, certificates, identities and redirects."""
 
 from __future__ import annotations
 
@@ -12,30 +12,29 @@ from urllib.request import getproxies_environment
 from engine.core.errors import ChronosError
 
 LOOPBACK: Final = "localhost,127.0.0.0/8,::1"
-"""What is on this machine is never asked for through a proxy."""
+"""Local addresses, which are never called through a proxy."""
 
 
 class HostRefused(ChronosError):
-    """A namespace may not call a host; the message names the host and the rule."""
+    """A namespace is not allowed to call a host. The message names the host and the rule."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HttpSettings:
-    """See the module.
+    """A node's settings for calling HTTP targets.
 
     Attributes:
-        proxy: URL of the proxy that all targets are called through; empty leaves it to the
-            variables of the environment, see `proxies_of`.
-        no_proxy: hosts that are called directly, as in `NO_PROXY`.
-        ca_file: certificates of authorities that are trusted besides those of the environment, or
-            of the system; see `engine/core/authorities.py`.
-        cert_file: what the node shows to servers that want a certificate; of jobs with a
-            connection that has one, that is shown.
-        key_file: of the certificate, if it is not in the same file.
-        google_identity: URL of the metadata server that says who this machine is to Google; empty
-            where jobs may not call as the machine.
-        azure_identity: the same of Azure.
-        follows_redirects: whether an attempt goes on where a redirect points.
+        proxy: the URL of the proxy for all targets. If empty, environment variables are used; see
+            `proxies_of`.
+        no_proxy: hosts that are called directly, in the format of `NO_PROXY`.
+        ca_file: certificate authorities to trust in addition to those of the environment or system.
+        cert_file: the client certificate for servers that request one. A connection's own
+            certificate takes precedence.
+        key_file: the client certificate's private key, if it is in a separate file.
+        google_identity: the URL of the Google metadata server that provides this machine's
+            identity. Empty if jobs may not use that identity.
+        azure_identity: the same for Azure.
+        follows_redirects: whether attempts follow HTTP redirects.
     """
 
     proxy: str = ""
@@ -50,9 +49,9 @@ class HttpSettings:
 
 @dataclass(frozen=True, slots=True)
 class Proxies:
-    """Through which proxy a target is called, by the scheme of its URL; empty where directly.
+    """The proxy for each URL scheme. An empty value means a direct connection.
 
-    `direct` names hosts as libcurl's NOPROXY has them.
+    `direct` lists the hosts that bypass the proxy, in libcurl's NOPROXY format.
     """
 
     http: str
@@ -61,26 +60,26 @@ class Proxies:
 
 
 def proxies_of(settings: HttpSettings) -> Proxies:
-    """The proxies of the settings, otherwise those of the environment.
+    """Return the proxies from the node's settings, falling back to environment variables.
 
-    Variables mean what libcurl says they do: `http_proxy`, `https_proxy`, `all_proxy`, `no_proxy`,
-    and in capitals. `HTTP_PROXY` in capitals counts, too, but not in a CGI program, where any
-    caller could set it.
+    The variables work as in libcurl: `http_proxy`, `https_proxy`, `all_proxy` and `no_proxy`, in
+    lower or upper case. Upper-case `HTTP_PROXY` is also honored, except in a CGI program, where any
+    client could set it.
     """
-    found = getproxies_environment()
-    every = settings.proxy or found.get("all", "")
-    direct = (settings.no_proxy or found.get("no", "")).strip()
-    if direct != "*":  # which stands for all, and only by itself
+    from_environment = getproxies_environment()
+    every = settings.proxy or from_environment.get("all", "")
+    direct = (settings.no_proxy or from_environment.get("no", "")).strip()
+    if direct != "*":  # the wildcard only works on its own
         direct = f"{direct},{LOOPBACK}" if direct else LOOPBACK
     return Proxies(
-        http=settings.proxy or found.get("http", every),
-        https=settings.proxy or found.get("https", every),
+        http=settings.proxy or from_environment.get("http", every),
+        https=settings.proxy or from_environment.get("https", every),
         direct=direct,
     )
 
 
 def is_direct(host: str, direct: str) -> bool:
-    """Whether a host is called without a proxy, by what `Proxies.direct` says.
+    """Return whether a host bypasses the proxy, according to a `Proxies.direct` list.
 
     >>> is_direct("a.internal", "internal,10.0.0.0/8"), is_direct("10.1.2.3", "x 10.0.0.0/8")
     (True, True)
@@ -89,16 +88,18 @@ def is_direct(host: str, direct: str) -> bool:
     """
     if direct == "*":
         return True
-    entries = [one.strip(".").lower() for one in re.split(r"[,\s]+", direct) if one.strip(".")]
+    entries = [
+        entry.strip(".").lower() for entry in re.split(r"[,\s]+", direct) if entry.strip(".")
+    ]
     try:
         address = ip_address(host)
     except ValueError:
-        return any(host == one or host.endswith(f".{one}") for one in entries)
-    return any(_holds(one, address) for one in entries)
+        return any(host == entry or host.endswith(f".{entry}") for entry in entries)
+    return any(_holds(entry, address) for entry in entries)
 
 
 def _holds(network: str, address: object) -> bool:
     try:
         return address in ip_network(network, strict=False)
-    except ValueError:  # a name
+    except ValueError:  # a host name, not a network
         return False

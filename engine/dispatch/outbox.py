@@ -1,4 +1,4 @@
-"""Results on their way into the log: gathered, proposed together, repeated until answered."""
+"""Batches attempt results and proposes them to the Raft log, retrying until committed."""
 
 from __future__ import annotations
 
@@ -23,24 +23,26 @@ log = structlog.get_logger(__name__)
 
 BATCH_MAX = 1_000
 BATCH_BYTES_MAX = 4 << 20
-"""Well below what one log entry may hold; more would be refused as a whole."""
+"""Maximum batch size, well below the size at which a whole log entry is rejected."""
 
 GATHER_S = 0.02
-"""Not where something waits for one of them."""
+"""How long results are collected into a batch, unless something is waiting for one."""
 BUSY_GATHER_S = 0.4
-"""While attempts wait to be sent, so long: sending comes first, and an entry of many results costs
-every node less."""
+"""The longer batching delay that applies while attempts are waiting to be sent.
+
+Sending takes priority, and one entry with many results is cheaper for every node.
+"""
 
 RETRY_S = 0.2
 
 
 class Batches:
-    """Results in the order in which they came, divided into what one entry may hold."""
+    """A queue of attempt results, split into batches that each fit in one log entry."""
 
     def __init__(self) -> None:
         self._batches: deque[list[AttemptResult]] = deque()
         self._room = 0
-        """Bytes that the last batch may take yet."""
+        """The number of bytes that can still be added to the last batch."""
         self._count = 0
 
     def __len__(self) -> int:
@@ -50,7 +52,7 @@ class Batches:
         return chain.from_iterable(self._batches)
 
     def add(self, results: list[AttemptResult], size: int) -> None:
-        """Take results that come to `size` bytes at most."""
+        """Queue results whose total encoded size is at most `size` bytes."""
         if self._fits(len(results), size):
             self._append(results, size)
         else:
@@ -58,7 +60,7 @@ class Batches:
                 self._append([result], bytes_max(result))
 
     def pop(self) -> list[AttemptResult]:
-        """The first results that one entry may hold: all of them, up to a bound."""
+        """Remove and return the oldest batch of results, or an empty list if there is none."""
         batch = self._batches.popleft() if self._batches else []
         self._count -= len(batch)
         return batch
@@ -80,23 +82,24 @@ class Batches:
 
 
 def bytes_max(result: AttemptResult) -> int:
-    """So long is a result in an entry at most: JSON makes up to six bytes of a character."""
+    """Return an upper bound on a result's encoded size. JSON uses up to 6 bytes a character."""
     texts = len(result.response) + len(result.trace) + len(result.error)
     return 6 * (texts if result.output is UNSET else texts + len(result.output)) + 256
 
 
 class Outbox:
-    """Turns attempt results into `RecordExecutions`.
+    """Records attempt results in the Raft log as `RecordExecutions` commands.
 
-    A result is kept until the machine has seen it, on a node that no longer leads too: it is a
-    fact, and one for an attempt that was declared lost meanwhile is answered as too late.
+    A result is retained until the state machine has seen it, even if this node is no longer the
+    leader, because it is a fact. A result for an attempt that was declared lost in the meantime is
+    rejected as too late.
     """
 
     def __init__(self, node: str, store: Store):
         self._node = node
         self._store = store
         self._arriving: deque[tuple[list[AttemptResult], int]] = deque()
-        """What the worker's thread handed over, and how many bytes it may come to."""
+        """Results handed over by the dispatch thread, with their maximum encoded size."""
         self._is_called = False
         self._batches = Batches()
         self._arrived = asyncio.Event()
@@ -108,27 +111,30 @@ class Outbox:
 
     @property
     def size(self) -> int:
-        """Results that are not in the log yet."""
+        """The number of results that are not yet in the Raft log."""
         arriving = sum(len(results) for results, _ in tuple(self._arriving))
         return len(self._batches) + arriving + len(self._flushing)
 
     def attempts(self) -> set[tuple[ExecutionId, int]]:
-        """The attempts whose results are not in the log yet."""
+        """Return the attempts whose results are not yet in the Raft log."""
         self._take()
-        held = (*self._batches, *self._flushing)
-        return {(result.execution_id, result.attempt) for result in held}
+        pending = (*self._batches, *self._flushing)
+        return {(result.execution_id, result.attempt) for result in pending}
 
     def put(self, results: list[AttemptResult]) -> None:
-        """Take results from the worker's thread; never blocks."""
+        """Queue results from the dispatch thread without blocking."""
         if self._loop is not None:
-            # Counted here, where they were made a moment ago and are at hand.
+            # Measure them here, while they are still in this CPU's cache.
             self._arriving.append((results, sum(map(bytes_max, results))))
-            if not self._is_called:  # else they are taken together with those before
+            if not self._is_called:  # otherwise a wakeup is already pending
                 self._is_called = True
                 self._loop.call_soon_threadsafe(self._call)
 
     def put_held(self, notice: AttemptResult) -> None:
-        """Record that an experiment holds an attempt. Older nodes would take it for a result."""
+        """Record that a chaos experiment is holding an attempt, if all nodes support that.
+
+        Older nodes would mistake the notice for a result.
+        """
         if self._store.view.level() >= 4:
             self.put([notice])
 
@@ -137,7 +143,8 @@ class Outbox:
         self._arrived.set()
 
     def _take(self) -> None:
-        self._is_called = False  # before the look: what comes after it calls again
+        # reset first, so that results arriving from now on trigger a wakeup
+        self._is_called = False
         is_awaited = self._store.view.is_awaited
         while self._arriving:
             results, size = self._arriving.popleft()
@@ -145,10 +152,10 @@ class Outbox:
             self._is_awaited |= any(is_awaited(result.execution_id) for result in results)
 
     async def run(self, is_busy: Callable[[], bool]) -> None:
-        """Propose what arrives, until cancelled.
+        """Propose results as they arrive, until cancelled.
 
         Args:
-            is_busy: whether attempts wait to be sent, or are about to.
+            is_busy: returns whether attempts are waiting to be sent, or are about to be.
         """
         self._loop = asyncio.get_running_loop()
         if self._flushing:  # this task failed while it proposed them; the log ignores repeats
@@ -177,29 +184,31 @@ class Outbox:
                 self._idle.set()
 
     async def drain(self, timeout_s: float) -> None:
-        """Wait until everything taken so far is in the log, `timeout_s` seconds at most."""
+        """Wait up to `timeout_s` seconds for all queued results to reach the Raft log."""
         try:
             async with asyncio.timeout(timeout_s):
                 await self._idle.wait()
         except TimeoutError:
-            log.warning("results left behind; their attempts will be tried again", count=self.size)
+            log.warning(
+                "results were not recorded in time; their attempts will be retried", count=self.size
+            )
 
     async def _propose(self, batch: list[AttemptResult]) -> list[RejectedItem]:
         command = RecordExecutions(results=tuple(batch))
         while True:
             try:
-                answer, rejected = await propose_batch(self._store, command, actor=self._node)
+                response, rejected = await propose_batch(self._store, command, actor=self._node)
             except ChronosError as error:
-                log.warning("results not answered, proposed again", error=str(error))
+                log.warning("failed to record results, will retry", error=str(error))
                 await asyncio.sleep(RETRY_S)
             else:
-                if isinstance(answer, Rejected):
-                    log.error("results refused", count=len(batch), reason=answer.message)
+                if isinstance(response, Rejected):
+                    log.error("results refused", count=len(batch), reason=response.message)
                 return rejected
 
 
 def _failed(result: AttemptResult, error: Exception) -> AttemptResult:
-    """A failure to record instead of a result that the log rejected.
+    """Return a failure to record in place of a result that the Raft log rejected.
 
     The attempt is not retried, because its target may have done the work.
     """
@@ -210,6 +219,6 @@ def _failed(result: AttemptResult, error: Exception) -> AttemptResult:
         outcome=AttemptOutcome.FAILED,
         started_us=result.started_us,
         finished_us=result.finished_us,
-        error=f"its result could not be recorded: {describe_error(error)}",
+        error=f"the attempt's result could not be recorded: {describe_error(error)}",
         retry_after_us=None,
     )

@@ -1,8 +1,9 @@
-"""HTTP/1.1 over sockets of our own: what most webhooks are, at the least cost a request.
+"""A minimal HTTP/1.1 client on raw sockets, which sends most webhooks at the lowest cost.
 
-Connections are kept per place, and jobs that are sent at least once use them again. A request that
-meets one which the target is closing goes out on a fresh one: most likely nobody read it, but what
-left may have been carried out. Jobs under another guarantee get a fresh connection each time.
+Connections are pooled by host and port, and reused by at-least-once jobs. If the target closes a
+connection just as a request is sent, the request is resent on a new one: it was most likely not
+read, but it may have been executed. Jobs with any other delivery guarantee get a new connection
+each time.
 """
 
 from __future__ import annotations
@@ -36,15 +37,15 @@ from engine.model.job import Guarantee
 log = structlog.get_logger(__name__)
 
 NEXT_ADDRESS_US: Final = 250_000
-"""After so long the next address of a name is tried beside those before it: RFC 8305."""
+"""Delay before a host's next address is tried in parallel with earlier ones (RFC 8305)."""
 
 CLOSING_US: Final = SECOND_US
-"""So long before a target closes idle connections, as it did before, they are not used any more."""
+"""Idle connections are retired this long before the target was seen to close them."""
 CLOSINGS_KEPT: Final = 10_000
 
 READ_BYTES: Final = 65_536
 SHORT: Final = (errno.EMFILE, errno.ENFILE)
-"""Errors of a process, or a machine, that has as many files open as it may."""
+"""Error numbers that mean the process or machine has run out of file descriptors."""
 _READABLE: Final = READ | FAULT
 _AT_LEAST_ONCE: Final = Guarantee.AT_LEAST_ONCE
 _FAILED = AttemptOutcome.FAILED
@@ -56,7 +57,7 @@ _NO_DESCRIPTORS: Final = (
 
 
 class Exchange(msgspec.Struct, eq=False):
-    """One attempt on its way: times are monotonic microseconds, 0 for what did not happen yet."""
+    """One attempt in progress. Times are monotonic microseconds, or 0 if not reached yet."""
 
     request: Request
     prepared: Prepared
@@ -75,15 +76,15 @@ class Exchange(msgspec.Struct, eq=False):
     reused: bool = False
     resent: bool = False
     is_barred: bool = False
-    """Whether its namespace may call none of the addresses."""
+    """Whether the job's namespace is forbidden to call all of the host's addresses."""
     addresses: list[Address] = []
-    """Those that were not tried yet, the next one last."""
+    """The addresses that have not been tried yet, with the next one last."""
     connecting: list[Connection] = []
     connection: Connection | None = None
 
 
 class Connection:
-    """A socket to one place, and the exchange that it carries."""
+    """A socket to one host and port, and the exchange that is currently using it."""
 
     __slots__ = (
         "_client",
@@ -116,12 +117,12 @@ class Connection:
         self.idle_us_max = 0
 
     def close(self) -> None:
-        """Give the socket back."""
+        """Stop watching the socket and close it."""
         self._client.reactor.unwatch(self.descriptor)
         self._socket.close()
 
     def watch_connecting(self) -> None:
-        """Wait until the socket is connected, or is not going to be."""
+        """Watch the socket until connecting succeeds or fails."""
         self._client.reactor.watch(self.descriptor, WRITE, self._connecting)
 
     def _connecting(self, _descriptor: int, _mask: int) -> None:
@@ -133,11 +134,11 @@ class Connection:
             self._client.connected(self.exchange, self)
 
     def watch_answers(self) -> None:
-        """From here on whatever the target sends is read."""
+        """Start reading whatever the target sends."""
         self._client.reactor.watch(self.descriptor, READ, self.ready)
 
     def send(self, data: bytes) -> int | None:
-        """Send, now and as the socket allows: how much left at once; None where it is dead."""
+        """Start sending data. Return the bytes sent at once, or None if the socket is dead."""
         try:
             sent = self._socket.send(data)
         except BlockingIOError:
@@ -151,14 +152,14 @@ class Connection:
 
     @property
     def is_quiet(self) -> bool:
-        """Whether all of the request left."""
+        """Whether the whole request has been sent."""
         return not self._unsent
 
     def ready(self, _descriptor: int, mask: int) -> None:
-        """The socket can be read or written, or is broken."""
+        """Handle the socket becoming readable, writable or broken."""
         exchange = self.exchange
         if exchange is None:
-            self._client.left(self)  # closed, or speaks out of turn
+            self._client.left(self)  # an idle connection was closed, or sent unexpected data
             return
         if mask & WRITE:
             self._send_more(exchange)
@@ -171,7 +172,7 @@ class Connection:
         except BlockingIOError:
             return
         except OSError as error:
-            # It may have answered before it stopped listening.
+            # The server may have responded before it stopped reading.
             self._unsent = b""
             self.watch_answers()
             if not exchange.sent_us:
@@ -199,7 +200,10 @@ class Connection:
 
 
 class PlainHttp:
-    """Carries attempts whose `Prepared` has a place. Used in the reactor's thread only."""
+    """Sends the attempts that are simple enough not to need libcurl.
+
+    These are the ones whose `Prepared` has a `place`. Use it only in the reactor's thread.
+    """
 
     def __init__(
         self, reactor: Reactor, limits: WorkerLimits, clock: Clock, settings: HttpSettings
@@ -212,26 +216,27 @@ class PlainHttp:
         self._idle: defaultdict[Place, list[Connection]] = defaultdict(list)
         self._idle_count = 0
         self._closings: dict[Place, int] = {}
-        """How long connections were idle when their target closed them, microseconds."""
-        # With room for idle ones only, a burst would close each connection after one request.
+        """For each target, how long it was seen to keep idle connections, in microseconds."""
+        # If the limit covered only idle connections, a burst would close each after one request.
         self._idle_max = limits.in_flight_max + limits.idle_connections_max
         self._ended: list[Ended] = []
         self._deadlines: Deadlines[Exchange] = Deadlines(reactor, clock, self._due)
         self._lookup = Lookup(reactor, clock)
 
     def begin(self, request: Request, prepared: Prepared) -> None:
-        """Send on a connection that is there, or connect first."""
+        """Send an attempt on a pooled connection, or open a new connection first."""
         assert prepared.place is not None
         now_us = self._clock.monotonic_us()
         bodiless = prepared.webhook.method == "HEAD"
-        is_poll = request.execution.lease is not None  # a status is parsed, so all of it is needed
+        # a status response is parsed, so it is needed in full
+        is_poll = request.execution.lease is not None
         kept_max = READ_BYTES_MAX if is_poll else self._limits.kept_of(request.execution)
-        answer = Answer(kept_max, bodiless=bodiless)
+        response = Answer(kept_max, bodiless=bodiless)
         key, started_us = _key(request), self.reactor.wall_us(now_us)
-        exchange = Exchange(request, prepared, key, answer, started_us, now_us)
+        exchange = Exchange(request, prepared, key, response, started_us, now_us)
         self._running[key] = exchange
         idle = self._idle[prepared.place]
-        # What meets a closing connection is in doubt, and only these may be sent once more.
+        # A request on a closing connection is in doubt, and only these jobs may be resent.
         while idle and request.job.spec.guarantee is _AT_LEAST_ONCE:
             if request.reach is not None and _bars(request, prepared.place, idle[-1].address):
                 break
@@ -250,12 +255,12 @@ class PlainHttp:
         self._connect(exchange, now_us)
 
     def collect(self) -> list[Ended]:
-        """What has ended since the last call."""
+        """Return the attempts that have ended since the last call."""
         ended, self._ended = self._ended, []
         return ended
 
     def abort(self, request: Request) -> bool:
-        """Close the attempt's connection; whether it was here."""
+        """Close an attempt's connection, and return whether this client had the attempt."""
         exchange = self._running.get(_key(request))
         if exchange is None:
             return False
@@ -264,7 +269,7 @@ class PlainHttp:
         return True
 
     def close(self) -> None:
-        """Abort everything, close all connections."""
+        """Abort all attempts and close all connections."""
         for exchange in tuple(self._running.values()):
             self._forget(exchange)
             self._close(exchange)
@@ -277,20 +282,22 @@ class PlainHttp:
     # ---- connecting -----------------------------------------------------------------------------
 
     def _connect(self, exchange: Exchange, now_us: int) -> None:
-        place = exchange.prepared.place
-        assert place is not None
+        endpoint = exchange.prepared.place
+        assert endpoint is not None
         exchange.connect_from_us = now_us
         exchange.connect_by_us = now_us + self._limits.connect_us_max
         self._await(exchange, now_us)
-        self._lookup.find(place, lambda addresses, fault: self._found(exchange, addresses, fault))
+        self._lookup.find(
+            endpoint, lambda addresses, fault: self._found(exchange, addresses, fault)
+        )
 
-    def _found(self, exchange: Exchange, addresses: list[Address], fault: str) -> None:
+    def _found(self, exchange: Exchange, addresses: list[Address], error: str) -> None:
         if self._running.get(exchange.key) is not exchange:
-            return  # over while its host was looked up
+            return  # the attempt ended while its host was being resolved
         exchange.found_us = self._clock.monotonic_us()
         if not addresses:
-            self.failed(exchange, (_FAILED, f"the host name does not resolve: {fault}"))
-            self.reactor.wake()  # no socket will, and its report would wait for the next one
+            self.failed(exchange, (_FAILED, f"the host name does not resolve: {error}"))
+            self.reactor.wake()  # no socket event will follow to trigger collecting the result
             return
         if exchange.request.reach is not None:
             addresses = self._permitted(exchange, addresses)
@@ -300,37 +307,37 @@ class PlainHttp:
         self._dial(exchange)
 
     def _permitted(self, exchange: Exchange, addresses: list[Address]) -> list[Address]:
-        """Those that its namespace may call; where there are none, the exchange is over."""
-        place, request = exchange.prepared.place, exchange.request
-        assert place is not None
-        reasons = [_bars(request, place, address) for address in addresses]
+        """Return the addresses that the job's namespace may call. If none, fail the exchange."""
+        endpoint, request = exchange.prepared.place, exchange.request
+        assert endpoint is not None
+        reasons = [_bars(request, endpoint, address) for address in addresses]
         if all(reasons):
             exchange.is_barred = True
             self.failed(exchange, (_FAILED, reasons[0]))
             self.reactor.wake()
-        return [one for one, reason in zip(addresses, reasons, strict=True) if not reason]
+        return [address for address, reason in zip(addresses, reasons, strict=True) if not reason]
 
     def _dial(self, exchange: Exchange) -> None:
-        """Try the next address, beside those that have not answered yet."""
+        """Connect to the next address, in parallel with any that are still connecting."""
         address = exchange.addresses.pop()
         if exchange.addresses or exchange.next_address_us:
             now_us = self._clock.monotonic_us()
             exchange.next_address_us = now_us + NEXT_ADDRESS_US
             self._deadlines.remove(exchange, exchange.slot)
             self._await(exchange, now_us)
-        family, where = address
+        family, socket_address = address
         try:
-            own = self._socket(family)
+            sock = self._socket(family)
         except OSError as error:
             self.not_connected(exchange, None, error.errno or 0)
             return
-        place = exchange.prepared.place
-        assert place is not None
-        connection = Connection(self, place, address, own, exchange)
+        endpoint = exchange.prepared.place
+        assert endpoint is not None
+        connection = Connection(self, endpoint, address, sock, exchange)
         exchange.connecting.append(connection)
-        own.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         try:
-            own.connect(where)
+            sock.connect(socket_address)
         except BlockingIOError:
             connection.watch_connecting()
         except OSError as error:
@@ -339,7 +346,7 @@ class PlainHttp:
             self.connected(exchange, connection)
 
     def _socket(self, family: int) -> socket.socket:
-        """A new socket; an idle connection makes room where no descriptor is left."""
+        """Create a socket, closing idle connections if no file descriptor is available."""
         while True:
             try:
                 return socket.socket(family, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
@@ -349,7 +356,7 @@ class PlainHttp:
                 self.drop_idle(next(chain.from_iterable(self._idle.values())))
 
     def connected(self, exchange: Exchange, connection: Connection) -> None:
-        """The first of the sockets is connected: the request goes out."""
+        """Send the request on the first socket that connects, and close the others."""
         exchange.connecting.remove(connection)
         self._close(exchange)
         exchange.connection = connection
@@ -366,7 +373,7 @@ class PlainHttp:
             self.failed(exchange, (_FAILED, "the connection broke while sending"))
 
     def not_connected(self, exchange: Exchange, connection: Connection | None, error: int) -> None:
-        """The address refused; the name may have others."""
+        """Handle a failed connection by trying the next address or failing the exchange."""
         if connection is not None:
             exchange.connecting.remove(connection)
             connection.close()
@@ -378,10 +385,10 @@ class PlainHttp:
                 reason = _NO_DESCRIPTORS
             self.failed(exchange, (_FAILED, reason))
 
-    # ---- what the target sends ------------------------------------------------------------------
+    # ---- receiving responses --------------------------------------------------------------------
 
     def received(self, exchange: Exchange, data: bytes) -> None:
-        """Bytes of the answer."""
+        """Pass received bytes to the response parser, and finish the exchange if it is complete."""
         if not exchange.first_us:
             exchange.first_us = self.reactor.woke_us
         try:
@@ -393,13 +400,13 @@ class PlainHttp:
             self.finished(exchange, None, self.reactor.woke_us)
 
     def note_sent(self, exchange: Exchange) -> None:
-        """Something of the request left."""
+        """Record the time at which the first bytes of the request were sent."""
         exchange.sent_us = exchange.sent_us or self._clock.monotonic_us()
 
-    def broke(self, exchange: Exchange, fault: Fault) -> None:
-        """The connection is gone before the answer was whole."""
+    def broke(self, exchange: Exchange, error: Fault) -> None:
+        """Handle a connection that closed before the response was complete."""
         if exchange.reused and not exchange.first_us:
-            # It was closing as the request came: RFC 9112, section 9.3.1.
+            # The server was closing the idle connection as the request arrived (RFC 9112, 9.3.1).
             assert exchange.connection is not None
             self._note_closing(exchange.connection, exchange.begun_us)
             exchange.reused, exchange.resent = False, True
@@ -408,22 +415,22 @@ class PlainHttp:
             self._deadlines.remove(exchange, exchange.slot)
             self._connect(exchange, self._clock.monotonic_us())
         else:
-            self.failed(exchange, fault)
+            self.failed(exchange, error)
 
     def failed(self, exchange: Exchange, fault: Fault) -> None:
-        """The exchange is over without a whole answer."""
+        """End an exchange that did not receive a complete response."""
         self.finished(exchange, fault, self._clock.monotonic_us())
 
-    def finished(self, exchange: Exchange, fault: Fault | None, now_us: int) -> None:
-        """The exchange is over: keep or close its connection, report it."""
+    def finished(self, exchange: Exchange, error: Fault | None, now_us: int) -> None:
+        """End an exchange: pool or close its connection, and queue its result."""
         self._forget(exchange)
-        answer, head = exchange.answer, exchange.answer.head
+        response, head = exchange.answer, exchange.answer.head
         connection = exchange.connection
         if (
-            fault is None
+            error is None
             and head is not None
             and head.keeps
-            and answer.clean
+            and response.clean
             and connection is not None
             and connection.is_quiet
             and exchange.request.job.spec.guarantee is _AT_LEAST_ONCE
@@ -437,9 +444,9 @@ class PlainHttp:
                 head.version,
                 head.status,
                 head.shown,
-                answer.body,
-                answer.total,
-                answer.cut,
+                response.body,
+                response.total,
+                response.cut,
                 head.notes,
                 self._limits.kept_of(exchange.request.execution),
             )
@@ -460,7 +467,7 @@ class PlainHttp:
             started_us=exchange.started_us,
             times=times,
             received=received,
-            fault=fault,
+            fault=error,
             reached=exchange.sent_us > 0 or exchange.resent,
             resent=exchange.resent,
             is_final=exchange.is_barred,
@@ -471,7 +478,7 @@ class PlainHttp:
         else:
             self._ended.append(Ended(*exchange.key, result))
 
-    # ---- connections that are kept --------------------------------------------------------------
+    # ---- connection pool ------------------------------------------------------------------------
 
     def _keep(self, connection: Connection, now_us: int, idle_us: int) -> None:
         connection.exchange = None
@@ -488,12 +495,12 @@ class PlainHttp:
         self._idle_count += 1
 
     def left(self, connection: Connection) -> None:
-        """The target closed a kept connection."""
+        """Handle the target closing an idle connection in the pool."""
         self._note_closing(connection, self.reactor.woke_us)
         self.drop_idle(connection)
 
     def _note_closing(self, connection: Connection, at_us: int) -> None:
-        """Remember for how long the target keeps idle connections, if it was that."""
+        """Record how long a target keeps idle connections, if this closure was an idle timeout."""
         idle_us = at_us - connection.idle_since_us
         if idle_us > CLOSING_US:
             if len(self._closings) >= CLOSINGS_KEPT:
@@ -501,23 +508,25 @@ class PlainHttp:
             self._closings[connection.place] = idle_us - CLOSING_US
 
     def drop_idle(self, connection: Connection) -> None:
-        """A kept connection is of no use any more."""
+        """Remove an idle connection from the pool and close it."""
         self._idle[connection.place].remove(connection)
         self._idle_count -= 1
         connection.close()
 
     def _sweep(self) -> None:
-        """Close what has been idle for too long."""
+        """Close the pooled connections that have been idle for too long."""
         now_us, longest = self._clock.monotonic_us(), self._limits.idle_connection_us_max
-        for place, idle in tuple(self._idle.items()):
-            for connection in [one for one in idle if now_us - one.idle_since_us >= longest]:
+        for endpoint, idle in tuple(self._idle.items()):
+            for connection in [
+                pooled for pooled in idle if now_us - pooled.idle_since_us >= longest
+            ]:
                 self.drop_idle(connection)
             if not idle:
-                del self._idle[place]
+                del self._idle[endpoint]
         if self._idle_count:
             self.reactor.call_after(longest // 2, self._sweep)
 
-    # ---- ending ---------------------------------------------------------------------------------
+    # ---- deadlines and cleanup ------------------------------------------------------------------
 
     def _await(self, exchange: Exchange, now_us: int) -> None:
         at_us = exchange.begun_us + exchange.request.job.spec.timeout_us
@@ -547,8 +556,8 @@ class PlainHttp:
         connection, exchange.connection = exchange.connection, None
         if connection is not None:
             connection.close()
-        for other in exchange.connecting:
-            other.close()
+        for pending in exchange.connecting:
+            pending.close()
         exchange.connecting.clear()
 
 
@@ -560,10 +569,10 @@ def _message(request: Request, prepared: Prepared) -> bytes:
     return prepared.head + identity(request).encode() + prepared.rest
 
 
-def _bars(request: Request, place: Place, address: Address) -> str:
-    """Why the attempt's namespace may not call an address of a place; empty where it may."""
+def _bars(request: Request, endpoint: Place, address: Address) -> str:
+    """Return why an attempt's namespace may not call an address, or "" if it may."""
     assert request.reach is not None
-    return request.reach.refusal(*place, address[1][0])
+    return request.reach.refusal(*endpoint, address[1][0])
 
 
 def _broken(doing: str, error: OSError) -> Fault:

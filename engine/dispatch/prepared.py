@@ -1,4 +1,4 @@
-"""What all attempts of a job's version share, made once: request head, body, what may be shown."""
+"""Builds and caches the parts of an HTTP request that a job version's attempts share."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ HTTP_PORT: Final = 80
 PORT_MAX: Final = 0xFFFF
 
 Place = tuple[str, int]
-"""Host and port."""
+"""A host name and a port."""
 
 _PLAIN_METHODS: Final = frozenset({"GET", "POST", "PUT", "PATCH", "DELETE", "HEAD", "OPTIONS"})
 _WITH_BODY: Final = ("POST", "PUT", "PATCH")
@@ -44,27 +44,27 @@ _PECULIAR_HEADERS: Final = frozenset(
         "upgrade",
     }
 )
-"""Headers of a job that change how the message itself is read; libcurl knows what they mean."""
+"""Headers that affect message framing. Requests that set them are sent by libcurl."""
 
 _HEADERS_KEPT: Final = 1024
-"""So many sets of headers are kept as lines; most jobs have one of few."""
+"""The number of encoded header sets that are cached. Most jobs use one of a few."""
 
 _encode = msgspec.json.Encoder().encode
 
 
 class Prepared(msgspec.Struct, frozen=True, gc=False):
-    """See the module.
+    """The parts of an HTTP request that all attempts of a job version share.
 
     Attributes:
-        webhook: what it was made of.
-        url: where it goes, in ASCII.
-        target: what the request connects to; see `target_of`.
-        lines: the job's own headers, as libcurl takes them.
-        body: the request's content, also where a method sends none.
-        place: where our own client connects to; None where the attempt is libcurl's.
-        head: the request up to its own headers, and
-        rest: all that follows the identity of the fire; both empty where `place` is None.
-        shown: the request as a JSON object without its closing brace, secrets hidden.
+        webhook: the webhook that it was built from.
+        url: the request URL, in ASCII.
+        target: the host and port that the request connects to; see `target_of`.
+        lines: the job's headers, in the format that libcurl takes.
+        body: the request body, even if the method sends none.
+        place: the host and port for the built-in client, or None if libcurl must send the request.
+        head: the request line and the job's headers. Empty if `place` is None.
+        rest: everything after the headers that identify the run. Empty if `place` is None.
+        shown: the redacted request for traces, as a JSON object without its closing brace.
     """
 
     webhook: Webhook
@@ -79,14 +79,14 @@ class Prepared(msgspec.Struct, frozen=True, gc=False):
 
 
 class _Own(msgspec.Struct, frozen=True, gc=False):
-    """The headers that a job sends of its own.
+    """A job's configured headers, encoded for sending and for traces.
 
     Attributes:
-        lines: one for each, as libcurl takes them.
-        text: the same as they go on the wire, each with its end, after what we say by default.
-        names_host: whether they say whom the request is for.
-        is_plain: whether our own client may send them.
-        shown: as a JSON object, secrets hidden.
+        lines: one line per header, in the format that libcurl takes.
+        text: the headers in wire format, with line endings, after the default headers.
+        names_host: whether they include a Host header.
+        is_plain: whether the built-in client can send them.
+        shown: the headers as a JSON object, with secrets redacted.
     """
 
     lines: list[bytes]
@@ -100,10 +100,10 @@ _kept: dict[tuple[str, int], Prepared] = {}
 
 
 def prepare_once(job: Job) -> Prepared:
-    """What the attempts of this version of the job share.
+    """Return the shared request parts for a job version, building them on first use.
 
     Raises:
-        ValueError: a header cannot be sent, or the URL names no host.
+        ValueError: a header cannot be sent, or the URL has no host.
     """
     prepared = _known(job)
     if prepared is None:
@@ -114,34 +114,35 @@ def prepare_once(job: Job) -> Prepared:
 
 
 def target_once(job: Job) -> str:
-    """What the job's requests connect to, from what is prepared if it is."""
+    """Return the host and port that a job connects to, from the cache if possible."""
     prepared = _known(job)
     return target_of(job.spec.webhook.url) if prepared is None else prepared.target
 
 
 def _known(job: Job) -> Prepared | None:
     prepared, webhook = _kept.get((job.id, job.version)), job.spec.webhook
-    # One execution may send otherwise than its job's version does.
+    # An individual run may send a different request from its job version.
     if prepared is None or prepared.webhook is webhook or prepared.webhook == webhook:
         return prepared
     return None
 
 
 def sends_body(webhook: Webhook) -> bool:
-    """Whether the request says how long its content is."""
+    """Return whether a webhook's request has a body and a Content-Length header."""
     return webhook.method != "HEAD" and (bool(webhook.body) or webhook.method in _WITH_BODY)
 
 
 def shown_headers(headers: Mapping[str, str]) -> dict[str, str]:
-    """Headers fit for a trace: secrets hidden, and no more than a page of them."""
-    some = dict(islice(headers.items(), HEADERS_SHOWN))
-    return {name: value[:VALUE_SHOWN] for name, value in redacted_headers(some).items()}
+    """Return headers for a trace, with secrets redacted and their number and size limited."""
+    first_headers = dict(islice(headers.items(), HEADERS_SHOWN))
+    return {name: value[:VALUE_SHOWN] for name, value in redacted_headers(first_headers).items()}
 
 
 def shown_body(body: str) -> str:
-    """What a trace says of a body; of a long one nothing is read that is not shown.
+    """Return the redacted beginning of a body for a trace.
 
-    Names that are written with escapes are only known in JSON that is whole.
+    For a long body only that beginning is examined, unless it contains escapes: escaped field names
+    can only be recognized in complete JSON.
     """
     begin = body[:BODY_SHOWN]
     is_whole = len(body) <= BODY_READ_MAX or "\\u" in begin
@@ -149,7 +150,7 @@ def shown_body(body: str) -> str:
 
 
 def target_of(url: str) -> str:
-    """The host and port that a URL connects to; a URL that cannot be read is its own target.
+    """Return the `host:port` that a URL connects to, or the URL itself if it is invalid.
 
     >>> target_of("http://u:p@Example.org/a"), target_of("https://bücher.example/b")
     ('example.org:80', 'xn--bcher-kva.example:443')
@@ -161,8 +162,8 @@ def target_of(url: str) -> str:
     plain = _PLAIN_URL.fullmatch(url)
     if plain is not None and 0 < (port := _port(plain)) <= PORT_MAX:
         return _name(plain[1], port)
-    if (place := place_of(url)) is not None:
-        return str(place)
+    if (endpoint := place_of(url)) is not None:
+        return str(endpoint)
     try:
         parts = urlsplit(url)
         port = parts.port or (443 if parts.scheme == "https" else HTTP_PORT)
@@ -180,31 +181,31 @@ def _port(plain: re.Match[str]) -> int:
 
 
 def _prepare(webhook: Webhook) -> Prepared:
-    own = _own(tuple(webhook.headers.items()), webhook.auth, bool(webhook.body))
-    # A text that a person wrote has no surrogates; those of a request that is sent again are bytes.
+    job_headers = _own(tuple(webhook.headers.items()), webhook.auth, bool(webhook.body))
+    # User-written text has no surrogates. In a resent capture they stand for raw bytes.
     url, body = sendable_url(webhook.url), webhook.body.encode(errors="surrogateescape")
-    shown = {
+    trace_fields = {
         "url": redacted_url(webhook.url),
         "method": webhook.method,
-        "headers": own.shown,
+        "headers": job_headers.shown,
         "body": shown_body(body.decode(errors="replace")),
     }
-    found = _plain(url, webhook.method, own)
-    if found is None:
-        place, head, rest, target = None, b"", b"", target_of(url)
+    plain_parts = _plain(url, webhook.method, job_headers)
+    if plain_parts is None:
+        endpoint, head, tail, target = None, b"", b"", target_of(url)
     else:
-        place, head = found
-        target = _name(*place)
-        rest = b"\r\n\r\n"
+        endpoint, head = plain_parts
+        target = _name(*endpoint)
+        tail = b"\r\n\r\n"
         if sends_body(webhook):
-            rest = b"\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body)
-    text = _encode(shown)[:-1].decode()
-    return Prepared(webhook, url, target, own.lines, body, place, head, rest, text)
+            tail = b"\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body)
+    text = _encode(trace_fields)[:-1].decode()
+    return Prepared(webhook, url, target, job_headers.lines, body, endpoint, head, tail, text)
 
 
 @lru_cache(maxsize=_HEADERS_KEPT)
 def _own(headers: tuple[tuple[str, str], ...], auth: WebhookAuth | None, has_body: bool) -> _Own:
-    """What a job's headers and credentials come to.
+    """Encode a job's headers and credentials for sending.
 
     Raises:
         ValueError: a header cannot be sent.
@@ -213,7 +214,7 @@ def _own(headers: tuple[tuple[str, str], ...], auth: WebhookAuth | None, has_bod
     lines = own_headers(named, auth, has_body=has_body)
     names = {re.split("[:;]", line, maxsplit=1)[0].strip().lower() for line in lines}
     if "accept-encoding" not in names:
-        lines.append("Accept-Encoding: identity")  # the answer is for people to read
+        lines.append("Accept-Encoding: identity")  # the response is stored for users to read
     sent = [line[:-1] + ":" if line.endswith(";") and ":" not in line else line for line in lines]
     if "accept" not in names:
         sent.insert(0, "Accept: */*")
@@ -226,8 +227,8 @@ def _own(headers: tuple[tuple[str, str], ...], auth: WebhookAuth | None, has_bod
     )
 
 
-def _plain(url: str, method: str, own: _Own) -> tuple[Place, bytes] | None:
-    """Where to connect and how the request begins, if it is as plain as our own client wants it.
+def _plain(url: str, method: str, headers: _Own) -> tuple[Place, bytes] | None:
+    """Return the host, port and request head for the built-in client, or None for libcurl.
 
     >>> own = _own((("A", "b"),), None, False)
     >>> place, head = _plain("http://example.org:81?a", "GET", own)
@@ -236,12 +237,12 @@ def _plain(url: str, method: str, own: _Own) -> tuple[Place, bytes] | None:
     >>> _plain("https://example.org", "GET", own)
     """
     match = _PLAIN_URL.fullmatch(url)
-    if match is None or method not in _PLAIN_METHODS or not own.is_plain:
+    if match is None or method not in _PLAIN_METHODS or not headers.is_plain:
         return None
     host, port, path = match[1], _port(match), match[3] or "/"
     if not 0 < port <= PORT_MAX or _PECULIAR_PATH.search(path):
         return None
     slash = "" if path[0] == "/" else "/"
     named = f"Host: {host}\r\n" if port == HTTP_PORT else f"Host: {host}:{port}\r\n"
-    head = f"{method} {slash}{path} HTTP/1.1\r\n{'' if own.names_host else named}{own.text}"
+    head = f"{method} {slash}{path} HTTP/1.1\r\n{'' if headers.names_host else named}{headers.text}"
     return (host, port), head.encode()

@@ -1,6 +1,6 @@
-"""Commands: what is to run, on which terms, and what came of it.
+"""Running commands for jobs: the request, the machine's limits and the result.
 
-A node and a worker run them alike, by `run`. An `Order` travels between them as JSON.
+Nodes and workers both execute commands with `run`. An `Order` is sent between them as JSON.
 """
 
 from __future__ import annotations

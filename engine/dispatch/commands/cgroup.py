@@ -1,7 +1,6 @@
-"""Control groups of the kernel (v2), which bound all processes of a sandbox together.
+"""Linux control groups (v2), which limit the total resources of a sandbox's processes.
 
-This program may make some as root, and in a unit of systemd that has `Delegate=yes` and
-`DelegateSubgroup=`.
+Chronos can create them as root, or in a systemd unit with `Delegate=yes` and `DelegateSubgroup=`.
 """
 
 from __future__ import annotations
@@ -22,14 +21,14 @@ _FOLDER: Final = "chronos-commands-"
 _PERIOD_US: Final = 100_000
 _LEAST_US: Final = 1_000
 _BESIDE: Final = 8
-"""Processes of the sandbox itself, and those that start it."""
+"""Extra processes allowed for the sandbox itself and the programs that start it."""
 
 
 class Cgroup:
-    """A group for one command.
+    """A control group that limits the memory, CPU and processes of one command.
 
     Raises:
-        OSError: this program may make none.
+        OSError: this process is not permitted to create control groups.
     """
 
     def __init__(self, folder: Path, name: str, command: Command):
@@ -37,7 +36,7 @@ class Cgroup:
         self._path.mkdir()
         try:
             self._write("memory.max", command.memory << 20)
-            with contextlib.suppress(OSError):  # where the kernel counts no swap
+            with contextlib.suppress(OSError):  # the kernel may have swap accounting disabled
                 self._write("memory.swap.max", 0)
             self._write("pids.max", command.processes + _BESIDE)
             self._write(
@@ -53,24 +52,24 @@ class Cgroup:
         return str(self._path / "cgroup.procs")
 
     def take(self, process: int) -> None:
-        """Bound a process, and all that it starts from now on."""
+        """Move a process into the group, so that its future children are limited too."""
         self._write("cgroup.procs", process)
 
     @property
     def ran_out_of_memory(self) -> bool:
-        """Whether the kernel ended a process of it for its memory."""
+        """Whether the kernel killed a process in the group for exceeding the memory limit."""
         return self._counted("memory.events", "oom_kill") > 0
 
     @property
     def memory_bytes(self) -> int:
-        """The most that it has had."""
+        """The group's peak memory use in bytes, or 0 if the kernel does not report it."""
         try:
             return int((self._path / "memory.peak").read_text())
         except (OSError, ValueError):  # kernels before 5.19
             return 0
 
     def close(self) -> None:
-        """End what is left in it, and remove it."""
+        """Kill any remaining processes in the group, and remove it."""
         with contextlib.suppress(OSError):
             self._write("cgroup.kill", 1)
         _remove(self._path)
@@ -85,39 +84,39 @@ class Cgroup:
         (self._path / file).write_text(str(value))
 
 
-def folder_for_groups(root: Path = ROOT, own: Path = _OWN) -> Path | None:
-    """Where this program may make groups; None where it may not, or there is no version 2."""
-    for place in _places(root, own):
-        folder = place / f"{_FOLDER}{os.getpid()}"
+def folder_for_groups(root: Path = ROOT, self_cgroup: Path = _OWN) -> Path | None:
+    """Return a directory in which to create cgroups, or None if cgroup v2 is unavailable."""
+    for parent in _places(root, self_cgroup):
+        folder = parent / f"{_FOLDER}{os.getpid()}"
         try:
-            _share_out(place)
+            _share_out(parent)
             folder.mkdir(exist_ok=True)
             _share_out(folder)
             _try_out(folder)
         except OSError:
             continue
-        for other in place.glob(f"{_FOLDER}[0-9]*"):
-            if not Path("/proc", other.name.removeprefix(_FOLDER)).exists():
-                remove_left_over(other)
-                _remove(other)
+        for sibling in parent.glob(f"{_FOLDER}[0-9]*"):
+            if not Path("/proc", sibling.name.removeprefix(_FOLDER)).exists():
+                remove_left_over(sibling)
+                _remove(sibling)
         return folder
     return None
 
 
 def remove_left_over(folder: Path) -> None:
-    """Remove groups whose last process had still to end when their command was over."""
-    for one in folder.iterdir():
-        if one.is_dir():
-            _remove(one)
+    """Remove the cgroups that still had a process when their command finished."""
+    for entry in folder.iterdir():
+        if entry.is_dir():
+            _remove(entry)
 
 
 def _remove(group: Path) -> None:
-    with contextlib.suppress(OSError):  # it is in use
+    with contextlib.suppress(OSError):  # the group is still in use
         group.rmdir()
 
 
 def _try_out(folder: Path) -> None:
-    """Put a process into a group: some systems let one make groups, and do not let one in."""
+    """Test adding a process to a cgroup. Some systems allow creating groups but not this."""
     group = Cgroup(folder, "trial", Command(run="true"))
     try:
         with subprocess.Popen(["/bin/cat"], stdin=subprocess.PIPE) as waiting:
@@ -126,12 +125,12 @@ def _try_out(folder: Path) -> None:
         group.close()
 
 
-def _places(root: Path, own: Path) -> Iterator[Path]:
-    """Beside the group of this program, and as root at the top."""
+def _places(root: Path, self_cgroup: Path) -> Iterator[Path]:
+    """Yield possible parent cgroups: this process's parent group, then the root."""
     if not (root / "cgroup.controllers").exists():
         return
     with contextlib.suppress(OSError):
-        for line in own.read_text().splitlines():
+        for line in self_cgroup.read_text().splitlines():
             number, _, path = line.split(":", 2)
             if number == "0" and path.strip("/"):
                 yield (root / path.strip("/")).parent
@@ -139,7 +138,7 @@ def _places(root: Path, own: Path) -> Iterator[Path]:
 
 
 def _share_out(folder: Path) -> None:
-    """Have the groups in a folder be bounded in all that is needed."""
+    """Enable the cpu, memory and pids controllers for a cgroup's children."""
     shared = folder / "cgroup.subtree_control"
     missing = set(_NEEDED) - set(shared.read_text().split())
     if missing:

@@ -1,4 +1,4 @@
-"""A command in its sandbox: started within its bounds, watched, and asked what became of it."""
+"""Runs a command in a sandbox, enforces its resource limits and reports its result."""
 
 from __future__ import annotations
 
@@ -27,10 +27,10 @@ REASON_MAX: Final = 500
 
 
 class Contained:
-    """One run in a sandbox.
+    """One execution of a command in a sandbox.
 
     Raises:
-        Refused: there can be none.
+        Refused: a sandbox cannot be created.
     """
 
     def __init__(
@@ -41,25 +41,25 @@ class Contained:
         self._group = _group(f"{order.execution_id}.{order.attempt}", command)
         self._reason = ""
         self._memory_bytes = 0
-        self._said, saying = os.pipe()
+        self._said, status_writer = os.pipe()
         os.set_blocking(self._said, False)
         try:
-            launch = in_sandbox(order, command, settings, saying, self._group is not None)
+            launch = in_sandbox(order, command, settings, status_writer, self._group is not None)
         except BaseException:
-            os.close(saying)
+            os.close(status_writer)
             self.close()
             raise
         members = self._group.members_file if self._group else ""
         try:
             self.process = start(
-                launch._replace(files=(saying, *launch.files), cgroup_file=members)
+                launch._replace(files=(status_writer, *launch.files), cgroup_file=members)
             )
         except BaseException:
             self.close()
             raise
 
     async def over(self) -> None:
-        """Wait until it is; without a control group, end it once its processes use too much."""
+        """Wait for the command to end. Without a cgroup, kill it if it exceeds its limits."""
         if self._group is None:
             await self._watch()
         await self.process.over()
@@ -75,11 +75,11 @@ class Contained:
             if used.memory_bytes > self._command.memory << 20:
                 self._reason = self._too_large
             elif used.cpu_s > self._seconds:
-                self._reason = f"it used more than {self._seconds:.1f} s of processor time"
+                self._reason = f"the command used more than {self._seconds:.1f} s of processor time"
         self.process.kill()
 
     def came_to(self, ran: Ran) -> Ran:
-        """What the process outside came to, as it was inside."""
+        """Convert the sandbox process's result into the result of the command inside it."""
         if self._group is not None:
             self._memory_bytes = self._group.memory_bytes
             if self._group.ran_out_of_memory:
@@ -98,10 +98,13 @@ class Contained:
                 f"the sandbox cannot enter the directory {self._command.directory}; "
                 "list it under read or write, and check its permissions"
             )
-        return f"there is no sandbox: {ran.output.strip()[:REASON_MAX]}"
+        return f"the sandbox could not be started: {ran.output.strip()[:REASON_MAX]}"
 
     def _limit_hint(self) -> str:
-        """The limits. Any failure may be due to them, as the kernel only fails a system call."""
+        """Describe the sandbox's limits, which may be the hidden cause of any failure.
+
+        When a limit is reached, the kernel only fails a system call, without saying why.
+        """
         memory, processes = self._command.memory, self._command.processes
         return (
             f"the sandbox is limited to {memory} MiB of memory, {processes} processes "
@@ -109,21 +112,21 @@ class Contained:
         )
 
     def close(self) -> None:
-        """Give back what its run needed."""
+        """Release the sandbox's status pipe and control group."""
         os.close(self._said)
         if self._group is not None:
             self._group.close()
 
     @property
     def _too_large(self) -> str:
-        return f"it used more than {self._command.memory} MiB of memory"
+        return f"the command used more than {self._command.memory} MiB of memory"
 
     def _status(self) -> int | None:
-        """What bubblewrap says that the command ended with; None where it never began."""
+        """Return the command's exit status from bubblewrap, or None if it never started."""
         with contextlib.suppress(BlockingIOError):
             for line in os.read(self._said, 1 << 16).splitlines():
-                if "exit-code" in (said := msgspec.json.decode(line)):
-                    return int(said["exit-code"])
+                if "exit-code" in (message := msgspec.json.decode(line)):
+                    return int(message["exit-code"])
         return None
 
 
@@ -134,8 +137,8 @@ def _group(name: str, command: Command) -> Cgroup | None:
     try:
         remove_left_over(folder)
         return Cgroup(folder, name, command)
-    except OSError as fault:
-        log.warning("a command gets no control group", error=str(fault))
+    except OSError as error:
+        log.warning("cannot create a control group for a command", error=str(error))
         return None
 
 

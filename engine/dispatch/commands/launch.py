@@ -1,4 +1,4 @@
-"""How a command starts on this machine, as cron would start it."""
+"""Prepares a command to start on this machine the way that cron would start it."""
 
 from __future__ import annotations
 
@@ -16,24 +16,24 @@ from engine.model.targets.line import Line
 
 SHELL: Final = "/bin/sh"
 PATH: Final = "/usr/bin:/bin"
-"""Of Debian's cron, where a crontab sets none."""
+"""The default PATH, which is the same as in Debian's cron."""
 _MACHINES: Final = ("/etc/environment", "/etc/default/locale")
 _SETTING: Final = re.compile(r"\s*(?:export\s+)?([A-Za-z_][A-Za-z0-9_]*)=(.*?)\s*")
 _SHEBANG: Final = re.compile(r"#![ \t]*(/\S+)[ \t]*(.*?)[ \t\r]*\n")
-"""An interpreter and, as on Linux, at most one argument."""
+"""Matches a shebang line: an interpreter and, as on Linux, at most one argument."""
 
-# A node may open many files at once, which programs that watch them by `select` cannot.
+# A node has a high open-file limit, which breaks programs that use `select`.
 _FILES: Final = "ulimit -S -n 1024 2>/dev/null; "
 AT_HOME: Final = _FILES + 'cd -- "$1" 2>/dev/null || cd /; unset OLDPWD; shift; exec "$@"'
 IN_FOLDER: Final = _FILES + 'cd -- "$1" || exit 126; unset OLDPWD; shift; exec "$@"'
 
 
 class Refused(Exception):
-    """This machine does not run the command; the message says why."""
+    """This machine refuses to run a command. The message gives the reason."""
 
 
 class Account(NamedTuple):
-    """As whom something runs."""
+    """The operating system account that a command runs as."""
 
     name: str
     uid: int
@@ -42,14 +42,15 @@ class Account(NamedTuple):
 
     @property
     def is_other(self) -> bool:
-        """Whether it is somebody else than who runs this program."""
+        """Whether the account differs from the one that Chronos runs as."""
         return self.uid != os.geteuid()
 
 
 class Launch(NamedTuple):
-    """What is started: `environment` is all that it gets, and `files` stay open for it.
+    """Everything needed to start a command's process.
 
-    The process joins a control group by writing its id to `cgroup_file`, if there is one.
+    `environment` is its complete environment, and `files` are descriptors that stay open for it.
+    The process joins a control group by writing its ID to `cgroup_file`, if that is set.
     """
 
     arguments: list[str]
@@ -61,40 +62,43 @@ class Launch(NamedTuple):
 
 
 def own_account() -> Account:
-    """Who runs this program."""
+    """Return the account that this Chronos process runs as."""
     uid = os.geteuid()
     try:
-        found = pwd.getpwuid(uid)
-    except KeyError:  # as in a container, which runs as any number
+        entry = pwd.getpwuid(uid)
+    except KeyError:  # containers can run as a uid that has no passwd entry
         return Account(str(uid), uid, os.getegid(), "/")
-    return Account(found.pw_name, uid, found.pw_gid, found.pw_dir)
+    return Account(entry.pw_name, uid, entry.pw_gid, entry.pw_dir)
 
 
 def account_of(user: str, settings: CommandSettings) -> Account:
-    """The account of a user, whom commands may run as here.
+    """Look up the account of a user that commands may run as on this machine.
 
     Raises:
-        Refused: they may not, or there is none.
+        Refused: the user is not allowed or does not exist.
     """
-    own = own_account()
-    if user in ("", own.name):
-        return own
+    current = own_account()
+    if user in ("", current.name):
+        return current
     if user not in settings.users and "*" not in settings.users:
-        raise Refused(f"no command runs as {user} here, as commands.users does not name them")
+        raise Refused(
+            f"commands cannot run as {user} on this machine, because commands.users does not "
+            "list that user"
+        )
     try:
-        found = pwd.getpwnam(user)
+        entry = pwd.getpwnam(user)
     except KeyError:
         raise Refused(f"this machine has no user {user}") from None
-    if own.uid != 0:
-        raise Refused(f"only root can run commands as {user}, and this program runs as {own.name}")
-    return Account(found.pw_name, found.pw_uid, found.pw_gid, found.pw_dir)
+    if current.uid != 0:
+        raise Refused(f"only root can run commands as {user}, but Chronos runs as {current.name}")
+    return Account(entry.pw_name, entry.pw_uid, entry.pw_gid, entry.pw_dir)
 
 
 def on_host(order: Order, command: Command, settings: CommandSettings) -> Launch:
-    """The command as cron runs it.
+    """Prepare a command to run directly on the host, as cron would run it.
 
     Raises:
-        Refused: not as this user, or not by this shell.
+        Refused: the user is not allowed, or the shell does not exist.
     """
     account = account_of(command.user, settings)
     if not os.access(command.shell, os.X_OK):
@@ -108,7 +112,7 @@ def on_host(order: Order, command: Command, settings: CommandSettings) -> Launch
 
 
 def program_of(command: Command) -> tuple[list[str], tuple[int, ...]]:
-    """The arguments that run a command, and the descriptors they name, which the caller closes."""
+    """Return the arguments that run a command, and descriptors that the caller must close."""
     interpreter = interpreter_of(command)
     if not interpreter:
         return [command.shell, "-c", command.run], ()
@@ -117,20 +121,20 @@ def program_of(command: Command) -> tuple[list[str], tuple[int, ...]]:
 
 
 def interpreter_of(command: Line) -> list[str]:
-    """The program and argument of a script's shebang line, unless the job names another shell."""
+    """Return a script's shebang program and argument, unless the job sets another shell."""
     shebang = _SHEBANG.match(command.run) if command.shell == SHELL else None
     return [*filter(None, shebang.groups())] if shebang else []
 
 
 def variables(order: Order, command: Command, account: Account) -> dict[str, str]:
-    """The environment of a command whose secrets are filled in."""
+    """Return the environment variables for a command whose secrets are already resolved."""
     usual = {"SHELL": command.shell, "PATH": PATH, "HOME": account.home}
     return {**_machines(), **usual, **command.env, "LOGNAME": account.name, **order.variables()}
 
 
 def _machines() -> dict[str, str]:
-    """What the machine gives to every login, such as its language."""
-    return dict(found for path in _MACHINES for found in _settings(Path(path)))
+    """Return the variables that the machine sets for every login, such as the locale."""
+    return dict(variable for path in _MACHINES for variable in _settings(Path(path)))
 
 
 def _settings(path: Path) -> Iterator[tuple[str, str]]:
@@ -139,12 +143,12 @@ def _settings(path: Path) -> Iterator[tuple[str, str]]:
     except OSError:
         return
     for line in lines:
-        if found := _SETTING.fullmatch(line):
-            yield found[1], found[2].strip("\"'")
+        if match := _SETTING.fullmatch(line):
+            yield match[1], match[2].strip("\"'")
 
 
 def in_memory(data: bytes) -> int:
-    """A file that has no name, to be read by who gets its descriptor."""
+    """Return the descriptor of an anonymous file that contains `data`."""
     if hasattr(os, "memfd_create"):
         file = os.memfd_create("chronos")
     else:

@@ -1,4 +1,4 @@
-"""The commands that a node is running, and until when each of them may run."""
+"""Leases that limit how long each of a node's running commands may continue."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class CommandLease:
         self.revoked_for = ""
 
     def end(self) -> float:
-        """The value of `time.monotonic()` at which the command is terminated."""
+        """Return the `time.monotonic()` value at which the command will be terminated."""
         return 0.0 if self.revoked_for else self._until
 
     def renew(self, confirmed_at: float) -> None:
@@ -32,12 +32,12 @@ class CommandLease:
         self._until = max(self._until, confirmed_at + self._seconds)
 
     def revoke(self, reason: str) -> None:
-        """Terminate the command."""
+        """Revoke the lease, which terminates the command."""
         self.revoked_for = self.revoked_for or reason
 
 
 class CommandLeases:
-    """Leases by execution and attempt; safe to use from any thread.
+    """Thread-safe set of command leases, by run and attempt.
 
     Args:
         expire: whether leases must be renewed, because another node could take over.
@@ -48,7 +48,7 @@ class CommandLeases:
         self._leases: dict[tuple[ExecutionId, int], CommandLease] = {}
 
     def current(self) -> dict[tuple[ExecutionId, int], CommandLease]:
-        """The leases of the commands whose processes have not all ended."""
+        """Return the leases of the commands that still have running processes."""
         return self._leases.copy()
 
     @contextmanager

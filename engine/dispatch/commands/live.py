@@ -1,4 +1,4 @@
-"""What the commands of this node write while they run, for whoever reads along."""
+"""Buffers the output of this node's running commands, so that users can follow it live."""
 
 from __future__ import annotations
 
@@ -10,13 +10,14 @@ from engine.core.ids import ExecutionId
 
 KEPT_MAX: Final = 64 * 1024
 RUNS_MAX: Final = 200
-"""The newest so many are remembered, also once they are over."""
+"""The number of recent runs whose output is buffered, including finished ones."""
 
 
 class Piece(NamedTuple):
-    """What was written since a reader looked.
+    """The output that a command has written since a reader's last request.
 
-    `place` is where to go on, and `missed` whether something before it is gone.
+    `place` is the cursor for the next request. `missed` is set if some output was dropped before
+    this chunk.
     """
 
     attempt: int = 0
@@ -32,14 +33,14 @@ class _Written(NamedTuple):
 
 
 class LiveOutput:
-    """See the module; to be called in any thread."""
+    """Thread-safe buffer of the latest output of this node's commands."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._runs: OrderedDict[ExecutionId, _Written] = OrderedDict()
 
     def put(self, execution: ExecutionId, attempt: int, text: str) -> None:
-        """Take what an attempt has written."""
+        """Append output that an attempt has written."""
         with self._lock:
             before = self._runs.pop(execution, None)
             if before is None or before.attempt != attempt:
@@ -50,15 +51,15 @@ class LiveOutput:
                 self._runs.popitem(last=False)
 
     def after(self, execution: ExecutionId, place: str = "") -> Piece:
-        """What an execution has written since a place that was told before.
+        """Return a run's output since the cursor `place`, which an earlier call returned.
 
         Raises:
-            ValueError: that is none.
+            ValueError: the cursor is malformed.
         """
         with self._lock:
             run = self._runs.get(execution)
-        attempt, _, seen = place.partition("-") if place else ("0", "", "0")
-        since, attempt_seen = int(seen), int(attempt)
+        attempt, _, offset = place.partition("-") if place else ("0", "", "0")
+        since, attempt_seen = int(offset), int(attempt)
         if run is None:
             return Piece(place=place)
         if run.attempt != attempt_seen:

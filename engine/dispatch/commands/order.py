@@ -1,4 +1,4 @@
-"""What travels to whoever runs a command, and back."""
+"""The messages that ask a node or worker to run a command, and report its result."""
 
 from __future__ import annotations
 
@@ -15,19 +15,21 @@ from engine.model.targets import PROTOCOLS
 from engine.model.targets.command import Command
 
 OnOutput: TypeAlias = Callable[[str], None]
-"""Takes what a command has written since the last call, without secrets; a few times a second, and
-a bounded part where it writes more. Called on the event loop: it must not block."""
+"""Callback that receives a command's new output, redacted, a few times per second.
+
+If the command writes a lot, only part is passed. It runs on the event loop and must not block.
+"""
 LeaseEnd: TypeAlias = Callable[[], float]
 """Returns the value of `time.monotonic()` until which a command may run."""
 
 
 class Order(msgspec.Struct, frozen=True, kw_only=True):
-    """One attempt to run a command.
+    """A request to run one attempt of a command job.
 
-    `options` are those of the job, as the log has them. They name secrets, and `secrets` says what
-    these are, by `namespace/name`: whoever runs it puts them in place, and out of the output. So
-    nothing but `secrets` must be kept from logs. With `captures_output`, standard output is also
-    returned separately, for later workflow steps.
+    `options` are the job's options as stored in the log, with secrets as references. `secrets`
+    holds their values by `namespace/name`. The machine that runs the command substitutes them and
+    redacts them from the output, so only `secrets` must be kept out of logs. With
+    `captures_output`, standard output is also returned separately, for later workflow steps.
     """
 
     execution_id: ExecutionId
@@ -46,13 +48,13 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def command(self) -> Command:
-        """The options with names of secrets in them."""
+        """The parsed command options, with secret references still unresolved."""
         options = PROTOCOLS["command"].model_validate_json(msgspec.json.encode(self.options))
         assert isinstance(options, Command)
         return options
 
     def variables(self) -> dict[str, str]:
-        """The variables by which a command knows the fire, as targets of HTTP do by headers."""
+        """Return the environment variables that identify the run, as headers do for HTTP jobs."""
         return {
             "CHRONOS_EXECUTION_ID": self.execution_id,
             "CHRONOS_JOB_ID": self.job_id,
@@ -64,17 +66,23 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Ran(msgspec.Struct, frozen=True, kw_only=True):
-    """What came of an order.
+    """The result of running a command.
 
-    `began` is False where it is certain that nothing of the command ran; `error` says why then, or
-    why it was ended. `exit_status` is None and `signal` set where a signal ended it. `output` is
-    what it wrote to standard output and standard error, without secrets; of more than the order
-    keeps, its beginning and its end. `written` counts all of its bytes. `is_final`: another attempt
-    would come to the same. Of a sandbox only, `memory_bytes` is the most that it had, and `limits`
-    says what held it to its bounds: `cgroup` or `rlimits`. `hint` is a likely cause, which is added
-    to the error if the command failed. `is_lost` means that it was terminated because its lease
-    expired, which is no failure of the command. `step_output` is the encoded standard output, if
-    the order asked for it.
+    Attributes:
+        began: False if the command certainly never started.
+        exit_status: the exit status, or None if a signal ended the command.
+        signal: the signal that ended the command, if any.
+        output: standard output and standard error, redacted. If it exceeds the limit, only its
+            beginning and end.
+        error: why the command did not start or was terminated.
+        is_final: whether another attempt would fail in the same way.
+        written: the total number of output bytes.
+        memory_bytes: the peak memory use. Only set for sandboxes.
+        limits: how a sandbox's limits were enforced: `cgroup` or `rlimits`.
+        hint: a likely cause, which is added to the error if the command failed.
+        is_lost: whether the command was terminated because its lease expired, which is not its
+            failure.
+        step_output: the encoded standard output, if the order asked for it.
     """
 
     began: bool
@@ -94,11 +102,12 @@ class Ran(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class CommandSettings(msgspec.Struct, frozen=True, kw_only=True):
-    """What a machine allows, by the configuration of its node or worker.
+    """The commands that a machine allows, from its node or worker configuration.
 
-    `modes` are those in which it runs commands: none by default. `users` are whom commands may run
-    as beside whoever runs this program; `*` is anybody. `own` are files and folders of this
-    program, which no sandbox sees. `lock_file` is locked while any command runs; see `orphans.py`.
+    `modes` are the allowed execution modes; by default there are none. `users` are the users that
+    commands may run as, besides the user that runs Chronos; `*` allows anyone. `own` lists
+    Chronos's own files and folders, which are hidden from sandboxes. `lock_file` is locked while
+    any command runs, so that a restarted process can wait for orphans.
     """
 
     modes: tuple[str, ...] = ()
@@ -108,12 +117,15 @@ class CommandSettings(msgspec.Struct, frozen=True, kw_only=True):
 
 
 RunOrder: TypeAlias = Callable[[Order, OnOutput, LeaseEnd], Awaitable[Ran]]
-"""Runs an order somewhere, and ends it there when the call is cancelled: `run` with this machine's
-settings, or what carries it to a worker with the order's labels."""
+"""A function that runs a command order, and terminates the command if it is cancelled.
+
+It is either `run` with this machine's settings, or a function that forwards the order to a worker
+with matching labels.
+"""
 
 
 def order_of(request: Request) -> Order:
-    """What a node asks for by an attempt."""
+    """Build the order that runs an attempt of a command job."""
     execution, spec = request.execution, request.job.spec
     assert spec.target is not None
     return Order(

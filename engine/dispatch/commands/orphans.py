@@ -22,7 +22,7 @@ POLL_S: Final = 0.05
 
 
 def lock_file_in(data_dir: Path) -> str:
-    """The path of the lock file."""
+    """Return the path of the lock file that running commands hold in a data directory."""
     return str(data_dir.absolute() / "commands.lock")
 
 

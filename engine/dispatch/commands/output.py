@@ -1,4 +1,4 @@
-"""What a command writes: shown while it runs, and its beginning and end kept."""
+"""Collects a command's output: streams it live, and stores its beginning and end."""
 
 from __future__ import annotations
 
@@ -12,29 +12,29 @@ from engine.dispatch.redactor import StreamRedactor
 
 SHOWN_EVERY_S: Final = 0.25
 SHOWN_MAX: Final = 16 * 1024
-"""Of what is written between two looks, so much is shown, the end."""
+"""Maximum characters in one live output update. Only the end of longer output is sent."""
 READ_A_SECOND: Final = 8 << 20
-"""Who writes more waits, as for a slow disk: reading must not take a processor."""
+"""Output rate limit. Faster writers are paused, so that reading does not occupy a CPU."""
 _LEFT_OUT: Final = "\n[{:>{width}} characters left out]\n"
 
 
 class Source(Protocol):
-    """Where output comes from: a pipe here, or a channel from another host."""
+    """A source of command output: a local pipe, or a channel from another host."""
 
     def pause_reading(self) -> None:
-        """Let who writes wait."""
+        """Stop reading, which makes the writing process block."""
 
     def resume_reading(self) -> None:
-        """Go on."""
+        """Continue reading after a pause."""
 
 
 class Output(asyncio.Protocol):
-    """Reads what a command writes.
+    """Reads, redacts and truncates a command's output.
 
     Args:
-        kept_max: how many characters are kept, with the words for what is left out.
-        on_output: is shown what comes.
-        secrets: are hidden.
+        kept_max: the maximum number of characters to store, including the omission marker.
+        on_output: receives the output as it arrives.
+        secrets: the values to redact.
     """
 
     def __init__(self, kept_max: int, on_output: OnOutput, secrets: Iterable[str]):
@@ -51,24 +51,21 @@ class Output(asyncio.Protocol):
         self._length = 0
         self._is_over = False
         self.written = 0
-        """Bytes so far."""
+        """The number of bytes that the command has written so far."""
         self.closed = asyncio.Event()
-        """Set once nobody can write any more."""
+        """Set when all writers have closed the output stream."""
 
-    # ---- the source ---------------------------------------------------------------------------
+    # ---- reading from the source --------------------------------------------------------------
 
     def connection_made(self, transport: asyncio.BaseTransport | Source) -> None:
-        """As in `asyncio.Protocol`."""
         self._source = cast(Source, transport)
 
     def data_received(self, data: bytes) -> None:
-        """As in `asyncio.Protocol`."""
         self.throttle(self._source, len(data))
         if not self._is_over:  # background processes may still write, and their pipe must not break
             self.append(self._redactor.feed(self._decode(data)), len(data))
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """As in `asyncio.Protocol`."""
         self.closed.set()
 
     def throttle(self, source: Source | None, size: int) -> None:
@@ -81,7 +78,7 @@ class Output(asyncio.Protocol):
             source.pause_reading()
             self._loop.call_at(self._second + 1, source.resume_reading)
 
-    # ---- the text -----------------------------------------------------------------------------
+    # ---- collecting the text ------------------------------------------------------------------
 
     def append(self, text: str, size: int) -> None:
         """Add redacted text that was decoded from `size` bytes."""
@@ -94,10 +91,10 @@ class Output(asyncio.Protocol):
         if not text:
             return
         self._length += len(text)
-        room = self._kept_max - len(self._begin)
-        self._begin += text[:room]
-        if len(text) > room:
-            end = self._end + text[room:]
+        capacity = self._kept_max - len(self._begin)
+        self._begin += text[:capacity]
+        if len(text) > capacity:
+            end = self._end + text[capacity:]
             self._end = end[max(0, len(end) - self._kept_max) :]
         self._news.append(text[-SHOWN_MAX:])
         if self._showing is None:
@@ -110,7 +107,10 @@ class Output(asyncio.Protocol):
             self._on_output(text[-SHOWN_MAX:])
 
     def over(self) -> str:
-        """What is kept, once the command is over; what its leftovers write is read and dropped."""
+        """Return the stored output after the command has ended.
+
+        Anything that its background processes write later is read and discarded.
+        """
         self._take(self._redactor.feed(self._decode(b"", final=True)) + self._redactor.flush())
         self._is_over = True
         if self._showing is not None:
@@ -119,10 +119,10 @@ class Output(asyncio.Protocol):
         if self._length <= self._kept_max:
             return self._begin
         width = len(str(self._length))
-        room = self._kept_max - len(_LEFT_OUT.format(0, width=width))
-        if room <= 0:
+        capacity = self._kept_max - len(_LEFT_OUT.format(0, width=width))
+        if capacity <= 0:
             return self._begin
-        end = room // 2
+        end = capacity // 2
         last = (self._begin + self._end)[-end:] if end else ""
-        mark = _LEFT_OUT.format(self._length - room, width=width)
-        return self._begin[: room - end] + mark + last
+        mark = _LEFT_OUT.format(self._length - capacity, width=width)
+        return self._begin[: capacity - end] + mark + last

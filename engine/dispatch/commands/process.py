@@ -1,4 +1,4 @@
-"""A command's process tree as the node or worker sees it: run and terminated through a shim."""
+"""Starts and terminates a command's process tree through a shim process."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from engine.dispatch.commands.launch import Launch, in_memory
 from engine.dispatch.commands.order import LeaseEnd
 
 RENEW_S: Final = 0.25
-"""How often the shim is sent the end of the command's lease."""
+"""How often the shim is sent the current expiry time of the command's lease."""
 _IMPORT_SHIM: Final = (
     "import sys; sys.path.append(sys.argv[1]); import shim; shim.main(*map(int, sys.argv[2:]))"
 )
@@ -28,7 +28,7 @@ _SHIM_ARGUMENTS: Final = ("-I", "-S", "-B", "-c", _IMPORT_SHIM, os.path.dirname(
 
 
 def no_lease() -> float:
-    """The `LeaseEnd` of a command that no other machine will take over."""
+    """Return a lease that never expires, for a command that no other machine will take over."""
     return math.inf
 
 
@@ -59,29 +59,31 @@ class Exit(NamedTuple):
     def problem(self) -> str:
         """The error that the exit status does not explain, if there is one."""
         if self.has_survivors:
-            return "some of its processes may still be running, as they could not be terminated"
+            return (
+                "some of the command's processes could not be terminated and may still be running"
+            )
         return "terminated because its machine lost contact with the cluster" * self.is_expired
 
 
 class Process:
-    """A command that is started at once, on the running event loop.
+    """A running command, started immediately on the current event loop.
 
     Args:
-        launch: what is started. Its `files` are closed here.
-        stdin: where it reads from.
-        timeout_s: after which it is terminated.
-        lock_file: is locked until it has ended, unless it is empty.
-        lease: the command is terminated when this expires, even if this program is suspended.
+        launch: the command to start. Its `files` are closed here.
+        stdin: the descriptor of the command's standard input.
+        timeout_s: seconds after which the command is terminated.
+        lock_file: a file that stays locked until the command has ended. Empty for none.
+        lease: the command is terminated when this expires, even if Chronos itself is suspended.
         separate_stdout: whether standard output gets its own pipe.
 
     Raises:
-        OSError: it cannot be started.
+        OSError: the command cannot be started.
 
     Attributes:
-        id: of the shim, from which all processes of the command descend.
-        reading: the end of the pipe into which it writes; the caller closes it.
-        stdout: the same for standard output, if that is separate.
-        exit: how it ended, once it has.
+        id: the process ID of the shim, from which all of the command's processes descend.
+        reading: the read end of the command's output pipe. The caller closes it.
+        stdout: the read end of the standard output pipe, if that is separate.
+        exit: how the command ended, once it has.
     """
 
     def __init__(
@@ -109,7 +111,8 @@ class Process:
                 reading, writing = os.pipe()
                 on_error.callback(os.close, reading)
                 always.callback(os.close, writing)
-                if launch.account.is_other:  # or it could not open /dev/stdout and /dev/stderr
+                # otherwise it could not open /dev/stdout and /dev/stderr
+                if launch.account.is_other:
                     os.fchown(writing, launch.account.uid, launch.account.gid)
                 return reading, writing
 
@@ -144,17 +147,17 @@ class Process:
         await self._over.wait()
 
     async def terminate(self) -> None:
-        """Terminate all its processes, and wait until they have ended."""
+        """Terminate all of the command's processes, and wait until they have ended."""
         self._send(shim.TERMINATE)
         await self._over.wait()
 
     def kill(self) -> None:
-        """Send SIGKILL to all its processes."""
+        """Send SIGKILL to all of the command's processes."""
         if not self._over.is_set():
             shim.send(shim.descendants(self.id), signal.SIGKILL)
 
     def close(self) -> None:
-        """Kill what still runs when the caller can no longer wait for it."""
+        """Kill the command if it is still running, when the caller can no longer wait for it."""
         if not self._over.is_set():
             self.kill()
             self._finish()

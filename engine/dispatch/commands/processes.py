@@ -1,4 +1,4 @@
-"""The processes that a command has started: how much memory and CPU time they use."""
+"""Measures the memory and CPU time of the processes that a command has started."""
 
 from __future__ import annotations
 
@@ -13,39 +13,40 @@ _PROC: Final = Path("/proc")
 
 
 class Use(NamedTuple):
-    """What processes use together."""
+    """The combined memory and CPU time of a set of processes."""
 
     memory_bytes: int
     cpu_s: float
 
 
 def descendants(process: int) -> Iterator[int]:
-    """All that a process has started and that still run, from the top down."""
+    """Yield the IDs of a process's running descendants, parents first."""
     for child in _children(process):
         yield child
         yield from descendants(child)
 
 
 def _children(process: int) -> list[int]:
-    found: list[int] = []
-    with contextlib.suppress(OSError):  # it is over
+    children: list[int] = []
+    with contextlib.suppress(OSError):  # the process has exited
         for thread in os.listdir(_PROC / str(process) / "task"):
             with contextlib.suppress(OSError):
                 text = (_PROC / str(process) / "task" / thread / "children").read_text()
-                found += map(int, text.split())
-    return found
+                children += map(int, text.split())
+    return children
 
 
 def used_below(process: int) -> Use:
-    """What the descendants of a process use; pages that several share count for each."""
+    """Return the total usage of a process's descendants. Shared pages count once for each."""
     memory, ticks = 0, 0
-    for one in descendants(process):
+    for pid in descendants(process):
         with contextlib.suppress(OSError, ValueError, IndexError):
-            status = (_PROC / str(one) / "status").read_text()
+            status = (_PROC / str(pid) / "status").read_text()
             for line in status.splitlines():
                 if line.startswith(("RssAnon:", "RssShmem:")):
                     memory += int(line.split()[1]) << 10
-            # Behind the name, which may hold anything: own time, and that of children who ended.
-            fields = (_PROC / str(one) / "stat").read_text().rpartition(")")[2].split()
+            # After the name, which may contain anything: CPU time of the process and reaped
+            # children.
+            fields = (_PROC / str(pid) / "stat").read_text().rpartition(")")[2].split()
             ticks += sum(map(int, fields[11:15]))
     return Use(memory, ticks / _TICKS)

@@ -1,4 +1,4 @@
-"""Runs a command on this machine, and ends it with all that it started."""
+"""Runs a command on this machine, and terminates it with all of its child processes."""
 
 from __future__ import annotations
 
@@ -18,22 +18,23 @@ from engine.dispatch.commands.stdout import StdoutReader
 from engine.model.targets.command import Command
 
 LAST_WORDS_S: Final = 0.5
-"""So long output is waited for once a command is over: what it left behind may keep it open."""
+"""How long to wait for output after a command exits. Its children may hold the pipe open."""
 
 
 async def run(
     order: Order, settings: CommandSettings, on_output: OnOutput, lease: LeaseEnd = no_lease
 ) -> Ran:
-    """What came of an order; nothing that a command does raises here.
+    """Run a command and return its result. A failing command never raises an exception.
 
-    If a command is not over by `order.timeout_us`, all its processes get SIGTERM, and SIGKILL three
-    seconds later. The same happens when the call is cancelled, before the cancellation continues.
+    If the command has not finished after `order.timeout_us`, all its processes get SIGTERM, and
+    SIGKILL three seconds later. The same happens when the call is cancelled, before the
+    cancellation continues.
 
     Args:
-        order: what to run.
-        settings: what this machine allows; what it does not is refused as `Ran`.
-        on_output: takes the output as it comes.
-        lease: returns until when the command may run.
+        order: the command to run.
+        settings: what this machine allows. A disallowed command returns a failed `Ran`.
+        on_output: receives the output as it arrives.
+        lease: returns the time until which the command may run.
     """
     try:
         command = _allowed(order, settings).filled(order.namespace, order.secrets)
@@ -48,18 +49,18 @@ async def run(
                 return await _until_over(order, command, on_output, box.process, box)
             process = start(on_host(order, command, settings))
             return await _until_over(order, command, on_output, process)
-    except (Refused, ValueError) as no:  # also options of a later release
-        return Ran(began=False, error=str(no), is_final=True)
-    except OSError as fault:
-        return Ran(began=False, error=f"it could not be started: {fault}")
+    except (Refused, ValueError) as refusal:  # includes options from a newer release
+        return Ran(began=False, error=str(refusal), is_final=True)
+    except OSError as os_error:
+        return Ran(began=False, error=f"the command could not be started: {os_error}")
 
 
 def _allowed(order: Order, settings: CommandSettings) -> Command:
     command = order.command
     if command.mode not in settings.modes:
         raise Refused(
-            f"this machine runs no commands in mode {command.mode}; "
-            "commands.modes in its configuration would allow it"
+            f"this machine runs no commands in mode {command.mode}; add the mode to "
+            "commands.modes in its configuration"
         )
     return command
 
@@ -95,7 +96,7 @@ async def _until_over(
         step_output = stdout.finish() if stdout else ""
         ended = process.exit
         if ended.error:
-            error = f"it could not be started: {ended.error}"
+            error = f"the command could not be started: {ended.error}"
             return Ran(began=False, error=error, is_lost=ended.is_expired)
         ran = Ran(
             began=True,
@@ -125,7 +126,7 @@ async def _connect(pipe: int, reader: asyncio.Protocol) -> asyncio.ReadTransport
 
 @contextmanager
 def _input(text: str) -> Iterator[int]:
-    """What the command reads from standard input."""
+    """Provide a descriptor with the text for a command's standard input."""
     file = in_memory(text.encode()) if text else os.open(os.devnull, os.O_RDONLY)
     try:
         yield file

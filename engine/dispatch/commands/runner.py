@@ -1,7 +1,7 @@
-"""Runs the commands of one machine, and holds a command back while its predecessor terminates.
+"""Runs a machine's commands, delaying each until related commands have terminated.
 
-The log normally does that by keeping the predecessor's attempt open. This covers the attempts that
-end at once: those of a deleted job or a stopped workflow, and those that were declared lost.
+The Raft log normally prevents overlap by keeping the earlier attempt open. This covers attempts
+that are closed immediately: those of a deleted job or a stopped workflow, and those declared lost.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from engine.dispatch.commands.process import no_lease
 from engine.dispatch.commands.run import run
 
 WAIT_S: Final = 10.0
-"""A process that outlasts this has had SIGKILL, and runs none of its own code any more."""
+"""Longest wait for an earlier command. By then it has had SIGKILL and cannot run code."""
 
 
 class _Command(NamedTuple):
@@ -24,20 +24,20 @@ class _Command(NamedTuple):
     lease: LeaseEnd
 
     def precedes(self, order: Order) -> bool:
-        """Whether this command is about to end, and an order must not overlap with it."""
+        """Return whether this command is about to end and `order` must wait for that."""
         is_ending = self.task.cancelling() > 0 or self.lease() <= time.monotonic()
         return is_ending or self.order.execution_id == order.execution_id
 
 
 class CommandRunner:
-    """Runs commands on one event loop, as far as `settings` allow them."""
+    """Runs the commands that `settings` allow, on one event loop."""
 
     def __init__(self, settings: CommandSettings):
         self._settings = settings
         self._running: dict[asyncio.Future[None], _Command] = {}
 
     async def run(self, order: Order, on_output: OnOutput, lease: LeaseEnd = no_lease) -> Ran:
-        """Like `run`, once no command of the same job or semaphore is terminating here."""
+        """Run a command once no command of the same job or semaphore is terminating here."""
         task = asyncio.current_task()
         assert task is not None
         if predecessors := [

@@ -1,6 +1,6 @@
-"""A sandbox by bubblewrap: the machine's programs, a folder of its own, and what the job names.
+"""Builds a bubblewrap sandbox with system programs, a private /tmp and the job's paths.
 
-Nothing of the job's, not even its environment, reaches a program outside the sandbox.
+Nothing from the job, not even its environment, reaches a program outside the sandbox.
 """
 
 from __future__ import annotations
@@ -27,8 +27,8 @@ from engine.dispatch.commands.seccomp import system_calls
 from engine.model.targets.command import MACHINE, Command
 
 PROGRAMS: Final = "/usr/bin:/bin:/usr/sbin:/sbin"
-HOME: Final = "/tmp"  # noqa: S108  # the sandbox's own
-_SHARED: Final = "/dev/shm"  # noqa: S108  # its own, too
+HOME: Final = "/tmp"  # noqa: S108  # private to the sandbox
+_SHARED: Final = "/dev/shm"  # noqa: S108  # also private to the sandbox
 _SYSTEM: Final = ("/bin", "/sbin", "/lib", "/lib32", "/lib64", "/libx32")
 _ETC: Final = (
     *("alternatives", "ca-certificates", "crypto-policies", "fonts", "group", "hosts"),
@@ -36,10 +36,10 @@ _ETC: Final = (
     *("nsswitch.conf", "passwd", "pki/ca-trust", "pki/tls/certs", "protocols", "resolv.conf"),
     *("services", "ssl/certs", "ssl/openssl.cnf", "timezone"),
 )
-"""What programs expect under /etc; everything else there may be a secret."""
+"""The files under /etc that programs need. The rest is hidden, as it may hold secrets."""
 _NOBODY: Final = "nobody"
 _BESIDE: Final = 3
-"""Processes of the sandbox itself."""
+"""Extra processes allowed for the sandbox itself."""
 MIB: Final = 1 << 20
 
 
@@ -50,23 +50,23 @@ def in_sandbox(
     status: int,
     is_bounded: bool,
 ) -> Launch:
-    """The command in a sandbox.
+    """Prepare a command to run in a bubblewrap sandbox.
 
     Args:
-        order: what is to run.
-        command: its options.
-        settings: of this machine.
-        status: a descriptor to which bubblewrap writes what became of the command.
-        is_bounded: whether a control group bounds memory and processors already.
+        order: the attempt to run.
+        command: the command's options.
+        settings: this machine's command settings.
+        status: a descriptor to which bubblewrap writes the command's exit status.
+        is_bounded: whether a control group already limits memory and CPU.
 
     Raises:
-        Refused: there is no bubblewrap, or the sandbox would show what it must not.
+        Refused: bubblewrap is not installed, or the sandbox would expose a protected path.
     """
     wrap = shutil.which("bwrap", path=PROGRAMS)
     if wrap is None:
         raise Refused(
-            "this machine has no bubblewrap, without which nothing runs in a sandbox; "
-            "install the package bubblewrap"
+            "this machine has no bubblewrap, which sandboxed commands need; install the "
+            "bubblewrap package"
         )
     account = _account(command.user, settings)
     environment = variables(order, command, account)
@@ -81,7 +81,7 @@ def in_sandbox(
         *(part for pair in environment.items() for part in ("--setenv", *pair)),
     ]
     calls = in_memory(system_calls())
-    # In a file, as arguments are seen by everybody, and these hold the environment.
+    # Passed in a file: they include the environment, and any user can read a command line.
     arguments = in_memory("\0".join(options).encode())
     program, scripts = program_of(command)
     line = [
@@ -97,17 +97,19 @@ def _account(user: str, settings: CommandSettings) -> Account:
     if account.uid:
         return account
     if user:
-        raise Refused("nothing runs as root in a sandbox; name another user")
+        raise Refused("a sandboxed command never runs as root; specify another user")
     try:
         nobody = pwd.getpwnam(_NOBODY)
     except KeyError:
-        raise Refused(f"{own_account().name} runs nothing in a sandbox; name a user") from None
+        raise Refused(
+            f"a sandboxed command cannot run as {own_account().name}; specify a user"
+        ) from None
     return Account(nobody.pw_name, nobody.pw_uid, nobody.pw_gid, HOME)
 
 
 def _files(command: Command, settings: CommandSettings) -> Iterator[str]:
-    """What is there to be seen; the order counts."""
-    room = str(command.memory * MIB // 2)
+    """Yield the bubblewrap options that build the sandbox's file system. Order matters."""
+    tmpfs_size = str(command.memory * MIB // 2)
     yield from ("--ro-bind", "/usr", "/usr")
     for path in _SYSTEM:
         if os.path.islink(path):
@@ -117,44 +119,49 @@ def _files(command: Command, settings: CommandSettings) -> Iterator[str]:
     for name in _ETC:
         yield from ("--ro-bind-try", f"/etc/{name}", f"/etc/{name}")
     yield from ("--proc", "/proc", "--dev", "/dev")
-    yield from ("--size", room, "--perms", "1777", "--tmpfs", _SHARED)
-    yield from ("--remount-ro", "/dev", "--size", room, "--perms", "1777", "--tmpfs", HOME)
-    own = [os.path.realpath(path) for path in settings.own]
+    yield from ("--size", tmpfs_size, "--perms", "1777", "--tmpfs", _SHARED)
+    yield from ("--remount-ro", "/dev", "--size", tmpfs_size, "--perms", "1777", "--tmpfs", HOME)
+    private_paths = [os.path.realpath(path) for path in settings.own]
     for path in command.read:
-        yield from ("--ro-bind", _shown(path, own), path)
+        yield from ("--ro-bind", _shown(path, private_paths), path)
     for path in ("/usr", *command.read):
-        yield from _masks(path, own)
+        yield from _masks(path, private_paths)
     for path in command.write:
-        found = _shown(path, own)
-        # It could be covered, but not be kept from being moved with the folder around it.
-        if any(_is_within(one, found) for one in own):
-            raise Refused(f"{path} holds what is this program's own, which no sandbox may change")
-        yield from ("--bind", found, path)
+        source = _shown(path, private_paths)
+        # Masking is not enough: the command could move it by renaming the enclosing folder.
+        if any(_is_within(private_path, source) for private_path in private_paths):
+            raise Refused(
+                f"{path} contains Chronos's own files, so a sandbox cannot be allowed to "
+                "write to it"
+            )
+        yield from ("--bind", source, path)
     yield from ("--remount-ro", "/")
 
 
-def _shown(path: str, own: list[str]) -> str:
-    """What a path leads to, if it may be shown."""
-    found = os.path.realpath(path)
-    if not os.path.exists(found):
-        raise Refused(f"this machine has no {path}")
-    if any(_is_within(found, one) for one in own):
-        raise Refused(f"{path} is this program's own, which no sandbox is given")
-    if found == "/" or any(_is_within(found, one) for one in MACHINE):
-        raise Refused(f"{path} leads to what is the machine's, which no sandbox is given")
-    return found
+def _shown(path: str, private_paths: list[str]) -> str:
+    """Resolve a path that a job wants mounted, or raise `Refused` if it is not allowed."""
+    resolved = os.path.realpath(path)
+    if not os.path.exists(resolved):
+        raise Refused(f"{path} does not exist on this machine")
+    if any(_is_within(resolved, private_path) for private_path in private_paths):
+        raise Refused(f"{path} belongs to Chronos itself and cannot be mounted in a sandbox")
+    if resolved == "/" or any(_is_within(resolved, system_path) for system_path in MACHINE):
+        raise Refused(
+            f"{path} resolves to a protected system path, which cannot be mounted in a sandbox"
+        )
+    return resolved
 
 
-def _masks(path: str, own: list[str]) -> Iterator[str]:
-    """Covers what is this program's own within a path."""
-    found = os.path.realpath(path)
-    for one in own:
-        if one != found and _is_within(one, found):
-            place = f"{path.rstrip('/')}/{Path(one).relative_to(found)}"
-            if os.path.isdir(one):
-                yield from ("--tmpfs", place, "--remount-ro", place)
-            elif os.path.exists(one):
-                yield from ("--ro-bind", "/dev/null", place)
+def _masks(path: str, private_paths: list[str]) -> Iterator[str]:
+    """Yield the bubblewrap options that hide Chronos's own files within a mounted path."""
+    resolved = os.path.realpath(path)
+    for private_path in private_paths:
+        if private_path != resolved and _is_within(private_path, resolved):
+            mount_point = f"{path.rstrip('/')}/{Path(private_path).relative_to(resolved)}"
+            if os.path.isdir(private_path):
+                yield from ("--tmpfs", mount_point, "--remount-ro", mount_point)
+            elif os.path.exists(private_path):
+                yield from ("--ro-bind", "/dev/null", mount_point)
 
 
 def _is_within(path: str, folder: str) -> bool:
@@ -162,9 +169,9 @@ def _is_within(path: str, folder: str) -> bool:
 
 
 def _limited(command: Command, is_bounded: bool) -> Iterator[str]:
-    """A program that bounds itself, and then becomes the command."""
+    """Yield the `prlimit` arguments that set resource limits and then execute the command."""
     yield from ("prlimit", "--core=0", "--nofile=1024:4096")
-    # Counted for the sandbox alone, as it has users of its own.
+    # This counts only the sandbox's processes, because it has its own user namespace.
     yield f"--nproc={command.processes + _BESIDE}"
     if not is_bounded:
         yield f"--data={command.memory * MIB}"

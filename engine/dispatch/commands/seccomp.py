@@ -1,7 +1,7 @@
-"""The system calls that no sandbox needs: a filter as the kernel reads it.
+"""The seccomp filter that blocks system calls that sandboxed commands do not need.
 
-Namespaces hold what they know of. This holds what they do not: keys of the kernel, sockets to the
-machine's own host, and interfaces that are new, or known for holes.
+It covers what namespaces do not isolate: kernel keyrings, sockets to a virtual machine's host, and
+interfaces that are new or have a history of vulnerabilities.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from engine.dispatch.commands.launch import Refused
 _LOAD, _EQUAL, _AT_LEAST, _RETURN = 0x20, 0x15, 0x35, 0x06
 _ALLOW, _ERROR = 0x7FFF0000, 0x00050000
 _NUMBER, _MACHINE, _FIRST_ARGUMENT = 0, 4, 16
-"""Where these stand in what a filter looks at."""
+"""Offsets of the fields in the `seccomp_data` structure that a filter reads."""
 
 _EVERYWHERE: Final = (
     *range(425, 428),  # io_uring
@@ -27,9 +27,9 @@ _EVERYWHERE: Final = (
 
 
 class _Machine(NamedTuple):
-    """How a kind of machine numbers its calls.
+    """The system call numbers of one CPU architecture.
 
-    `refused` are add_key, request_key, keyctl, bpf, perf_event_open, userfaultfd, unshare, setns,
+    `refused` lists add_key, request_key, keyctl, bpf, perf_event_open, userfaultfd, unshare, setns,
     mount, umount2, pivot_root, open_by_handle_at and kexec_file_load.
     """
 
@@ -47,21 +47,21 @@ _MACHINES: Final = {
     "riscv64": _Machine(0xC00000F3, 198, _GENERIC),
 }
 _OTHER_FORM: Final = 0x40000000
-"""Numbers of x86-64's calls with short pointers begin here."""
+"""The first system call number of the x32 ABI on x86-64."""
 _FAMILIES: Final = (1, 2, 10, 16)
-"""Sockets of files, of IPv4 and IPv6, and to ask for the machine's addresses."""
+"""The allowed socket families: Unix, IPv4, IPv6, and netlink for listing addresses."""
 
 
 @lru_cache(1)
 def system_calls() -> bytes:
-    """The filter for this machine.
+    """Return the compiled seccomp filter for this machine's architecture.
 
     Raises:
-        Refused: its calls are not known here.
+        Refused: the architecture is not supported.
     """
     machine = _MACHINES.get(platform.machine())
     if machine is None:
-        raise Refused(f"there is no sandbox for machines of the kind {platform.machine()}")
+        raise Refused(f"sandboxes are not supported on the {platform.machine()} architecture")
     refused = (*machine.refused, *_EVERYWHERE)
     lines: list[tuple[int, int, int, int]] = [
         (_LOAD, 0, 0, _MACHINE),

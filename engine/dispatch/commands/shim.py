@@ -33,17 +33,17 @@ GIVE_UP_S = 0.5
 POLL_S = 0.05
 PARENT_POLL_S = 1.0
 TERMINATE = b"-1\n"
-"""Sent by the parent. Any other line is the end of the lease, as a value of `time.monotonic()`."""
+"""Message to stop the command. Any other line is the lease's `time.monotonic()` expiry."""
 TIMEOUT, EXPIRED, STOPPED = "timeout", "expired", "stopped"
 _PR_SET_CHILD_SUBREAPER = 36
 
 
 class Shim:
-    """Supervises one command.
+    """Supervises one command: enforces its timeout and lease, and terminates its processes.
 
     Args:
-        control: a socket to the parent.
-        spec: what to start and how; see `process.py`.
+        control: a socket connected to the parent process.
+        spec: the command's arguments, environment, user and limits, as written by the parent.
     """
 
     def __init__(self, control: int, spec: dict[str, Any]):
@@ -68,7 +68,7 @@ class Shim:
                 lock = os.open(self._spec["lock_file"], os.O_RDONLY | os.O_CREAT, 0o600)
                 fcntl.flock(lock, fcntl.LOCK_SH)
             if reason := self._wait(0):
-                return {"reason": reason, "error": "it was stopped first"}
+                return {"reason": reason, "error": "it was stopped before it began"}
             self._start()
         except OSError as error:
             return {"error": str(error)}
@@ -79,9 +79,9 @@ class Shim:
             if not reason and time.monotonic() >= timeout_at:
                 reason = TIMEOUT
         if self._status is not None:
-            if self._status >= 0:  # as under cron, what it left in the background continues
+            if self._status >= 0:  # as with cron, its background processes keep running
                 return {"status": self._status, "cpu_s": self._cpu_s}
-            reason = ""  # it was killed, so its children are left over by accident
+            reason = ""  # it was killed, so any remaining children are unintended
         has_survivors = not self._terminate()
         result = {"status": self._status, "cpu_s": self._cpu_s, "reason": reason}
         return result | {"has_survivors": has_survivors}
@@ -105,7 +105,7 @@ class Shim:
             raise OSError(message.decode(errors="replace"))
 
     def _wait(self, seconds: float) -> str:
-        """Wait for a signal or a message; returns why the command must end, if it must."""
+        """Wait for a signal or message. Return why the command must end, or "" if it need not."""
         seconds = min(seconds, PARENT_POLL_S, self._lease_until - time.monotonic())
         poller = select.poll()  # `select` cannot take the high descriptors of a busy node
         poller.register(self._control, select.POLLIN)
@@ -126,7 +126,7 @@ class Shim:
         return EXPIRED if time.monotonic() >= self._lease_until else ""
 
     def _reap(self) -> bool:
-        """Collect the children that have exited; returns whether any are left."""
+        """Reap the children that have exited, and return whether any are left."""
         while True:
             try:
                 pid, status, usage = os.wait4(-1, os.WNOHANG)
@@ -139,7 +139,7 @@ class Shim:
                 self._status = os.waitstatus_to_exitcode(status)
 
     def _terminate(self) -> bool:
-        """Send SIGTERM, then SIGKILL; returns whether every process has ended."""
+        """Send SIGTERM and then SIGKILL, and return whether every process has ended."""
         kill_at = time.monotonic() + GRACE_S
         if sys.platform == "linux":
             return self._terminate_tree(kill_at)
@@ -201,11 +201,12 @@ def _execute(spec: dict[str, Any]) -> None:
         os.setgroups(groups)
         os.setgid(gid)
         os.setuid(uid)
-    os.execve(spec["arguments"][0], spec["arguments"], spec["environment"])  # noqa: S606  # the job
+    # runs the job's command
+    os.execve(spec["arguments"][0], spec["arguments"], spec["environment"])  # noqa: S606
 
 
 class Stat:
-    """What `/proc` says about a process. Its id and `started` together are never reused."""
+    """A process's entry in `/proc`. Its ID and `started` together identify it uniquely."""
 
     def __init__(self, pid: int):
         with open(f"/proc/{pid}/stat", "rb") as file:
@@ -215,19 +216,19 @@ class Stat:
 
 
 def processes() -> dict[int, Stat]:
-    """All visible processes, by id; none where there is no `/proc`."""
-    found = {}
+    """Return all visible processes by ID, or none on systems without `/proc`."""
+    stats = {}
     for name in os.listdir("/proc") if sys.platform == "linux" else ():
         if name.isdecimal():
             try:
-                found[int(name)] = Stat(int(name))
+                stats[int(name)] = Stat(int(name))
             except (OSError, ValueError):  # it has exited
                 continue
-    return found
+    return stats
 
 
 def descendants(ancestor: int) -> dict[int, Stat]:
-    """The descendants of a process, parents first."""
+    """Return the descendants of a process by ID, parents first."""
     stats = processes()
     children: dict[int, list[int]] = {}
     for pid, stat in stats.items():
@@ -239,7 +240,7 @@ def descendants(ancestor: int) -> dict[int, Stat]:
 
 
 def send(targets: dict[int, Stat], number: int) -> bool:
-    """Signal those processes that still exist; returns False if that is forbidden for any."""
+    """Signal the processes that still exist. Return False if permission is denied for any."""
     is_permitted = True
     for pid, stat in targets.items():
         try:
@@ -267,4 +268,4 @@ def main(control: int, spec_file: int) -> None:
     try:
         os.write(control, marshal.dumps(result))
     finally:
-        os._exit(0)  # also if the parent is gone
+        os._exit(0)  # even if the parent has exited

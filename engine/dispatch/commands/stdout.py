@@ -21,16 +21,16 @@ class StdoutBuffer:
 
     @property
     def is_overflowing(self) -> bool:
-        """Whether the command has written more than can be passed on."""
+        """Whether the command has written more output than a workflow step can pass on."""
         return len(self._data) > OUTPUT_BYTES_MAX
 
     def add(self, data: bytes) -> None:
-        """Append the next chunk."""
+        """Append a chunk of standard output, unless the buffer has overflowed."""
         if not self.is_overflowing:
             self._data += data
 
     def step_output(self) -> str:
-        """The encoded output, without secrets and without surrounding whitespace."""
+        """Return the encoded output, redacted and without surrounding whitespace."""
         if self.is_overflowing:
             return TOO_LARGE
         text = self._data.decode(errors="replace").replace("\x00", "\ufffd")
@@ -57,11 +57,9 @@ class StdoutReader(asyncio.Protocol):
         """Set at the end of the stream."""
 
     def connection_made(self, transport: asyncio.BaseTransport | Source) -> None:
-        """As in `asyncio.Protocol`."""
         self._source = cast(Source, transport)
 
     def data_received(self, data: bytes) -> None:
-        """As in `asyncio.Protocol`."""
         self._buffer.add(data)
         # A pause within the limit could leave the end of the output unread when the command exits.
         if self._buffer.is_overflowing:
@@ -69,7 +67,6 @@ class StdoutReader(asyncio.Protocol):
         self._log.append(self._redactor.feed(self._decode(data)), len(data))
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """As in `asyncio.Protocol`."""
         self.closed.set()
 
     def finish(self) -> str:

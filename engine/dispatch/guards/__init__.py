@@ -1,5 +1,6 @@
-"""What keeps a slow, full or broken target from harming others, and others from harming it.
+"""Circuit breakers, retry budgets and rate limits that protect targets and other jobs.
 
-`guard.py` counts in the dispatch thread of the leader, who alone sends; `keeper.py` has the log
-keep what must outlive it. A target in order has no guard, so that its attempts cost nothing.
+Guards count attempts in the dispatch thread of the leader, the only node that sends. A leader task
+records the state that must survive a leader change in the Raft log. A healthy target has no guard,
+so its attempts have no overhead.
 """

@@ -1,10 +1,10 @@
-"""Whether a target is called, as a fuse says it.
+"""The circuit breaker that decides whether a target is called.
 
-closed ──► open ──► half-open ──► closed      after each failure of a probe it is open for longer
+closed ──► open ──► half-open ──► closed      each failed probe keeps it open for longer
              ▲──────────┘
 
-What opens it is how many of its jobs fail, and not how many calls: a job that fails for a reason of
-its own counts once, however often it calls, and a handful of jobs never opens its target.
+The breaker opens based on how many jobs fail, not how many calls. A job that fails for its own
+reasons counts once, however often it runs, and a handful of jobs never opens the breaker.
 
 An open breaker holds back only the jobs whose own latest attempt at the target failed. Other jobs
 may call a path that works, so they are sent as usual.
@@ -21,26 +21,31 @@ from engine.model.circuit import State
 
 WINDOW_US: Final = 60 * SECOND_US
 KEPT: Final = 2
-"""So many successes, or failures, of a job count against what follows."""
+"""The number of a job's past successes or failures that can offset later results."""
 CALLS_MIN: Final = 10
 JOBS_MIN: Final = 5
-"""So many calls, and jobs that fail, it takes at least. Fewer jobs harm nobody, and often share a
-fault that others behind the same gateway do not have."""
+"""The minimum number of calls, and of failing jobs, needed to open a breaker.
+
+Fewer jobs do no harm, and often share an error that other jobs behind the same gateway do not have.
+"""
 REST_US: Final = 5 * SECOND_US
 REST_US_MAX: Final = 30 * SECOND_US
-"""How long it is open at first, and at most, until it is tried again: a run that waits until the
-next minute is there when that happens."""
+"""The initial and maximum time that a breaker stays open before it sends probes.
+
+The maximum is short enough that a run that waits until the next minute is still there to be a
+probe.
+"""
 PROBE_US: Final = 30 * SECOND_US
-"""Probes that have had no answer for so long have failed; one that comes later still counts."""
+"""A probe with no response after this long has failed. A later response still counts."""
 UNASKED_US: Final = 3600 * SECOND_US
-"""Where nobody has called it for so long, what was wrong with it is old news."""
+"""A half-open breaker closes if its target is not called for this long."""
 FAILURE_TTL_US: Final = 300 * SECOND_US
 """How long a failed attempt lets the breaker hold back its job. This bounds how long a job that has
 recovered can be held back by jobs that keep failing."""
 
 
 class Window:
-    """What came of the calls of a minute: of each job, whether its latest ones failed."""
+    """One minute of call results for a target, tracking which jobs are currently failing."""
 
     __slots__ = ("balances", "calls", "failing", "failures", "until_us")
 
@@ -50,7 +55,7 @@ class Window:
         self.calls = self.failures = self.failing = 0
 
     def add(self, job: JobId, *, has_failed: bool) -> None:
-        """Count a call; a job that did well is failing once two calls in a row failed."""
+        """Count a call. A previously healthy job counts as failing after two failures in a row."""
         before = self.balances.get(job)
         after = min(KEPT, (before or 0) + 1) if has_failed else max(-KEPT, (before or 0) - 1)
         self.balances[job] = after
@@ -60,12 +65,12 @@ class Window:
 
 
 class Breaker:
-    """The fuse of one target. All times are monotonic microseconds.
+    """The circuit breaker of one target. All times are monotonic microseconds.
 
     Args:
-        probes: so many attempts are let through when it is half-open.
-        errors: the share of its jobs that must fail for it to open.
-        now: the time.
+        probes: the number of attempts that are let through while it is half-open.
+        errors: the fraction of the target's jobs that must fail for it to open.
+        now: the current time.
     """
 
     __slots__ = (
@@ -77,7 +82,7 @@ class Breaker:
         self.probes, self.errors = probes, errors
         self.state, self.reason = State.CLOSED, ""
         self.closed_us: int | None = None
-        """When it was well again."""
+        """When the breaker last closed."""
         self.failed_jobs: OrderedDict[JobId, int] = OrderedDict()
         """The jobs whose latest attempt failed, with the time of that failure, oldest first."""
         self._window = Window(now)
@@ -86,7 +91,7 @@ class Breaker:
 
     @property
     def left(self) -> int:
-        """How many probes may still leave."""
+        """The number of probes that may still be sent."""
         return self._left if self.state is State.HALF_OPEN else 0
 
     @property
@@ -100,14 +105,14 @@ class Breaker:
         self.failed_jobs.move_to_end(job)
 
     def begun(self, identity: ExecutionId, now: int) -> None:
-        """An attempt has left."""
+        """Record that an attempt was sent, as a probe if the breaker is half-open."""
         if self.left > 0:
             self._left -= 1
             self._probes.add(identity)
             self._until_us = self._until_us or now + PROBE_US
 
     def ended(self, identity: ExecutionId, job: JobId, fault: str, now: int) -> None:
-        """What came of an attempt; `fault` says what was wrong with the target, if anything."""
+        """Record an attempt's result. `fault` describes the target's error, or is empty."""
         if fault:
             self.record_failure(job, now)
         else:
@@ -119,27 +124,27 @@ class Breaker:
                 if self.state is State.OPEN or self._well >= self.probes:
                     self.close(now)
             elif self.state is State.HALF_OPEN:
-                self._probes.clear()  # what its others say by now is of the same trouble
+                self._probes.clear()  # the other probes' results would reflect the same outage
                 self.open(f"a probe failed with {fault}", now)
         elif self.state is State.CLOSED:
             self._count(job, fault, now)
 
-    def _count(self, job: JobId, fault: str, now: int) -> None:
+    def _count(self, job: JobId, error: str, now: int) -> None:
         if now >= self._window.until_us:
             self._window = Window(now)
         window = self._window
-        window.add(job, has_failed=bool(fault))
+        window.add(job, has_failed=bool(error))
         if (
-            fault
+            error
             and window.calls >= CALLS_MIN
             and window.failing >= JOBS_MIN
             and window.failing >= self.errors * len(window.balances)
         ):
             failed = f"{window.failures:,} of {window.calls:,} calls failed"
-            self.open(f"{failed}, the last with {fault}", now)
+            self.open(f"{failed}, the last with {error}", now)
 
     def tick(self, now: int) -> None:
-        """Time goes by: it is tried again, its probes were silent, or nobody called it any more."""
+        """Apply the breaker's timeouts: start probing, fail silent probes, or close if idle."""
         while self.failed_jobs and now - next(iter(self.failed_jobs.values())) >= FAILURE_TTL_US:
             self.failed_jobs.popitem(last=False)
         if self.state is State.OPEN and now >= self._until_us:
@@ -152,14 +157,14 @@ class Breaker:
                 self.open(f"a probe got no answer within {PROBE_US // SECOND_US}s", now)
 
     def open(self, reason: str, now: int) -> None:
-        """Send nothing for a while, each time for longer."""
+        """Open the breaker, for twice as long as last time, up to the maximum."""
         rest_us = min(REST_US << min(self._rounds, 10), REST_US_MAX)
         self.state, self.reason = State.OPEN, reason
         self._until_us, self._left = now + rest_us, 0
         self._rounds += 1
 
     def close(self, now: int) -> None:
-        """It is called as usual, and what came of it before is forgotten."""
+        """Close the breaker and reset its failure counts."""
         self.state, self.reason, self.closed_us = State.CLOSED, "", now
         self._rounds = self._left = self._well = self._until_us = 0
         self._probes.clear()

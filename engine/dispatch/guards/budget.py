@@ -1,4 +1,4 @@
-"""How many retries a target gets, and how many attempts in a time."""
+"""The retry budget and the rate limiter of a target."""
 
 from __future__ import annotations
 
@@ -9,15 +9,15 @@ from engine.core.rates import Rate
 
 SPAN_US: Final = 10 * SECOND_US
 ALWAYS: Final = 10
-"""So many retries may leave in each ten seconds, however little else is sent."""
+"""The number of retries allowed in each ten seconds, however little else is sent."""
 
 
 class Budget:
-    """Retries are at most a share of the attempts in each ten seconds, or `ALWAYS`.
+    """Limits a target's retries to a share of its attempts in each ten-second window.
 
-    So jobs that all try again cannot make much of a target's trouble themselves. One that succeeds
-    makes room for two more: once the target is well, they go twice as fast each time. All times are
-    monotonic microseconds.
+    At least `ALWAYS` retries are allowed. This stops retrying jobs from making an outage much
+    worse. Each successful retry allows two more, so retries double in each round once the target
+    recovers. All times are monotonic microseconds.
     """
 
     __slots__ = ("_until_us", "calls", "retries", "share")
@@ -32,21 +32,21 @@ class Budget:
             self._until_us = now + SPAN_US
 
     def called(self, now: int) -> None:
-        """An attempt leaves, a retry or not."""
+        """Count an attempt that is being sent, whether or not it is a retry."""
         self._turn(now)
         self.calls += 1
 
     def succeeded(self) -> None:
-        """A retry did well."""
+        """Record a successful retry, which allows two more."""
         self.retries -= 2
 
     def room(self, now: int) -> int:
-        """How many retries may leave now."""
+        """Return how many retries may be sent now."""
         self._turn(now)
         return max(0, max(ALWAYS, int(self.share * self.calls)) - self.retries)
 
     def take(self, now: int) -> bool:
-        """Whether a retry may leave."""
+        """Use one retry from the budget, and return False if none is left."""
         if not self.room(now):
             return False
         self.retries += 1
@@ -54,7 +54,7 @@ class Budget:
 
 
 class Pace:
-    """Attempts evenly, as often as a rate allows; what was not used in a second is gone."""
+    """A token bucket that spaces attempts evenly. It saves up at most one second's worth."""
 
     __slots__ = ("_at_us", "_every_us", "_most", "_tokens")
 
@@ -64,11 +64,11 @@ class Pace:
         self._tokens, self._at_us = 1.0, now
 
     def within(self, us: int) -> int:
-        """About how many may leave in a time."""
+        """Return approximately how many attempts the rate allows in `us` microseconds."""
         return max(1, int(us / self._every_us))
 
     def take(self, now: int) -> int:
-        """0 where an attempt may leave; else how long until the next one may."""
+        """Take a token and return 0, or return the microseconds until one is available."""
         self._tokens = min(self._most, self._tokens + (now - self._at_us) / self._every_us)
         self._at_us = now
         if self._tokens < 1.0:

@@ -1,4 +1,4 @@
-"""The guards of all targets that need one; see the package."""
+"""Per-target guards that combine a circuit breaker, a retry budget and a rate limit."""
 
 from __future__ import annotations
 
@@ -21,27 +21,26 @@ from engine.model.execution import AttemptOutcome, AttemptResult
 
 ALL: Final = 1 << 30
 FORGOTTEN_US: Final = 120 * SECOND_US
-"""A target that is well for so long has no guard any more."""
+"""A target's guard is removed after the target has been healthy for this long."""
 AHEAD_US: Final = 5 * SECOND_US
-"""What a rate lets leave within this waits here; all others wait in the log."""
+"""Attempts that the rate limit allows within this time wait in memory; others in the log."""
 FIRST_BACK: Final = 20
 BACK_S: Final = 10
-"""To a target that is well again so many runs return in the first second, and twice as many in each
-that follows."""
+"""Runs released in the first second after a target recovers. This doubles each second."""
 _BUSY: Final = frozenset({429, 502, 503, 504})
-"""Status codes of a target that is full or broken, and not of one job at fault."""
+"""HTTP statuses that indicate an overloaded or broken target, not an error in one job."""
 
 
 class Shown(NamedTuple):
-    """A target as the log has to know it.
+    """A snapshot of a guarded target, for the leader to record in the Raft log.
 
     Attributes:
-        state: of its fuse.
-        reason: why it is not closed.
-        room: how many runs that wait for it may begin now, and
-        retries: how many of these may be further attempts.
-        failed_jobs: the jobs that the breaker holds back; empty while it is closed.
-        exempt_room: how many runs of other jobs may begin now although it is not closed.
+        state: the state of the target's circuit breaker.
+        reason: why the breaker is not closed.
+        room: how many waiting runs may start now.
+        retries: how many of those may be retries.
+        failed_jobs: the jobs that the breaker holds back. Empty while it is closed.
+        exempt_room: how many runs of other jobs may start now although it is not closed.
     """
 
     state: State
@@ -53,7 +52,7 @@ class Shown(NamedTuple):
 
 
 class Aside(NamedTuple):
-    """An attempt that was not sent, and what it waits for."""
+    """An attempt that a guard deferred instead of sending, and the reason that it waits."""
 
     request: Request
     target: str
@@ -62,7 +61,10 @@ class Aside(NamedTuple):
 
 
 def fault_of(result: AttemptResult, slow_us: int = 0) -> str:
-    """What an attempt says against its target; empty where it is the job's own trouble."""
+    """Describe the target error that an attempt shows, or return "" if there is none.
+
+    Failures that are specific to the job do not count against the target.
+    """
     if slow_us and result.finished_us - result.started_us > slow_us:
         return f"an answer only after {format_duration(slow_us)}"
     if isinstance(result, Answered):
@@ -77,7 +79,10 @@ def fault_of(result: AttemptResult, slow_us: int = 0) -> str:
 
 
 class Guard:
-    """What holds for one target now; used by the dispatch thread."""
+    """The circuit breaker, retry budget and rate limit of one target.
+
+    Use it only in the dispatch thread.
+    """
 
     __slots__ = (
         *("_clock", "_defer", "_pace", "_reactor", "_wake", "breaker", "budget"),
@@ -100,15 +105,15 @@ class Guard:
         self._wake = wake
         self._defer = defer
         self.seen_us = now = clock.monotonic_us()
-        """When it was needed last."""
+        """When the guard was last needed, in monotonic microseconds."""
         self.order: Circuit | None = None
-        """What a person said of it."""
+        """A user's manual override of the circuit breaker, if there is one."""
         self.breaker = Breaker(limits.probes, limits.errors, now)
         self.budget = Budget(limits.retries)
         self.keep_to(limits)
 
     def keep_to(self, limits: Limits) -> None:
-        """Have other limits from now on."""
+        """Apply new limits to the target."""
         self.limits = limits
         self.breaker.probes, self.breaker.errors = limits.probes, limits.errors
         self.budget.share = limits.retries
@@ -118,11 +123,11 @@ class Guard:
 
     @property
     def bound(self) -> int:
-        """How many attempts may be there at once."""
+        """The maximum number of concurrent attempts at the target."""
         return self.limits.concurrency or ALL
 
     def has_failed(self, request: Request) -> bool:
-        """Whether the request is a new attempt of a job whose latest one failed at this target."""
+        """Return whether this is a new attempt of a job whose last one failed at this target."""
         execution = request.execution
         return execution.job_id in self.breaker.failed_jobs and execution.lease is None
 
@@ -134,7 +139,7 @@ class Guard:
         return True
 
     def lets(self) -> bool:
-        """Whether an attempt may leave now; else it is offered again when it may."""
+        """Return whether an attempt may be sent now. If not, it is offered again when it may."""
         if self.order is not None and self.order.is_open:
             return False
         now = self._clock.monotonic_us()
@@ -146,14 +151,14 @@ class Guard:
         return True
 
     def begun(self, identity: ExecutionId) -> None:
-        """Hear that an attempt has left."""
+        """Record that an attempt was sent to the target."""
         now = self._clock.monotonic_us()
         if self.order is None:
             self.breaker.begun(identity, now)
         self.budget.called(now)
 
     def ended(self, request: Request, fault: str) -> None:
-        """Hear what came of an attempt."""
+        """Record the result of an attempt at the target."""
         now = self._clock.monotonic_us()
         if fault:
             self.seen_us = now
@@ -163,31 +168,31 @@ class Guard:
             self.breaker.ended(request.execution.id, request.execution.job_id, fault, now)
 
     def keeps(self) -> int:
-        """How many attempts may wait in memory; the log remembers the others."""
+        """Return how many attempts may wait in memory. The others wait in the Raft log."""
         if self.order is not None and self.order.is_open:
             return 0
         return self._pace.within(AHEAD_US) if self._pace else ALL
 
     def is_idle(self, now: int) -> bool:
-        """Whether nothing is known of its target that matters any more."""
+        """Return whether the target has been healthy long enough to discard its guard."""
         rate = self.limits.rate
         kept_us = max(FORGOTTEN_US, rate.window_s * SECOND_US if rate else 0)
         is_well = self.breaker.state is State.CLOSED and self.order is None
         return is_well and now - self.seen_us > kept_us
 
     def shown(self, waiting: int) -> Shown:
-        """As the log has to know it, while so many attempts wait here."""
+        """Return the target's status, given the number of attempts waiting in memory."""
         now, breaker = self._clock.monotonic_us(), self.breaker
-        room = self.keeps()
+        capacity = self.keeps()
         if breaker.state is not State.CLOSED:
             probes, failed_jobs = max(0, breaker.left - waiting), frozenset(breaker.failed_jobs)
-            exempt_room = max(0, room - waiting)
+            exempt_room = max(0, capacity - waiting)
             return Shown(breaker.state, breaker.reason, probes, probes, failed_jobs, exempt_room)
         if breaker.closed_us is not None:
             seconds = (now - breaker.closed_us) // SECOND_US
-            room = min(room, FIRST_BACK << seconds if seconds < BACK_S else ALL)
+            capacity = min(capacity, FIRST_BACK << seconds if seconds < BACK_S else ALL)
         return Shown(
-            State.CLOSED, "", max(0, room - waiting), self.budget.room(now), frozenset(), 0
+            State.CLOSED, "", max(0, capacity - waiting), self.budget.room(now), frozenset(), 0
         )
 
     @property
@@ -206,12 +211,13 @@ class Guard:
 
 
 class Guards:
-    """See the module. Where the leader's keeper has told it nothing, it guards nothing.
+    """The guards of all targets that need one. They are inactive until `heed` is called.
 
     Args:
-        waiting: attempts that wait for a place.
-        reactor: of the dispatch thread, in which all but `heed` and `holds` is called.
-        clock: of the machine.
+        waiting: the queue of attempts that wait for a slot.
+        reactor: the reactor of the dispatch thread. All methods except `heed` and `holds` must be
+            called in that thread.
+        clock: the machine's clock.
     """
 
     def __init__(self, waiting: Waiting, reactor: Reactor, clock: Clock):
@@ -222,9 +228,9 @@ class Guards:
         self._book = LimitBook()
         self._is_on = False
         self.shown: Mapping[str, Shown] | None = None
-        """The guarded targets as of the last second; None while nobody asked."""
+        """The status of each guarded target, updated every second. None while guards are off."""
         self.aside: dict[tuple[ExecutionId, int], Aside] = {}
-        """Attempts that were not sent, until the log knows that they wait."""
+        """Deferred attempts that have not yet been recorded as waiting in the Raft log."""
         waiting.guard_of = self.of
 
     # ---- from any thread ------------------------------------------------------------------------
@@ -232,14 +238,14 @@ class Guards:
     def heed(
         self, circuits: Sequence[Circuit], book: LimitBook, failed: Sequence[tuple[str, JobId]]
     ) -> None:
-        """Apply what the log says of targets, and their limits.
+        """Apply the circuit breaker states from the Raft log, and the targets' limits.
 
-        `failed` pairs targets with their failing jobs; only a new leader needs it.
+        `failed` pairs targets with their failing jobs. Only a new leader needs it.
         """
         self._reactor.order(partial(self._heed, tuple(circuits), book, failed))
 
     def holds(self, attempt: tuple[ExecutionId, int]) -> bool:
-        """Whether an attempt is set aside, and the log does not know yet."""
+        """Return whether an attempt was deferred and is not yet recorded in the Raft log."""
         return attempt in self.aside
 
     # ---- in the dispatch thread -----------------------------------------------------------------
@@ -255,12 +261,12 @@ class Guards:
                 guard.keep_to(book.find(name) or DEFAULT)
             for name in self._waiting.targets():
                 self._waiting.guard(name, self.of(name))
-        orders = {one.target: one for one in circuits if one.by}
-        for one in circuits:
-            if one.by or is_new:  # what another leader found out goes on
-                guard = self._guards.get(one.target) or self._new(one.target)
-                if not one.by and guard.limits.has_breaker:
-                    guard.breaker.open(one.reason, now)
+        orders = {circuit.target: circuit for circuit in circuits if circuit.by}
+        for circuit in circuits:
+            if circuit.by or is_new:  # continue from the previous leader's breaker state
+                guard = self._guards.get(circuit.target) or self._new(circuit.target)
+                if not circuit.by and guard.limits.has_breaker:
+                    guard.breaker.open(circuit.reason, now)
         for name, job in failed if is_new else ():
             if name in self._guards:
                 self._guards[name].breaker.record_failure(job, now)
@@ -272,7 +278,10 @@ class Guards:
                 self._waiting.offer(name)
 
     def forget(self) -> None:
-        """Leadership is lost: whoever leads next knows what matters from the log."""
+        """Discard all guards after losing leadership.
+
+        The next leader restores them from the log.
+        """
         self._is_on, self.shown = False, None
         self.aside.clear()
         for name in self._guards:
@@ -280,7 +289,7 @@ class Guards:
         self._guards.clear()
 
     def of(self, name: str) -> Guard | None:
-        """The guard of a target; None for most."""
+        """Return a target's guard, or None if it does not need one, as most do not."""
         guard = self._guards.get(name)
         if guard is None and self._book and self._is_on and self._book.find(name):
             return self._new(name)
@@ -295,7 +304,7 @@ class Guards:
         return guard
 
     def puts_off(self, name: str, request: Request) -> bool:
-        """Whether a retry has to wait, since its target gets enough of them."""
+        """Defer a retry if its target's retry budget is used up, and return whether it was."""
         if not self._is_on or not reaches_others(request.job.spec.protocol):
             return False
         guard = self._guards.get(name) or self._new(name)
@@ -310,34 +319,38 @@ class Guards:
         attempt = request.execution.id, request.execution.attempt
         self.aside[attempt] = Aside(request, guard.name, waited, guard.limits.wait_us)
 
-    def note(self, taken: Taken, result: AttemptResult) -> None:
-        """Hear what came of an attempt that failed, or whose target has a guard."""
-        name, request = taken.target.name, taken.request
+    def note(self, in_flight: Taken, result: AttemptResult) -> None:
+        """Record the result of an attempt that failed or whose target has a guard."""
+        name, request = in_flight.target.name, in_flight.request
         if not self._is_on or not reaches_others(request.job.spec.protocol):
             return
         guard = self._guards.get(name)
-        fault = fault_of(result, guard.limits.slow_us if guard else 0)
-        if guard is None and fault:
+        error = fault_of(result, guard.limits.slow_us if guard else 0)
+        if guard is None and error:
             guard = self._new(name)
         if guard is not None:
-            guard.ended(request, fault)
+            guard.ended(request, error)
 
     def look(self) -> None:
-        """Once a second: try again what was open, and give back to the log what has to wait."""
+        """Advance the breakers and move attempts that must wait to the log.
+
+        Call it every second.
+        """
         if not self._is_on:
             return
-        now, shown = self._clock.monotonic_us(), {}
+        now, statuses = self._clock.monotonic_us(), {}
         for name, guard in tuple(self._guards.items()):
             guard.breaker.tick(now)
-            if guard.breaker.state is not State.CLOSED:  # the queue of a full target does not move
+            # the queue of a saturated target would not move otherwise
+            if guard.breaker.state is not State.CLOSED:
                 for request in self._waiting.leave(name, guard.breaker.left, guard.has_failed):
                     self._put_off(guard, request, guard.breaker_reason)
             if (most := guard.keeps()) < ALL:
                 for request in self._waiting.leave(name, most):
                     self._put_off(guard, request, guard.waited)
             self._waiting.offer(name)
-            shown[name] = guard.shown(self._waiting.count(name))
+            statuses[name] = guard.shown(self._waiting.count(name))
             if guard.is_idle(now) and not (self._book.find(name) and self._waiting.has(name)):
                 del self._guards[name]
                 self._waiting.guard(name, None)
-        self.shown = shown
+        self.shown = statuses

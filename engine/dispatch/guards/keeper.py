@@ -1,7 +1,7 @@
-"""The leader's keeper of targets: has the log know what must outlive the leader, and no more.
+"""Leader task that records open circuit breakers and waiting runs in the Raft log.
 
-That is which targets are open, and which runs wait for them. A run is begun again when its target
-takes it, and given up when it has waited for as long as its job implies.
+Only state that must survive a leader change is recorded. A waiting run is started again when its
+target accepts it, and is given up when its deadline passes.
 """
 
 from __future__ import annotations
@@ -40,13 +40,14 @@ BATCH_MAX: Final = 1_000
 
 
 def waits_until(view: View, aside: Aside, now: Instant) -> Instant:
-    """How long a run may wait for its target.
+    """Return the time until which a deferred run may wait for its target.
 
-    As long as its job makes up for what was missed; else until the job's next fire time, which
-    takes its place, unless each one counts; and never longer than is said of the target.
+    A scheduled run waits for its job's catch-up window, if there is one. Otherwise the target's own
+    wait limit applies. Unless the job runs all missed fire times, the wait ends before its next
+    fire time, which replaces this one.
     """
     execution, spec = aside.request.execution, aside.request.job.spec
-    if execution.due_us > now:  # it waited before
+    if execution.due_us > now:  # the run was deferred before, so keep its deadline
         return execution.due_us
     until = (execution.started_us or now) + aside.wait_us
     if execution.trigger is Trigger.SCHEDULE:
@@ -59,13 +60,13 @@ def waits_until(view: View, aside: Aside, now: Instant) -> Instant:
 
 
 class TargetKeeper:
-    """See the module.
+    """Synchronizes target guards with the Raft log, and restarts runs that wait for targets.
 
     Args:
-        node: this node's id, the actor of what is proposed.
-        guards: of this node's dispatch.
-        epoch: under which this node leads; 0 where it does not.
-        level: what all members understand.
+        node: this node's ID, recorded as the actor of its proposals.
+        guards: the target guards of this node's dispatcher.
+        epoch: returns this node's leadership epoch, or 0 if it is not the leader.
+        level: returns the log format level that all members support.
     """
 
     def __init__(
@@ -89,10 +90,10 @@ class TargetKeeper:
         self._book = LimitBook()
         self._seen: Mapping[str, Shown] | None = None
         self._may_wait = True
-        """Whether a run may wait for a target."""
+        """Whether any run might currently be waiting for a target."""
 
     async def run(self) -> None:
-        """Keep until cancelled; what fails is tried again in the next round."""
+        """Run until cancelled. A round that fails is retried in the next one."""
         self._forget()
         while True:
             epoch = self._epoch()
@@ -100,144 +101,152 @@ class TargetKeeper:
                 try:
                     await self.look(epoch)
                 except (ChronosError, ValueError) as error:
-                    log.warning("targets not answered, looked at again", error=str(error))
+                    log.warning(
+                        "failed to record the state of targets, will retry", error=str(error)
+                    )
             await asyncio.sleep(PACE_S)
 
     async def look(self, epoch: int) -> None:
-        """One round under `epoch`."""
+        """Run one round of synchronizing guards with the log, as leader of `epoch`."""
         view = self._store.view
         self._tell(view)
         if self._guards.aside:
             await self._put_off(epoch)
-        shown = self._guards.shown
-        if shown is None or shown is self._seen:
+        statuses = self._guards.shown
+        if statuses is None or statuses is self._seen:
             return
         circuits = view.circuits()
-        if shown or circuits:
-            await self._record(epoch, shown, circuits)
+        if statuses or circuits:
+            await self._record(epoch, statuses, circuits)
         if self._may_wait:
-            await self._begin(epoch, shown)
-        self._seen = shown
+            await self._begin(epoch, statuses)
+        self._seen = statuses
 
     def _tell(self, view: View) -> None:
-        """Have the guards know what is said of targets."""
-        news = view.circuits(), view.resource_changes
-        if news == self._told:
+        """Pass any changed breaker states and target limits to the guards."""
+        current = view.circuits(), view.resource_changes
+        if current == self._told:
             return
-        if self._told is None or news[1] != self._told[1]:
+        if self._told is None or current[1] != self._told[1]:
             described = view.resources("target")
             self._book = LimitBook(described) if described or self._book else self._book
-        self._told = news
-        self._guards.heed(news[0], self._book, self._failed_jobs() if news[0] else ())
+        self._told = current
+        self._guards.heed(current[0], self._book, self._failed_jobs() if current[0] else ())
 
     def _failed_jobs(self) -> list[tuple[str, JobId]]:
-        """The target and job of each waiting run whose job is failing."""
+        """Return the target and job of each waiting run whose job is failing."""
         runs = self._store.view.open_executions()
         return [(run.awaits, run.job_id) for run in runs if run.awaits and self._failures(run)]
 
     async def _put_off(self, epoch: int) -> None:
-        """Have what was not sent wait in the log."""
+        """Record deferred attempts as waiting in the Raft log."""
         view, now = self._store.view, self._store.now_us()
-        asides = tuple(self._guards.aside.copy().items())[:BATCH_MAX]
+        batch = tuple(self._guards.aside.copy().items())[:BATCH_MAX]
         attempts = tuple(
             PutOff(
                 execution_id=key[0],
                 attempt=key[1],
-                begun_us=one.request.execution.attempt_started_us,
-                target=one.target,
-                waited=one.waited,
-                until_us=waits_until(view, one, now),
+                begun_us=deferred.request.execution.attempt_started_us,
+                target=deferred.target,
+                waited=deferred.waited,
+                until_us=waits_until(view, deferred, now),
             )
-            for key, one in asides
+            for key, deferred in batch
         )
         command = PutOffAttempts(epoch=epoch, attempts=attempts)
         if accepted(await self._store.propose(command, actor=self._node)):
             self._may_wait = True
-            for key, _ in asides:
+            for key, _ in batch:
                 self._guards.aside.pop(key, None)
 
     async def _record(
-        self, epoch: int, shown: Mapping[str, Shown], circuits: Sequence[Circuit]
+        self, epoch: int, statuses: Mapping[str, Shown], circuits: Sequence[Circuit]
     ) -> None:
-        """Have the log know which targets are open, or tried, for whoever leads next."""
-        known, now = {one.target: one for one in circuits}, self._store.now_us()
+        """Record changes of circuit breaker state in the Raft log, for the next leader."""
+        recorded, now = {circuit.target: circuit for circuit in circuits}, self._store.now_us()
         opened = tuple(
             Circuit(
                 target=name,
                 is_open=True,
-                reason=one.reason,
-                is_tried=one.state is State.HALF_OPEN,
+                reason=status.reason,
+                is_tried=status.state is State.HALF_OPEN,
             )
-            for name, one in shown.items()
-            if one.state is not State.CLOSED
-            and (name not in known or known[name].state is not one.state)
+            for name, status in statuses.items()
+            if status.state is not State.CLOSED
+            and (name not in recorded or recorded[name].state is not status.state)
         )
         closed = tuple(
             name
-            for name, one in known.items()
-            if (one.until_us <= now if one.by else name not in shown or _is_well(shown[name]))
+            for name, circuit in recorded.items()
+            if (
+                circuit.until_us <= now
+                if circuit.by
+                else name not in statuses or _is_well(statuses[name])
+            )
         )
         if opened or closed:
-            for one in opened:
-                if one.target not in known:
-                    log.warning("a target is open", target=one.target, reason=one.reason)
+            for circuit in opened:
+                if circuit.target not in recorded:
+                    log.warning(
+                        "circuit breaker opened", target=circuit.target, reason=circuit.reason
+                    )
             command = RecordTargets(epoch=epoch, opened=opened, closed=closed)
             await self._store.propose(command, actor=self._node)
 
-    async def _begin(self, epoch: int, shown: Mapping[str, Shown]) -> None:
-        """Begin those whose targets take them, the oldest first, and give up who waited enough."""
+    async def _begin(self, epoch: int, statuses: Mapping[str, Shown]) -> None:
+        """Start the runs that their targets accept, oldest first, and give up on overdue ones."""
         now = self._store.now_us()
-        waiting = [one for one in self._store.view.open_executions() if one.awaits]
+        waiting = [run for run in self._store.view.open_executions() if run.awaits]
         self._may_wait = bool(waiting)
-        late = tuple(one.id for one in waiting if one.due_us <= now)[:BATCH_MAX]
+        late = tuple(run.id for run in waiting if run.due_us <= now)[:BATCH_MAX]
         if late:
             await self._store.propose(GiveUpRuns(epoch=epoch, executions=late), actor=self._node)
-        able = self._able([one for one in waiting if one.due_us > now], shown)
+        able = self._able([run for run in waiting if run.due_us > now], statuses)
         if able:
-            begins = tuple(Begin(one.id, one.attempt) for one in able[:BATCH_MAX])
+            begins = tuple(Begin(run.id, run.attempt) for run in able[:BATCH_MAX])
             await self._store.propose(StartExecutions(epoch=epoch, begins=begins), actor=self._node)
 
-    def _able(self, waiting: Sequence[Execution], shown: Mapping[str, Shown]) -> list[Execution]:
-        """The runs for which their targets have room, and those whose jobs call others by now.
+    def _able(self, waiting: Sequence[Execution], statuses: Mapping[str, Shown]) -> list[Execution]:
+        """Return the waiting runs whose targets have capacity or whose jobs changed target.
 
         The probes of a half-open breaker go to the jobs with the fewest failures. A job that the
-        breaker does not hold back may begin one new run in each round without being a probe.
+        breaker does not hold back may start one new run in each round without being a probe.
         """
         exempt: defaultdict[str, set[JobId]] = defaultdict(set)
         begun: defaultdict[tuple[str, bool], int] = defaultdict(int)
         able = []
-        if tried := {name for name, one in shown.items() if one.state is State.HALF_OPEN}:
+        if tried := {name for name, status in statuses.items() if status.state is State.HALF_OPEN}:
             waiting = sorted(waiting, key=lambda run: run.awaits in tried and self._failures(run))
-        for one in waiting:
-            target, is_retry = shown.get(one.awaits), one.failures > 0
-            room, retries = (target.room, target.retries) if target else (ALL, ALL)
-            all_begun = begun[one.awaits, False] + begun[one.awaits, True]
-            if all_begun < room and (not is_retry or begun[one.awaits, True] < retries):
-                begun[one.awaits, is_retry] += 1
-                able.append(one)
-            elif target and _is_exempt(one, target, exempt[one.awaits]):
-                exempt[one.awaits].add(one.job_id)
-                able.append(one)
-            elif one.change is None and self._calls_another(one):
-                able.append(one)
+        for execution in waiting:
+            target, is_retry = statuses.get(execution.awaits), execution.failures > 0
+            capacity, retries = (target.room, target.retries) if target else (ALL, ALL)
+            all_begun = begun[execution.awaits, False] + begun[execution.awaits, True]
+            if all_begun < capacity and (not is_retry or begun[execution.awaits, True] < retries):
+                begun[execution.awaits, is_retry] += 1
+                able.append(execution)
+            elif target and _is_exempt(execution, target, exempt[execution.awaits]):
+                exempt[execution.awaits].add(execution.job_id)
+                able.append(execution)
+            elif execution.change is None and self._calls_another(execution):
+                able.append(execution)
         return able
 
     def _failures(self, run: Execution) -> int:
-        """The failed attempts of a run plus the consecutive failed runs of its job."""
+        """Return a run's failed attempts plus the consecutive failed runs of its job."""
         last = self._store.view.last_run(run.job_id)
         return run.failures + (last.failures if last else 0)
 
-    def _calls_another(self, one: Execution) -> bool:
+    def _calls_another(self, run: Execution) -> bool:
         view = self._store.view
-        job = view.job(one.job_id)
+        job = view.job(run.job_id)
         if job is not None:
-            with contained("run", one.id):
-                return reached_by(view.asked(job, one.job_version).spec) != one.awaits
+            with contained("run", run.id):
+                return reached_by(view.asked(job, run.job_version).spec) != run.awaits
         return False
 
 
 def _is_exempt(run: Execution, target: Shown, begun: set[JobId]) -> bool:
-    """Whether a run may pass a breaker that is not closed, after those of the jobs in `begun`."""
+    """Return whether a run may bypass an open breaker, after those of the jobs in `begun`."""
     return (
         not run.failures
         and run.job_id not in target.failed_jobs
@@ -246,5 +255,5 @@ def _is_exempt(run: Execution, target: Shown, begun: set[JobId]) -> bool:
     )
 
 
-def _is_well(shown: Shown) -> bool:
-    return shown.state is State.CLOSED
+def _is_well(status: Shown) -> bool:
+    return status.state is State.CLOSED

@@ -1,4 +1,4 @@
-"""What is said of targets, found by their names."""
+"""The limits that users configure for targets, looked up by target name."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from engine.model.resource import Resource
 
 
 class Limits(NamedTuple):
-    """A `TargetSpec` in numbers; shares are of 1."""
+    """A `TargetSpec` parsed into numbers. Percentages are converted to fractions of 1."""
 
     rate: Rate | None
     concurrency: int
@@ -27,7 +27,7 @@ class Limits(NamedTuple):
 
 
 def limits_of(spec: TargetSpec) -> Limits:
-    """The numbers of what a person wrote."""
+    """Parse a target's configured settings into numeric limits."""
     return Limits(
         rate=parse_rate(spec.rate),
         concurrency=spec.concurrency,
@@ -44,7 +44,7 @@ DEFAULT: Final = limits_of(TargetSpec(address="*"))
 
 
 def _rule(address: str) -> re.Pattern[str]:
-    """The names that an address means; without a port, all of the host's.
+    """Compile an address pattern. Without a port, it matches all ports of the host.
 
     >>> [bool(_rule("*.Example").fullmatch(one)) for one in ("a.example:80", "example:80")]
     [True, False]
@@ -53,7 +53,7 @@ def _rule(address: str) -> re.Pattern[str]:
 
 
 class LimitBook:
-    """The limits that people described, by their addresses."""
+    """The configured limits of all targets, matched by address with the longest first."""
 
     def __init__(self, described: Iterable[Resource] = ()):
         specs = []
@@ -69,7 +69,7 @@ class LimitBook:
         return bool(self._rules)
 
     def find(self, name: str) -> Limits | None:
-        """What somebody said of a target; None where nobody did.
+        """Return the limits configured for a target, or None if there are none.
 
         >>> LimitBook().find("api:80")
         """

@@ -1,1 +1,1 @@
-"""One protocol a module; each prepares a transfer and reads its outcome."""
+"""Target protocols, one per module. Each sends attempts and interprets their results."""

@@ -1,4 +1,4 @@
-"""AWS: one call that hands a message to whatever has an ARN."""
+"""The `aws` protocol, which sends a message to an AWS resource identified by its ARN."""
 
 from __future__ import annotations
 
@@ -21,16 +21,16 @@ from engine.model.targets.aws import Arn, arn_of
 from engine.model.targets.aws import Aws as Options
 
 IDENTITY: Final = "Idempotency-Key"
-"""The only header that names the run: a message has ten attributes at most."""
+"""The only run header that is sent, because a message can have at most ten attributes."""
 FIFO: Final = ".fifo"
 ALREADY_STARTED: Final = "ExecutionAlreadyExists"
-"""The error of Step Functions for a name that is taken. The name is the id of the run."""
+"""The Step Functions error for a duplicate execution name. The name is the run ID."""
 _FORM: Final = "application/x-www-form-urlencoded"
 _encode = msgspec.json.Encoder().encode
 
 
 class _Call(NamedTuple):
-    """A request: its path, its headers and its body."""
+    """The path, headers and body of an AWS API request."""
 
     path: str
     headers: dict[str, str]
@@ -38,11 +38,11 @@ class _Call(NamedTuple):
 
 
 class _Sent(NamedTuple):
-    """What is handed over, to whom, and by which run."""
+    """A message to send to AWS, with its destination and the run that sends it."""
 
     arn: Arn
     whole: str
-    """The ARN as it is written."""
+    """The ARN as the user wrote it."""
     message: str
     parameters: Mapping[str, str]
     attributes: Mapping[str, str]
@@ -50,7 +50,7 @@ class _Sent(NamedTuple):
 
     @property
     def once(self) -> dict[str, str]:
-        """By what a queue or a topic that keeps order drops a repeat."""
+        """The message parameters, with a deduplication ID for FIFO queues and topics."""
         named = {"MessageDeduplicationId": self.run} if self.arn.name.endswith(FIFO) else {}
         return {**self.parameters, **named}
 
@@ -122,20 +122,23 @@ CALLS: Final = {
     "lambda": _function,
     "states": _machine,
 }
-"""How each service is called."""
+"""The function that builds the API request for each supported AWS service."""
 
 
 class MessageClient(AwsClient):
-    """Hands messages over."""
+    """Client that sends messages to AWS services such as SQS, SNS and EventBridge."""
 
     async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
-        """Hand the message over; what becomes of it there is not waited for."""
+        """Send a run's message to AWS, without waiting for it to be processed there."""
         now_us, execution = self._clock.now_us(), request.execution
         if options.max_age and now_us - execution.started_us > parse_duration(options.max_age):
-            raise Refusal(f"it was begun more than {options.max_age} ago", is_final=True)
+            raise Refusal(
+                f"the run started more than {options.max_age} ago, which exceeds max_age",
+                is_final=True,
+            )
         arn = arn_of(options.arn)
-        own = {name: value for name, value in options.headers.items() if value}
-        named = own | {IDENTITY: headers[IDENTITY]}
+        job_attributes = {name: value for name, value in options.headers.items() if value}
+        named = job_attributes | {IDENTITY: headers[IDENTITY]}
         message = message_of(options, arn, request)
         sent = _Sent(arn, options.arn, message, options.parameters, named, execution.id)
         call = CALLS[arn.service](sent)
@@ -150,22 +153,25 @@ class MessageClient(AwsClient):
 
 @dispatchers.register("aws")
 class AwsDispatcher(ApiCarrier[Options]):
-    """See `Carrier`."""
+    """Dispatcher that sends messages to AWS resources."""
 
     async def connect(self, server: Connection) -> MessageClient:
-        """A client that signs by the connection's access key."""
+        """Create a client that signs requests with the connection's access key."""
         check_key(server)
         return MessageClient(self.api(server), self.clock)
 
 
 def message_of(options: Options, arn: Arn, request: Request) -> str:
-    """The message with what it names of the run, or the event that EventBridge Scheduler sends."""
+    """Return the job's message with placeholders filled in.
+
+    If the job has no body, return the default event that EventBridge Scheduler sends.
+    """
     execution, spec = request.execution, request.job.spec
     run, name = execution.id, spec.name
-    if execution.part is not None:  # a step is called after its workflow
+    if execution.part is not None:  # a step uses its workflow's name and run ID
         run, name = execution.part.run, name.removesuffix(f".{execution.part.node}")
     due_us = execution.scheduled_us
-    at = str(rfc3339(due_us - due_us % SECOND_US))
+    scheduled_time = str(rfc3339(due_us - due_us % SECOND_US))
     schedule = arn.schedule(spec.namespace, name)
     if not options.body:
         event = {
@@ -174,31 +180,33 @@ def message_of(options: Options, arn: Arn, request: Request) -> str:
             "detail-type": "Scheduled Event",
             "source": "aws.scheduler",
             "account": arn.account,
-            "time": at,
+            "time": scheduled_time,
             "region": arn.region,
             "resources": [schedule],
             "detail": "{}",
         }
         return _encode(event).decode()
     text = options.body
-    for word, value in {
-        "scheduled-time": at,
+    for placeholder, value in {
+        "scheduled-time": scheduled_time,
         "execution-id": run,
         "attempt-number": str(execution.attempt),
         "schedule-arn": schedule,
     }.items():
-        text = text.replace(f"<aws.scheduler.{word}>", value)
+        text = text.replace(f"<aws.scheduler.{placeholder}>", value)
     return text
 
 
-def _reply(answer: Answer) -> Reply:
-    """What a service answered.
+def _reply(response: Answer) -> Reply:
+    """Convert an AWS response into the attempt's reply.
 
     Raises:
-        Refusal: an event bus took the request, and not the event.
+        Refusal: an event bus accepted the request but rejected the event.
     """
-    reply = Reply(answer.content, answer.status, {"request_id": answer.headers.get(REQUEST_ID, "")})
-    if answer.body.get("FailedEntryCount"):
-        (entry,) = answer.body["Entries"]
+    reply = Reply(
+        response.content, response.status, {"request_id": response.headers.get(REQUEST_ID, "")}
+    )
+    if response.body.get("FailedEntryCount"):
+        (entry,) = response.body["Entries"]
         raise Refusal(f"{entry.get('ErrorCode')}: {entry.get('ErrorMessage')}", reply)
     return reply

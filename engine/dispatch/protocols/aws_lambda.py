@@ -1,4 +1,4 @@
-"""AWS Lambda: its API waits for a function, and tells its answer, its error and its log."""
+"""The `lambda` protocol, which invokes a function and records its result, error and log."""
 
 from __future__ import annotations
 
@@ -19,16 +19,16 @@ from engine.model.targets.aws_lambda import Lambda as Options
 
 SHOWN: Final = 500
 TOLD: Final = {"request_id": REQUEST_ID, "version": "x-amz-executed-version"}
-"""What AWS says of a call, by what the trace calls it."""
+"""The AWS response headers that are recorded in the trace, by their name there."""
 _ARN: Final = re.compile(r"arn:[\w-]+:lambda:([a-z0-9-]+):")
 _encode = msgspec.json.Encoder().encode
 
 
 class LambdaClient(AwsClient):
-    """Calls functions."""
+    """Client that invokes AWS Lambda functions."""
 
     async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
-        """Call the function; unless it is not waited for, until it has ended."""
+        """Invoke a Lambda function, and wait for its result if the job sets `wait`."""
         sent = {"content-type": "application/json", "x-amz-invocation-type": "Event"}
         if options.wait:
             context = b64encode(_encode({"custom": headers})).decode()
@@ -39,33 +39,35 @@ class LambdaClient(AwsClient):
             }
         name, body = quote(options.function, safe=""), options.body.encode()
         path = f"/2015-03-31/functions/{name}/invocations"
-        found = _ARN.match(options.function)
-        return _reply(await self.ask(path, sent, body, f"{found[1]}/lambda" if found else ""))
+        arn_match = _ARN.match(options.function)
+        return _reply(
+            await self.ask(path, sent, body, f"{arn_match[1]}/lambda" if arn_match else "")
+        )
 
 
 @dispatchers.register("lambda")
 class LambdaDispatcher(ApiCarrier[Options]):
-    """See `Carrier`."""
+    """Dispatcher that invokes AWS Lambda functions."""
 
     async def connect(self, server: Connection) -> LambdaClient:
-        """A client that signs by the connection's access key."""
+        """Create a client that signs requests with the connection's access key."""
         check_key(server)
         return LambdaClient(self.api(server), self.clock)
 
 
-def _reply(answer: Answer) -> Reply:
-    """What a function answered.
+def _reply(response: Answer) -> Reply:
+    """Convert a Lambda invocation's response into the attempt's reply.
 
     Raises:
-        Refusal: it ended with an error.
+        Refusal: the function ended with an error.
     """
-    headers, said = answer.headers, answer.body
+    headers, payload = response.headers, response.body
     detail = {name: headers[header] for name, header in TOLD.items() if header in headers}
     if log := headers.get("x-amz-log-result"):
         detail["log"] = b64decode(log).decode(errors="replace")
-    reply = Reply(answer.content, answer.status, detail)
+    reply = Reply(response.content, response.status, detail)
     if "x-amz-function-error" in headers:
-        error = [str(said[name]) for name in ("errorType", "errorMessage") if said.get(name)]
+        error = [str(payload[name]) for name in ("errorType", "errorMessage") if payload.get(name)]
         reason = ": ".join(["the function failed", *error])[:SHOWN]
         raise Refusal(reason, reply)
     return reply

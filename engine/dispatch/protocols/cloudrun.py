@@ -1,4 +1,7 @@
-"""Google Cloud Run: a job's execution, found again by whoever leads the cluster next."""
+"""The `cloudrun` protocol, which runs a Google Cloud Run job and waits for it to end.
+
+After a leader change, the new leader finds the execution and keeps following it.
+"""
 
 from __future__ import annotations
 
@@ -31,28 +34,28 @@ from engine.model.targets.cloudrun import CloudRun as Options
 ANSWER_S: Final = 30.0
 ASK_S, ASK_S_MAX = 1.0, 15.0
 LATE: Final = 0.1
-"""The end of an execution is heard of by so much of its length later, within these bounds."""
+"""The polling interval as a fraction of the time that an execution has been running."""
 PAGE: Final = 50
 REFUSED, BUSY = 401, 429
 GOOGLE: Final = "google"
 BY_ITSELF: Final = ("bearer", "password")
-"""Logins whose password is the token."""
+"""Authentication types in which the connection's password is itself the token."""
 RUN: Final = "CHRONOS_EXECUTION_ID"
-"""The variable by which an execution is known: Cloud Run gives it a name of its own."""
+"""The variable that links a Cloud Run execution to its run, as Cloud Run picks the name."""
 SUCCEEDED, FAILED = "CONDITION_SUCCEEDED", "CONDITION_FAILED"
 GIVEN_UP: Final = ("CANCELLING", "CANCELLED", "DELETED")
-"""Reasons of executions that somebody ended, of which the first may go on for some seconds."""
+"""Reasons that mark an execution as stopped. CANCELLING may last a few seconds."""
 
 Json: TypeAlias = Mapping[str, Any]
 _encode = msgspec.json.Encoder().encode
 
 
 class InDoubt(ChronosError):
-    """Another node may lead by now, and start or follow the same: nothing was sent."""
+    """A request was not sent because another node may have become the leader."""
 
 
 class CloudRunClient:
-    """The jobs that somebody may run."""
+    """Client for the Cloud Run jobs API, using one connection's credentials."""
 
     def __init__(
         self,
@@ -70,75 +73,74 @@ class CloudRunClient:
 
     @property
     def is_open(self) -> bool:
-        """As in `Api`."""
+        """Whether the client is still usable."""
         return self._api.is_open
 
     async def send(self, options: Options, _headers: dict[str, str], request: Request) -> Reply:
-        """Run the job, and wait for the end of its execution."""
+        """Run a Cloud Run job and wait for its execution to end."""
         work = Execution(self, options, request)
         return await follow(work, request.execution, self._is_leaving)
 
     async def ask(self, reach: Reach | None, method: str, path: str, body: Json | None) -> Json:
-        """What the API says.
+        """Call the Cloud Run API and return the decoded response.
 
         Raises:
-            Refusal: it said no.
-            InDoubt: it would change something.
-            Exception: any other: it did not answer, or cannot now.
+            Refusal: the API rejected the request.
+            InDoubt: the request would change something, and this node may no longer be the leader.
+            Exception: any other error means that the API did not respond or is unavailable.
         """
         url, content = self._api.server.at(f"/v2/{path}"), b"" if body is None else _encode(body)
         token = await self._token(reach)
         if body is not None and not self._may_send():
             raise InDoubt("leadership was in doubt: not sent")
         headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
-        answer = await self._api.call(method, url, headers, content)
-        if answer.status == REFUSED and self._api.server.auth == GOOGLE:
+        response = await self._api.call(method, url, headers, content)
+        if response.status == REFUSED and self._api.server.auth == GOOGLE:
             self._tokens.refuse((self._api.server, reach), token)
             headers["Authorization"] = f"Bearer {await self._token(reach)}"
-            answer = await self._api.call(method, url, headers, content)
-        if answer.is_good:
-            return answer.body
-        status = answer.status
-        reason = f"HTTP {status}: {answer.reason}" if answer.reason else f"HTTP {status}"
+            response = await self._api.call(method, url, headers, content)
+        if response.is_good:
+            return response.body
+        status = response.status
+        reason = f"HTTP {status}: {response.reason}" if response.reason else f"HTTP {status}"
         if status >= 500:
             raise ConnectionError(reason)
         raise Refusal(
             reason,
-            Reply(answer.content, status),
+            Reply(response.content, status),
             is_final=status in LASTING,
-            wait_us=asked_wait_us(notes_of(answer.headers), self._clock.now_us()),
+            wait_us=asked_wait_us(notes_of(response.headers), self._clock.now_us()),
         )
 
     async def _token(self, reach: Reach | None) -> str:
-        """What shows who asks.
+        """Return the bearer token for the connection, fetching one if necessary.
 
         Raises:
-            NoToken: there is none.
+            NoToken: no token could be obtained.
         """
         server = self._api.server
         if server.auth != GOOGLE:
             return server.password
         if token := self._tokens.known((server, reach)):
             return token
-        told: asyncio.Future[tuple[str, str]] = asyncio.get_running_loop().create_future()
+        future: asyncio.Future[tuple[str, str]] = asyncio.get_running_loop().create_future()
 
         def hear(text: str, fault: str) -> None:
-            if not told.done():  # else its attempt is over
-                told.set_result((text, fault))
+            if not future.done():  # otherwise the attempt has already ended
+                future.set_result((text, fault))
 
         self._tokens.find((server, reach), hear)
-        token, fault = await told
+        token, error = await future
         if not token:
-            raise NoToken(f"not logged in: {fault}")
+            raise NoToken(f"not logged in: {error}")
         return token
 
     async def close(self) -> None:
-        """As in `Api`."""
         await self._api.close()
 
 
 class Execution(Work[str]):
-    """Of one attempt; known by its full name."""
+    """The Cloud Run execution of one attempt. Its handle is its full resource name."""
 
     def __init__(self, client: CloudRunClient, options: Options, request: Request):
         self._client = client
@@ -150,32 +152,34 @@ class Execution(Work[str]):
         return await self._client.ask(self._request.reach, method, path, body)
 
     async def find(self) -> str | None:
-        """As in `Work`."""
-        wanted = {"name": RUN, "value": self._request.execution.id}
-        async for one in self._all(f"{self._options.job}/executions", "executions"):
-            containers = one.get("template", {}).get("containers", ())
-            is_ours = any(wanted in container.get("env", ()) for container in containers)
-            end = _ended(one)
+        """Return the name of this run's running or successful execution, or None."""
+        marker = {"name": RUN, "value": self._request.execution.id}
+        async for execution in self._all(f"{self._options.job}/executions", "executions"):
+            containers = execution.get("template", {}).get("containers", ())
+            is_ours = any(marker in container.get("env", ()) for container in containers)
+            end = _ended(execution)
             is_lost = end.get("state") == FAILED or end.get("executionReason") in GIVEN_UP
             if is_ours and not is_lost:
-                return str(one["name"])
+                return str(execution["name"])
         return None
 
     async def start(self) -> str:
-        """As in `Work`; if nobody answered before, what may have come of that is looked for."""
+        """Start the execution. If an earlier request got no response, look for it first."""
         if self._is_asked_for:
-            if (found := await self.find()) is not None:
-                return found
+            if (existing := await self.find()) is not None:
+                return existing
             if self._request.job.spec.guarantee is Guarantee.AT_MOST_ONCE:
-                raise Refusal("Cloud Run did not say whether it runs", is_doubtful=True)
+                raise Refusal(
+                    "Cloud Run did not confirm whether the execution started", is_doubtful=True
+                )
         self._is_asked_for = True
         try:
-            said = await self._ask("POST", f"{self._options.job}:run", self._overrides())
-        except NOT_CONNECTED as fault:
-            raise NotSent(f"not connected: {fault}") from None
-        except (InDoubt, NoToken) as fault:
-            raise NotSent(str(fault)) from None
-        return str(said["metadata"]["name"])
+            operation = await self._ask("POST", f"{self._options.job}:run", self._overrides())
+        except NOT_CONNECTED as error:
+            raise NotSent(f"not connected: {error}") from None
+        except (InDoubt, NoToken) as error:
+            raise NotSent(str(error)) from None
+        return str(operation["metadata"]["name"])
 
     def _overrides(self) -> Json:
         options = self._options
@@ -186,64 +190,70 @@ class Execution(Work[str]):
             "env": [{"name": name, "value": value} for name, value in variables.items()],
         }
         overrides = {
-            "containerOverrides": [{name: one for name, one in container.items() if one}],
+            "containerOverrides": [{name: value for name, value in container.items() if value}],
             "taskCount": options.tasks,
         }
-        return {"overrides": {name: one for name, one in overrides.items() if one}}
+        return {"overrides": {name: value for name, value in overrides.items() if value}}
 
     async def outcome(self, handle: str) -> Reply:
-        """As in `Work`."""
+        """Poll the execution until it ends, and return its result or raise `Refusal`."""
         loop = asyncio.get_running_loop()
         began = loop.time()
         while True:
             try:
                 execution = await self._ask("GET", handle)
-            except Refusal as no:
-                if no.reply.status_code != BUSY:
-                    reason = f"{handle.rpartition('/')[2]} was begun; then {no}"
-                    raise Refusal(reason, is_final=no.is_final, is_doubtful=True) from None
+            except Refusal as refusal:
+                if refusal.reply.status_code != BUSY:
+                    reason = (
+                        f"{handle.rpartition('/')[2]} started, but checking its status "
+                        f"failed: {refusal}"
+                    )
+                    raise Refusal(reason, is_final=refusal.is_final, is_doubtful=True) from None
             else:
                 end = _ended(execution)
-                said = str(end.get("message", ""))
-                shown = {"execution": handle.rpartition("/")[2], "log": execution.get("logUri", "")}
+                message = str(end.get("message", ""))
+                detail = {
+                    "execution": handle.rpartition("/")[2],
+                    "log": execution.get("logUri", ""),
+                }
                 if end.get("state") == SUCCEEDED:
-                    return Reply(said, detail=shown)
+                    return Reply(message, detail=detail)
                 if end.get("state") == FAILED:
-                    reason = await self._fault(handle) or said or "the execution failed"
-                    raise Refusal(reason, Reply(said, detail=shown))
+                    reason = await self._fault(handle) or message or "the execution failed"
+                    raise Refusal(reason, Reply(message, detail=detail))
             await asyncio.sleep(min(max(ASK_S, LATE * (loop.time() - began)), ASK_S_MAX))
 
     async def _fault(self, handle: str) -> str:
-        """Which task failed first, and why; empty where none says it."""
-        with suppress(Refusal):  # not all who may run a job may see its tasks
+        """Describe the first failed task of an execution, or return "" if none gives a reason."""
+        with suppress(Refusal):  # permission to run a job does not include listing its tasks
             async for task in self._all(f"{handle}/tasks", "tasks"):
                 result = task.get("lastAttemptResult", {})
                 status, code = result.get("status", {}), result.get("exitCode")
                 if code or status.get("code"):
                     ended = f"exit code {code}" if code else ""
-                    why = ": ".join(filter(None, (ended, str(status.get("message", "")))))
-                    return f"task {task.get('index', 0)} failed: {why}"
+                    description = ": ".join(filter(None, (ended, str(status.get("message", "")))))
+                    return f"task {task.get('index', 0)} failed: {description}"
         return ""
 
     async def stop(self, handle: str) -> None:
-        """As in `Work`."""
+        """Cancel the Cloud Run execution."""
         await self._ask("POST", f"{handle}:cancel", {})
 
     async def _all(self, path: str, field: str) -> AsyncIterator[Json]:
-        """What a list has on all its pages."""
+        """Yield the items from all pages of a Cloud Run list request."""
         token = ""
         while True:
             page = f"{path}?pageSize={PAGE}&pageToken={quote(token, safe='')}"
-            said = await self._ask("GET", page)
-            for one in said.get(field, ()):
-                yield one
-            if not (token := said.get("nextPageToken", "")):
+            response = await self._ask("GET", page)
+            for item in response.get(field, ()):
+                yield item
+            if not (token := response.get("nextPageToken", "")):
                 return
 
 
 @dispatchers.register("cloudrun")
 class CloudRunDispatcher(ApiCarrier[Options]):
-    """See `Carrier`."""
+    """Dispatcher that runs Google Cloud Run jobs."""
 
     def __init__(
         self,
@@ -257,25 +267,25 @@ class CloudRunDispatcher(ApiCarrier[Options]):
         self._tokens = Tokens(self._order, clock, self.ways.token)
 
     def _order(self, action: Callable[[], None]) -> None:
-        with suppress(RuntimeError):  # the node has stopped meanwhile
+        with suppress(RuntimeError):  # the node has stopped in the meantime
             self._loop.call_soon_threadsafe(action)
 
     async def connect(self, server: Connection) -> CloudRunClient:
-        """A client that logs in with its first call."""
+        """Create a Cloud Run client, which authenticates on its first call."""
         if server.auth != GOOGLE and not (server.auth in BY_ITSELF and server.password):
-            raise ValueError("it has no login of Google; write auth: google")
+            raise ValueError("the connection has no Google credentials; set auth: google")
         api = self.api(server, ANSWER_S)
         return CloudRunClient(
             api, self._tokens, self.clock, self._may_send, lambda: self.is_leaving
         )
 
     async def leave(self) -> None:
-        """As in `Looped`."""
+        """Stop fetching tokens and close all clients."""
         self._tokens.close()
         await super().leave()
 
 
 def _ended(execution: Json) -> Json:
-    """What an execution says of its end."""
+    """Return an execution's `Completed` condition, or an empty mapping if it has none."""
     conditions = execution.get("conditions", ())
-    return next((one for one in conditions if one.get("type") == "Completed"), {})
+    return next((condition for condition in conditions if condition.get("type") == "Completed"), {})

@@ -1,4 +1,7 @@
-"""Commands on the node that leads; those that name labels wait for a worker instead."""
+"""The `command` protocol, which runs commands on the leader.
+
+Commands that specify labels wait for a matching worker instead.
+"""
 
 from __future__ import annotations
 
@@ -27,19 +30,19 @@ from engine.model.targets.command import Command
 from engine.model.targets.line import Line
 
 OnLive: TypeAlias = Callable[[ExecutionId, int, str], None]
-"""Takes what an attempt writes while it runs."""
+"""Callback that receives an attempt's output while it runs."""
 _NOTHING: Final = CommandSettings()
 _TRUNCATED_BY_WORKER: Final = unavailable("was truncated by an outdated worker; upgrade the worker")
 
 
 @dispatchers.register("command")
 class CommandDispatcher(Looped):
-    """A `Dispatcher` of commands.
+    """Dispatcher that runs commands on this node.
 
     Args:
-        settings: what this node allows: no command where nobody says so.
-        on_live: is shown what commands write.
-        leases: says how long running commands may continue.
+        settings: the commands that this node allows. By default, none.
+        on_live: receives the output of running commands.
+        leases: determines how long running commands may continue.
     """
 
     def __init__(
@@ -60,11 +63,11 @@ class CommandDispatcher(Looped):
         super().__init__(reactor)
 
     def target(self, request: Request) -> str:
-        """The labels: whatever has the same runs at the same workers."""
+        """Return the command's target name. Commands with the same labels share workers."""
         return reached_by(request.job.spec)
 
     async def carry(self, request: Request) -> AttemptResult:
-        """Run it, here or elsewhere."""
+        """Run an attempt's command and return its result."""
         order, started_us = order_of(request), self._clock.now_us()
         begun_us = self._clock.monotonic_us()
 
@@ -84,7 +87,7 @@ class CommandDispatcher(Looped):
 def result_of_run(
     request: Request, order: Order, command: Line, ran: Ran, started_us: Instant, took_us: int
 ) -> AttemptResult:
-    """What is reported of an attempt, wherever its command ran."""
+    """Convert a command's result into an attempt result, whichever machine it ran on."""
     status = _status(ran)
     error = error_of(ran, command.success_codes, order.timeout_us)
     outcome = AttemptOutcome.FAILED if error else AttemptOutcome.SUCCESS
@@ -96,7 +99,7 @@ def result_of_run(
         outcome=AttemptOutcome.TIMEOUT if ran.timed_out else outcome,
         started_us=started_us,
         finished_us=started_us + took_us,
-        # What was ended in the middle has no status that says anything.
+        # The exit status of a terminated command is meaningless.
         status_code=0 if ran.timed_out or ran.is_lost else status,
         error=error,
         response=ran.output,
@@ -112,22 +115,22 @@ def result_of_run(
 
 
 def _status(ran: Ran) -> int:
-    """The exit status as shells have it: 128 and the signal for what a signal ended."""
+    """Return the exit status as a shell reports it: 128 plus the number of a fatal signal."""
     return 128 + ran.signal if ran.exit_status is None and ran.signal else ran.exit_status or 0
 
 
 def error_of(ran: Ran, success_codes: Collection[int], timeout_us: int) -> str:
-    """Why a run is no success; empty where it is one.
+    """Return the error message for a command's result, or "" if it succeeded.
 
     >>> error_of(Ran(began=True, exit_status=137), (0,), 0)
     'exit status 137, as after SIGKILL'
     """
     if ran.timed_out and ran.began:
-        return f"not over within {timeout_us / 1e6:.1f} s, and {ran.error or 'ended'}"
+        return f"did not finish within {timeout_us / 1e6:.1f} s; {ran.error or 'it was terminated'}"
     if ran.error or not ran.began:
-        return ran.error or "it did not begin"
+        return ran.error or "the command did not start"
     if ran.exit_status is None:
-        return f"ended by {_name(ran.signal)}"
+        return f"terminated by {_name(ran.signal)}"
     if ran.exit_status in success_codes:
         return ""
     after = f", as after {name}" if (name := _name(ran.exit_status - 128)) else ""
@@ -143,19 +146,25 @@ def _name(number: int) -> str:
 
 def _trace(request: Request, command: Line, ran: Ran, status: int, error: str, took_us: int) -> str:
     spec = request.job.spec
-    asked: dict[str, Any] = {
+    request_fields: dict[str, Any] = {
         "url": spec.url,
         "method": spec.method,
         "headers": {},
         "body": redacted_body(command.run)[:BODY_SHOWN],
     }
     if isinstance(command, Command):
-        asked |= {"mode": command.mode, "user": command.user}
+        request_fields |= {"mode": command.mode, "user": command.user}
     elif request.server is not None:
-        asked["user"] = request.server.username
-    steps: list[Step] = [("request", 0, asked)]
+        request_fields["user"] = request.server.username
+    steps: list[Step] = [("request", 0, request_fields)]
     if ran.began:
-        said = {"exit_status": status, "bytes": ran.written}
-        more = {"cpu_us": ran.cpu_us, "memory_bytes": ran.memory_bytes, "limits": ran.limits}
-        steps.append(("response", took_us, said | {name: one for name, one in more.items() if one}))
+        response_fields = {"exit_status": status, "bytes": ran.written}
+        usage = {"cpu_us": ran.cpu_us, "memory_bytes": ran.memory_bytes, "limits": ran.limits}
+        steps.append(
+            (
+                "response",
+                took_us,
+                response_fields | {name: value for name, value in usage.items() if value},
+            )
+        )
     return steps_of(request.execution, steps, took_us, error)

@@ -1,4 +1,4 @@
-"""HTTP: plain requests by our own client, and by libcurl whatever asks for more than that."""
+"""The `http` protocol. Simple requests use the built-in client, and the rest libcurl."""
 
 from __future__ import annotations
 
@@ -36,10 +36,12 @@ from engine.model.job import Job
 
 @dispatchers.register("http")
 class HttpDispatcher:
-    """A `Dispatcher`; see `docs/adr/0033-a-client-of-our-own.md` for what goes which way.
+    """Dispatcher for HTTP webhooks, which picks the built-in client or libcurl per request.
+
+    See `docs/adr/0033-a-client-of-our-own.md` for how it chooses.
 
     Args:
-        settings: what the node's operator decides about targets; given by who makes the worker.
+        settings: the node's settings for HTTP targets, such as proxies.
     """
 
     def __init__(
@@ -57,24 +59,24 @@ class HttpDispatcher:
         self._plain = PlainHttp(reactor, limits, clock, settings)
         self._curl = CurlHttp(reactor, limits, clock, settings, ways)
         self._logins = Logins(reactor, clock, ways.token, may_send, self._carry)
-        # Where there is a proxy, it is libcurl that knows whom it is for.
+        # If a proxy is configured, libcurl decides which hosts go through it.
         self._proxied = bool(ways.proxies.http)
         self._asking: dict[tuple[ExecutionId, int], Request] = {}
-        """Attempts whose target is being asked whether it has seen them."""
+        """Attempts that are waiting for the result of a status check on their target."""
         self._hops: dict[tuple[ExecutionId, int], list[AttemptResult]] = {}
-        """What the redirects answered that an attempt has followed."""
+        """The results of the redirects that each attempt has followed so far."""
 
     def target(self, request: Request) -> str:
-        """Host and port, or its connection."""
+        """Return the name of the attempt's connection, or else its host and port."""
         return request.job.spec.webhook.connection or target_once(request.job)
 
     def expect(self, job: Job) -> None:
-        """Have the job's part of its requests ready."""
-        with contextlib.suppress(ValueError):  # `begin` says what is wrong
+        """Build and cache the parts of the request that a job's attempts share."""
+        with contextlib.suppress(ValueError):  # `begin` reports the error
             prepare_once(job)
 
     def begin(self, request: Request) -> None:
-        """Send, or connect first and send as sockets allow.
+        """Start sending an HTTP attempt without blocking.
 
         Raises:
             Unsendable: the URL or a header cannot be sent.
@@ -112,19 +114,19 @@ class HttpDispatcher:
             self._plain.begin(request, prepared)
 
     def collect(self) -> list[AttemptResult | Ended]:
-        """What has ended since the last call."""
-        found: list[AttemptResult | Ended] = [*self._plain.collect(), *self._curl.collect()]
-        if self._hops or any(type(ended) is Redirected for ended in found):
-            found = [last for ended in found if (last := self._followed(ended)) is not None]
+        """Return the attempts that have ended since the last call."""
+        results: list[AttemptResult | Ended] = [*self._plain.collect(), *self._curl.collect()]
+        if self._hops or any(type(ended) is Redirected for ended in results):
+            results = [last for ended in results if (last := self._followed(ended)) is not None]
         if not self._logins.is_idle:
-            found = [last for ended in found if (last := self._logins.take(ended)) is not None]
-            found += self._logins.collect()
+            results = [last for ended in results if (last := self._logins.take(ended)) is not None]
+            results += self._logins.collect()
         if not self._asking:
-            return found
-        return [told for ended in found if (told := self._told(ended)) is not None]
+            return results
+        return [final for ended in results if (final := self._told(ended)) is not None]
 
     def _followed(self, ended: AttemptResult | Ended) -> AttemptResult | Ended | None:
-        """What an attempt came to; None where it goes on to where its answer points."""
+        """Follow a redirect and return None, or return the attempt's final result."""
         key = ended.execution_id, ended.attempt
         hops = self._hops.get(key, [])
         if isinstance(ended, Redirected) and len(hops) < FOLLOWED_MAX and self._may_send():
@@ -135,7 +137,8 @@ class HttpDispatcher:
                     self._send(asking.remaining(next_request(ended), spent_us))
                 except Unsendable as error:
                     if error.is_final:
-                        self._asking.pop(key, None)  # nor is what was asked about sent
+                        # also cancel the attempt that this status check was for
+                        self._asking.pop(key, None)
                         reason = f"{result.error}: {error}"
                         ended = structs.replace(result, error=reason, retry_after_us=None)
                 else:
@@ -145,22 +148,25 @@ class HttpDispatcher:
         return reduce(joined, [*hops, result_of(ended)]) if hops else ended
 
     def _told(self, ended: AttemptResult | Ended) -> AttemptResult | Ended | None:
-        """The same, unless it is the answer to a question and the attempt is to be sent."""
-        asked = self._asking.pop((ended.execution_id, ended.attempt), None)
-        if asked is None:
+        """Return a result, or None if it is a status check after which the attempt is sent."""
+        original = self._asking.pop((ended.execution_id, ended.attempt), None)
+        if original is None:
             return ended
         result = result_of(ended)
-        told = asking.answered(result)
-        if told is not None:
-            return told
-        if not self._may_send():  # the next leader asks, and sends
-            reason = "the target has not seen it, and leadership was in doubt by then: not sent"
+        verdict = asking.answered(result)
+        if verdict is not None:
+            return verdict
+        if not self._may_send():  # the next leader repeats the check and sends the attempt
+            reason = (
+                "not sent: the target has not received this run, but this node's leadership "
+                "was in doubt"
+            )
             return structs.replace(
                 result, outcome=AttemptOutcome.FAILED, error=reason, reached=False
             )
         spent_us = result.finished_us - result.started_us
         try:
-            self._send(asking.remaining(asked, spent_us))
+            self._send(asking.remaining(original, spent_us))
         except Unsendable as error:
             return structs.replace(
                 result,
@@ -172,7 +178,7 @@ class HttpDispatcher:
         return None
 
     def abort(self, request: Request) -> None:
-        """Close the attempt's connection."""
+        """Abort an attempt and close its connection."""
         self._asking.pop((request.execution.id, request.execution.attempt), None)
         self._hops.pop((request.execution.id, request.execution.attempt), None)
         self._logins.abort(request)
@@ -180,7 +186,7 @@ class HttpDispatcher:
             self._curl.abort(request)
 
     def close(self) -> None:
-        """Abort everything and close all connections."""
+        """Abort all attempts and close all connections."""
         self._logins.close()
         self._plain.close()
         self._curl.close()

@@ -1,6 +1,6 @@
-"""Kafka, by librdkafka: an idempotent producer for each server.
+"""The `kafka` protocol, which uses one idempotent librdkafka producer per server.
 
-The library sends by threads of its own, and repeats what it must, in order and once.
+The library sends from its own threads, and retries without reordering or duplicating messages.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ from engine.model.targets.kafka import mechanism_of
 from engine.model.targets.server import BODY_MAX, hosts_of
 
 SOON_S: Final = 0.002
-"""So often the library is asked for news while somebody waits for them."""
+"""How often the producer is polled while a connection or delivery is pending."""
 IDLE_S: Final = 0.1
-"""So often otherwise."""
+"""How often the producer is polled while it is idle."""
 GRACE_S: Final = 1.0
-"""So long all brokers may be gone before what they had not stored fails."""
+"""How long all brokers may be down before undelivered messages fail."""
 UNKNOWN_TOPIC_MS: Final = 5_000
-"""So long a topic may take to be there: brokers may make it when it is first written to."""
+"""How long to wait for an unknown topic, which brokers may create on the first write."""
 
 _WHEN: Final = re.compile(r" \(after \d+ms in state [^()]*\)")
 _IN_DOUBT: Final = frozenset(
@@ -51,34 +51,33 @@ _IN_DOUBT: Final = frozenset(
 _FINAL: Final = frozenset(
     {KafkaError.INVALID_MSG, KafkaError.INVALID_RECORD, KafkaError.MSG_SIZE_TOO_LARGE}
 )
-"""Errors that the same message meets again."""
+"""Errors that would recur if the same message were retried."""
 
 
 class KafkaClient:
-    """A producer, whose news the loop asks for.
+    """A Kafka producer that is polled from the event loop.
 
-    A thread that waited for them would need the interpreter's lock for each message.
-
-    Once all brokers are gone it takes no more attempts: another client connects, and says why not.
+    A polling thread would need the GIL for every message. Once all brokers are down, the client
+    accepts no more attempts, and a new client connects or reports why it cannot.
     """
 
     def __init__(self, settings: dict[str, Any]):
         self.is_open = True
         self._loop = asyncio.get_running_loop()
-        self._reason = "no broker answers"
+        self._reason = "no broker is responding"
         self._gone_s = 0.0
-        """When the last broker was lost, monotonic; 0 while there is one."""
+        """The monotonic time when the last broker was lost, or 0 while one is connected."""
         self._producer = Producer({**settings, "error_cb": self._hear})
         self._asking = self._loop.call_later(SOON_S, self._ask)
 
     async def connected(self) -> None:
-        """Wait for the first broker that lets us in.
+        """Wait until a broker accepts the connection.
 
         Raises:
-            ConnectionError: none does.
+            ConnectionError: no broker accepts it.
         """
         try:
-            while not self._has_broker():  # noqa: ASYNC110  # it has no event for that
+            while not self._has_broker():  # noqa: ASYNC110  # the library has no event for this
                 await asyncio.sleep(SOON_S)
         except BaseException:
             await self.close()
@@ -86,8 +85,8 @@ class KafkaClient:
 
     def _has_broker(self) -> bool:
         try:
-            self._producer.cluster_id(0)  # as the first broker says that lets us in
-        except KafkaException:  # none has yet
+            self._producer.cluster_id(0)  # known once a broker has accepted the connection
+        except KafkaException:  # no broker has accepted it yet
             self._producer.poll(0)
             if self._gone_s:
                 raise ConnectionError(self._reason) from None
@@ -95,7 +94,7 @@ class KafkaClient:
         return True
 
     async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
-        """Produce, and wait until the message is stored."""
+        """Produce a message and wait until the broker has stored it."""
         stored: asyncio.Future[Message] = self._loop.create_future()
         if not len(self._producer):
             self._ask_in(SOON_S)
@@ -109,24 +108,24 @@ class KafkaClient:
                 headers=list(headers.items()),
             )
         except BufferError:
-            raise NotSent("too many messages wait for the broker") from None
+            raise NotSent("too many messages are already queued for the broker") from None
         except KafkaException as error:
             raise _refusal(error.args[0]) from None
         message = await stored
         return Reply(detail={"partition": message.partition(), "offset": message.offset()})
 
     async def close(self) -> None:
-        """Drop what is not stored, and leave the brokers."""
+        """Discard undelivered messages and disconnect from the brokers."""
         self._asking.cancel()
         await asyncio.to_thread(self._leave)
 
     def _leave(self) -> None:
         self._producer.purge()
-        # By its last reference the library's threads end; its own `close` would wait for messages.
+        # Dropping the last reference stops the library's threads. `close` would wait for messages.
         del self._producer
 
     def _ask(self) -> None:
-        """Have the library call back for what it has heard."""
+        """Poll the producer, which runs its delivery and error callbacks."""
         self._producer.poll(0)
         if self._gone_s and time.monotonic() > self._gone_s + GRACE_S:
             self._producer.purge(blocking=False)
@@ -142,7 +141,7 @@ class KafkaClient:
         self, stored: asyncio.Future[Message], error: KafkaError | None, message: Message
     ) -> None:
         if stored.done():
-            return  # its time was over
+            return  # the attempt has timed out
         if error is None:
             stored.set_result(message)
         elif error.code() in _IN_DOUBT:
@@ -155,7 +154,7 @@ class KafkaClient:
         return self._reason if is_lost else error.str()
 
     def _hear(self, error: KafkaError) -> None:
-        """What no single message is about: brokers that come and go."""
+        """Handle errors that concern the whole client, such as lost brokers."""
         if error.code() == KafkaError._ALL_BROKERS_DOWN or error.fatal():
             self.is_open = False
             self._gone_s = self._gone_s or time.monotonic()
@@ -164,7 +163,7 @@ class KafkaClient:
 
 
 def words(error: KafkaError) -> str:
-    """What the library says of a broker, without when."""
+    """Return librdkafka's error text without its timing details."""
     return _WHEN.sub("", error.str())
 
 
@@ -173,48 +172,48 @@ def _refusal(error: KafkaError) -> Refusal:
 
 
 def settings_of(server: Connection, connect_us_max: int, ca_file: Path | None) -> dict[str, Any]:
-    """What librdkafka is told of a server.
+    """Return the librdkafka configuration for a connection.
 
     Raises:
-        ValueError: its URL or what TLS needs is at fault.
+        ValueError: the connection's URL or TLS settings are invalid.
     """
     is_secured = Options.is_encrypted(server)
-    found: dict[str, Any] = {
+    settings: dict[str, Any] = {
         "bootstrap.servers": ",".join(map(str, hosts_of(server))),
         "client.id": "chronos",
-        "enable.idempotence": True,  # which waits for all replicas in step
-        "partitioner": "murmur2_random",  # as clients in Java choose by the key
+        "enable.idempotence": True,  # also waits for all in-sync replicas
+        "partitioner": "murmur2_random",  # the same partitioning by key as the Java client
         "linger.ms": 1,
-        # A topic's limit is for a batch, and one too long would fail all messages that are in it.
+        # A topic's size limit applies per batch, and an oversized batch fails all its messages.
         "batch.size": BODY_MAX,
         "topic.metadata.propagation.max.ms": UNKNOWN_TOPIC_MS,
         "socket.connection.setup.timeout.ms": max(1_000, connect_us_max // 1_000),
-        "log_level": 0,  # errors are heard, and reported with their attempts
+        "log_level": 0,  # errors arrive by callback and are reported with their attempts
         "security.protocol": "SSL" if is_secured else "PLAINTEXT",
     }
     mechanism = mechanism_of(server)
     if server.username or server.password:
-        found["security.protocol"] = "SASL_SSL" if is_secured else "SASL_PLAINTEXT"
-        found["sasl.mechanism"] = mechanism
-        found["sasl.username"], found["sasl.password"] = server.username, server.password
+        settings["security.protocol"] = "SASL_SSL" if is_secured else "SASL_PLAINTEXT"
+        settings["sasl.mechanism"] = mechanism
+        settings["sasl.username"], settings["sasl.password"] = server.username, server.password
     if is_secured:
-        found["ssl.ca.pem"] = authorities(server, ca_file)
+        settings["ssl.ca.pem"] = authorities(server, ca_file)
     if server.certificate:
-        found["ssl.certificate.pem"] = server.certificate
-        found["ssl.key.pem"] = server.private_key
-    return found
+        settings["ssl.certificate.pem"] = server.certificate
+        settings["ssl.key.pem"] = server.private_key
+    return settings
 
 
 @dispatchers.register("kafka")
 class KafkaDispatcher(Carrier[Options]):
-    """See `Carrier`."""
+    """Dispatcher that produces messages to Kafka topics."""
 
     async def connect(self, server: Connection) -> KafkaClient:
-        """Log in by the mechanism that the URL names."""
+        """Connect to the brokers, using the SASL mechanism that the URL specifies."""
         limits = self.limits
         try:
             client = KafkaClient(settings_of(server, limits.connect_us_max, limits.ca_file))
-        except KafkaException as error:  # a certificate, for example
+        except KafkaException as error:  # for example, an invalid certificate
             raise ValueError(error.args[0].str()) from None
         await client.connected()
         return client

@@ -1,7 +1,7 @@
-"""MQTT 5, whose packets paho writes and reads.
+"""The `mqtt` protocol: an MQTT 5 client that uses paho only to encode packets.
 
-Its own client is not used: it takes a refused message of QoS 2 for a delivered one, and sends later
-what was given up meanwhile.
+Paho's own client is not used, because it treats a rejected QoS 2 message as delivered, and later
+sends messages that have been abandoned.
 """
 
 from __future__ import annotations
@@ -29,20 +29,20 @@ from engine.model.targets.server import hosts_of
 
 VERSION: Final = 5
 OLD: Final = 1
-"""How servers before version 5 refuse it."""
+"""The return code with which servers older than MQTT 5 reject the connection."""
 KEEP_ALIVE_S: Final = 60
 IDS: Final = range(1, 65_536)
 PACKET_MAX: Final = 64 * 1024
-"""So long packets may be that we are sent: answers are short."""
-LOST: Final = "the connection was lost before"
+"""The maximum size of packets from the server, which only sends acknowledgements."""
+LOST: Final = "the connection was lost before the message was sent"
 REFUSED: Final = 0x80
-"""Reason codes from here on mean no."""
+"""Reason codes from this value up indicate failure."""
 LASTING: Final = frozenset({0x87, 0x90, 0x99})
-"""Not authorized, topic name invalid, payload format invalid: another attempt meets the same."""
+"""Reason codes that are not retried: not authorized, invalid topic, invalid payload."""
 
 
 class Packet(NamedTuple):
-    """What the server sent: its kind, the id of the message that it is about, and why."""
+    """A packet from an MQTT server: its type, message ID, reason code and properties."""
 
     kind: int
     about: int
@@ -51,7 +51,7 @@ class Packet(NamedTuple):
 
 
 class MqttClient:
-    """A session that publishes, and subscribes to nothing."""
+    """An MQTT session that only publishes."""
 
     def __init__(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, allowed: Properties | None
@@ -59,11 +59,11 @@ class MqttClient:
         self._reader = reader
         self._writer = writer
         self._allowed = allowed
-        """What the server has said of itself."""
+        """The limits and capabilities that the server announced on connection."""
         self._places = asyncio.Semaphore(getattr(allowed, "ReceiveMaximum", len(IDS)))
         self._ids = cycle(IDS)
         self._published: dict[int, asyncio.Future[Packet]] = {}
-        """By id; one that was given up stays until the server has answered."""
+        """Unacknowledged messages by ID. An abandoned one stays until the server responds."""
         self._pings: deque[asyncio.Future[None]] = deque()
         self._unsent = bytearray()
         self._loop = asyncio.get_running_loop()
@@ -74,73 +74,75 @@ class MqttClient:
 
     @property
     def is_open(self) -> bool:
-        """Whether it has its server."""
+        """Whether the client is still connected to its server."""
         return not self._writer.is_closing()
 
     async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
-        """Publish, and wait until the server has the message as surely as the job wants it."""
-        content_type, others = with_content_type(headers)
-        about = Properties(Kind.PUBLISH)
-        about.PayloadFormatIndicator = 1
-        about.ContentType = content_type
-        about.UserProperty = list(others.items())
+        """Publish a message, and wait for the acknowledgement that its QoS level requires."""
+        content_type, user_properties = with_content_type(headers)
+        properties = Properties(Kind.PUBLISH)
+        properties.PayloadFormatIndicator = 1
+        properties.ContentType = content_type
+        properties.UserProperty = list(user_properties.items())
         if options.expiration_s is not None:
-            about.MessageExpiryInterval = options.expiration_s
-        rest = about.pack() + options.body.encode()
+            properties.MessageExpiryInterval = options.expiration_s
+        payload = properties.pack() + options.body.encode()
         topic = _text(options.topic)
-        self._check(options, len(topic) + len(rest) + 7)
+        self._check(options, len(topic) + len(payload) + 7)
         first = Kind.PUBLISH << 4 | options.qos << 1 | options.retain
         if not options.qos:
-            self._write(first, topic + rest)
+            self._write(first, topic + payload)
             await self._ping()
             return Reply()
         await self._places.acquire()
         if not self.is_open:
-            self._places.release()  # who waits next shall hear of it, too
+            self._places.release()  # wake the next waiter, so that it fails too
             raise NotSent(LOST)
         number = next(number for number in self._ids if number not in self._published)
-        answer = self._published[number] = self._loop.create_future()
-        self._write(first, topic + number.to_bytes(2, "big") + rest)
-        packet = await answer
+        acknowledgement = self._published[number] = self._loop.create_future()
+        self._write(first, topic + number.to_bytes(2, "big") + payload)
+        packet = await acknowledgement
         reason = _name(packet.kind, packet.reason)
         if packet.reason >= REFUSED:
-            words = getattr(packet.said, "ReasonString", "")
-            why = f"{reason}: {words}" if words else reason
-            raise Refusal(f"the server refused it: {why}", is_final=packet.reason in LASTING)
+            reason_text = getattr(packet.said, "ReasonString", "")
+            detail = f"{reason}: {reason_text}" if reason_text else reason
+            raise Refusal(
+                f"the server rejected the message: {detail}", is_final=packet.reason in LASTING
+            )
         return Reply(detail={"reason": reason})
 
     def _check(self, options: Options, size: int) -> None:
-        """Refuse what would make the server end the session, with all that is under way."""
+        """Reject a message that would make the server close the session and fail all others."""
         most = getattr(self._allowed, "MaximumQoS", 2)
         if options.qos > most:
-            raise Refusal(f"the server takes QoS {most} at most", is_final=True)
+            raise Refusal(f"the server supports at most QoS {most}", is_final=True)
         if options.retain and not getattr(self._allowed, "RetainAvailable", 1):
-            raise Refusal("the server retains no messages", is_final=True)
+            raise Refusal("the server does not support retained messages", is_final=True)
         if size > getattr(self._allowed, "MaximumPacketSize", size):
-            raise Refusal("the message is longer than the server takes", is_final=True)
+            raise Refusal("the message exceeds the server's maximum packet size", is_final=True)
 
-    def _write(self, first: int, rest: bytes = b"") -> None:
+    def _write(self, first: int, payload: bytes = b"") -> None:
         if not self.is_open:
             raise NotSent(LOST)
         if not self._unsent:
             self._loop.call_soon(self._flush)
-        self._unsent += _packet(first, rest)
+        self._unsent += _packet(first, payload)
 
     def _flush(self) -> None:
-        """Send what was written in this turn of the loop: each call of the system costs much."""
+        """Send the packets queued in this loop iteration together, to save system calls."""
         if self._unsent and self.is_open:
             self._writer.write(bytes(self._unsent))
         self._unsent.clear()
 
     async def _ping(self) -> None:
-        """Wait until the server has read what was written: it answers in order."""
-        answer = self._loop.create_future()
+        """Ping the server, whose in-order reply proves that it has read all earlier packets."""
+        pong = self._loop.create_future()
         self._write(Kind.PINGREQ << 4)
-        self._pings.append(answer)
-        await answer
+        self._pings.append(pong)
+        await pong
 
     async def _stay(self) -> None:
-        """Show that we are there, and see that the server is."""
+        """Send keep-alive pings, and close the connection if the server stops responding."""
         every_s = getattr(self._allowed, "ServerKeepAlive", KEEP_ALIVE_S) / 2
         try:
             while every_s:
@@ -148,7 +150,7 @@ class MqttClient:
                 async with asyncio.timeout(every_s):
                     await self._ping()
         except TimeoutError:
-            self._end(ConnectionResetError("the server has fallen silent"))
+            self._end(ConnectionResetError("the server stopped responding"))
 
     async def _read(self) -> None:
         while True:
@@ -160,9 +162,9 @@ class MqttClient:
 
     def _take(self, packet: Packet) -> None:
         if packet.kind == Kind.PINGRESP:
-            answer = self._pings.popleft()
-            if not answer.done():
-                answer.set_result(None)
+            pong = self._pings.popleft()
+            if not pong.done():
+                pong.set_result(None)
         elif packet.kind == Kind.PUBREC and packet.reason < REFUSED:
             self._write(Kind.PUBREL << 4 | 2, packet.about.to_bytes(2, "big"))
         elif packet.kind in (Kind.PUBACK, Kind.PUBREC, Kind.PUBCOMP):
@@ -175,20 +177,20 @@ class MqttClient:
                 f"the server ended the connection: {_name(packet.kind, packet.reason)}"
             )
 
-    def _end(self, fault: Exception) -> None:
+    def _end(self, error: Exception) -> None:
         self._flush()
         self._writer.close()
         waiting: list[asyncio.Future[Any]] = [*self._published.values(), *self._pings]
-        for answer in waiting:
-            if not answer.done():
-                answer.set_exception(fault)
+        for future in waiting:
+            if not future.done():
+                future.set_exception(error)
         for _ in self._published:
             self._places.release()
         self._published.clear()
         self._pings.clear()
 
     async def close(self) -> None:
-        """Leave the server."""
+        """Disconnect from the server and fail any pending messages."""
         for task in self._tasks:
             task.cancel()
         if self.is_open:
@@ -203,14 +205,14 @@ def _text(text: str) -> bytes:
     return len(data).to_bytes(2, "big") + data
 
 
-def _packet(first: int, rest: bytes) -> bytes:
-    size: bytes = VariableByteIntegers.encode(len(rest))
-    return bytes([first]) + size + rest
+def _packet(first: int, payload: bytes) -> bytes:
+    size: bytes = VariableByteIntegers.encode(len(payload))
+    return bytes([first]) + size + payload
 
 
 @lru_cache(maxsize=256)
 def _name(kind: int, reason: int) -> str:
-    """A reason in the words of the standard."""
+    """Return the standard name of an MQTT reason code."""
     try:
         return ReasonCode(kind, identifier=reason).getName()
     except (KeyError, ValueError):
@@ -218,10 +220,10 @@ def _name(kind: int, reason: int) -> str:
 
 
 async def _next(reader: asyncio.StreamReader) -> Packet:
-    """The next packet.
+    """Read the next packet from an MQTT server.
 
     Raises:
-        Exception: the connection has ended, or what it sent is no packet.
+        Exception: the connection has closed, or the data is not a valid packet.
     """
     kind = (await reader.readexactly(1))[0] >> 4
     size = b""
@@ -231,51 +233,56 @@ async def _next(reader: asyncio.StreamReader) -> Packet:
             raise ValueError("the server does not speak MQTT")
     length, _ = VariableByteIntegers.decode(size)
     if length > PACKET_MAX:
-        raise ValueError("the server sent a packet that is longer than it may be")
+        raise ValueError("the server sent a packet that exceeds the size limit")
     return _read_packet(kind, await reader.readexactly(length))
 
 
-def _read_packet(kind: int, rest: bytes) -> Packet:
-    """A packet of its kind; what is left out at its end means that all is well."""
+def _read_packet(kind: int, data: bytes) -> Packet:
+    """Parse a packet's body. An omitted reason code means success."""
     about = 0
     if kind == Kind.CONNACK:
-        rest = rest[1:]  # whether it knows the session, which is new
+        data = data[1:]  # skip the session-present flag, since the session is always new
     elif kind in (Kind.PUBACK, Kind.PUBREC, Kind.PUBCOMP):
-        about, rest = int.from_bytes(rest[:2], "big"), rest[2:]
-    said = None
-    if len(rest) > 1:
-        said = Properties(kind)
-        said.unpack(rest[1:])
-    return Packet(kind, about, rest[0] if rest else 0, said)
+        about, data = int.from_bytes(data[:2], "big"), data[2:]
+    properties = None
+    if len(data) > 1:
+        properties = Properties(kind)
+        properties.unpack(data[1:])
+    return Packet(kind, about, data[0] if data else 0, properties)
 
 
 async def _session(
     reader: asyncio.StreamReader, writer: asyncio.StreamWriter, server: Connection
 ) -> MqttClient:
-    """A client that is logged in."""
-    about = Properties(Kind.CONNECT)
-    about.MaximumPacketSize = PACKET_MAX
-    flags, login = 0x02, b""  # a session of its own, which ends with the connection
+    """Perform the MQTT handshake and return the connected client."""
+    properties = Properties(Kind.CONNECT)
+    properties.MaximumPacketSize = PACKET_MAX
+    flags, login = 0x02, b""  # a clean session, which ends with the connection
     for bit, text in ((0x80, server.username), (0x40, server.password)):
         if text:
             flags |= bit
             login += _text(text)
     start = _text("MQTT") + bytes([VERSION, flags]) + KEEP_ALIVE_S.to_bytes(2, "big")
-    name = _text(f"chronos{secrets.token_hex(8)}")  # as long as every server takes it
-    writer.write(_packet(Kind.CONNECT << 4, start + about.pack() + name + login))
-    answer = await _next(reader)
-    if answer.kind != Kind.CONNACK or answer.reason:
-        why = "it speaks no MQTT 5" if answer.reason == OLD else _name(answer.kind, answer.reason)
-        raise ConnectionRefusedError(f"the server said no: {why}")
-    return MqttClient(reader, writer, answer.said)
+    # within the length that every server must accept
+    name = _text(f"chronos{secrets.token_hex(8)}")
+    writer.write(_packet(Kind.CONNECT << 4, start + properties.pack() + name + login))
+    response = await _next(reader)
+    if response.kind != Kind.CONNACK or response.reason:
+        reason = (
+            "it does not support MQTT 5"
+            if response.reason == OLD
+            else _name(response.kind, response.reason)
+        )
+        raise ConnectionRefusedError(f"the server rejected the connection: {reason}")
+    return MqttClient(reader, writer, response.said)
 
 
 @dispatchers.register("mqtt")
 class MqttDispatcher(Carrier[Options]):
-    """See `Carrier`."""
+    """Dispatcher that publishes messages to MQTT brokers."""
 
     async def connect(self, server: Connection) -> MqttClient:
-        """Log in by a password, by a certificate, or by nothing."""
+        """Connect to a broker with a password, a client certificate or no credentials."""
         context = context_by_scheme(server, Options.SECURED, self.limits.ca_file)
 
         async def reach(host: str, port: int) -> MqttClient:

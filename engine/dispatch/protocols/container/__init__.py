@@ -1,4 +1,4 @@
-"""Containers on an engine: each is started once, and followed to its end by whoever leads."""
+"""The `container` protocol. Each container starts once, and any leader can follow it."""
 
 from __future__ import annotations
 
@@ -39,22 +39,23 @@ from engine.model.targets.line import OUTPUT_MAX
 log = structlog.get_logger(__name__)
 
 KEPT: Final = timedelta(minutes=10)
-"""So long ended containers stay, for a node that takes the lead and asks how they ended."""
+"""How long finished containers are retained, so that a new leader can read their result."""
 TIDY_S: Final = 30.0
 _NONE_HERE: Final = (
-    "this node has no engine for containers; name a connection, or the engine's socket as "
+    "this node has no container engine; specify a connection, or set "
     "dispatcher.containers.socket in the node's configuration"
 )
 
 
 @dispatchers.register("container")
 class ContainerDispatcher(Carrier[Options]):
-    """See `Carrier`.
+    """Dispatcher that runs containers on a Docker or Podman engine.
 
     Args:
-        socket: of the engine of this node, where jobs may use that.
-        is_alone: whether no other node will lead, which has another engine.
-        on_live: is shown what containers write.
+        socket: the socket of this node's own engine, if jobs may use it.
+        is_alone: whether this is the only node, so that no leader with a different engine can take
+            over.
+        on_live: receives the output of running containers.
     """
 
     def __init__(
@@ -71,11 +72,11 @@ class ContainerDispatcher(Carrier[Options]):
         self._is_alone = is_alone
         self._on_live = on_live
         self._runs: dict[Attempt, Run] = {}
-        # What is kept of the output is the job's to say.
+        # Each job sets its own limit for stored output.
         super().__init__(reactor, replace(limits, response_bytes_max=OUTPUT_MAX), clock, may_send)
 
     def begin(self, request: Request) -> None:
-        """As in `Dispatcher`; a job that names no engine has the one of this node."""
+        """Start an attempt, using this node's engine if the job specifies no connection."""
         if request.server is None:
             if self._socket is None:
                 raise Unsendable(_NONE_HERE, is_final=True)
@@ -84,7 +85,7 @@ class ContainerDispatcher(Carrier[Options]):
         super().begin(request)
 
     async def connect(self, server: Connection) -> _Client:
-        """An engine that answers."""
+        """Connect to a container engine and negotiate its API version."""
         engine = Engine(server, self.limits.ca_file)
         try:
             await engine.greet()
@@ -94,7 +95,7 @@ class ContainerDispatcher(Carrier[Options]):
         return _Client(engine, partial(self._follow, engine))
 
     async def _follow(self, engine: Engine, options: Options, request: Request) -> Reply:
-        """Start the container of a run, unless it is there, and wait for its end."""
+        """Start a run's container unless it already exists, and wait for it to end."""
         execution = request.execution
 
         def show(text: str) -> None:
@@ -108,14 +109,14 @@ class ContainerDispatcher(Carrier[Options]):
             await run.close()
 
     async def carry(self, request: Request) -> AttemptResult:
-        """As in `Carrier`."""
+        """Run an attempt's container and return its result."""
         try:
             return await super().carry(request)
         finally:
             self._runs.pop((request.execution.id, request.execution.attempt), None)
 
     def overdue(self, request: Request, attempt: Progress) -> AttemptResult:
-        """As in `Carrier`; that a container takes long is not its engine's fault."""
+        """Return the result of a timeout, which does not count against the container engine."""
         run = self._runs.get((request.execution.id, request.execution.attempt))
         if run is None:
             return super().overdue(request, attempt)
@@ -126,7 +127,7 @@ class ContainerDispatcher(Carrier[Options]):
 
 
 class _Client:
-    """As a `Carrier` wants it; removes what ended a while ago."""
+    """A `Carrier` client for one container engine, which also removes old containers."""
 
     def __init__(self, engine: Engine, run: Callable[[Options, Request], Awaitable[Reply]]):
         self._engine = engine
@@ -149,7 +150,7 @@ class _Client:
 
     async def close(self) -> None:
         self._tidying.cancel()
-        if self._sending:  # they may have to end their containers
+        if self._sending:  # they may still need to stop their containers
             await asyncio.wait(self._sending)
         await self._engine.close()
 
@@ -158,5 +159,5 @@ class _Client:
             await asyncio.sleep(TIDY_S)
             try:
                 await tidy(self._engine, KEPT)
-            except (OSError, Refusal) as fault:
-                log.debug("ended containers are not removed", error=str(fault))
+            except (OSError, Refusal) as error:
+                log.debug("failed to remove finished containers", error=str(error))

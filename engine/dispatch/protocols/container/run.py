@@ -1,4 +1,4 @@
-"""The container of one attempt: its configuration, its output and its end."""
+"""Runs the container of one attempt: its configuration, output and result."""
 
 from __future__ import annotations
 
@@ -26,21 +26,21 @@ log = structlog.get_logger(__name__)
 
 LABEL: Final = "chronos.execution"
 GRACE_S: Final = 2
-"""Between SIGTERM and SIGKILL."""
+"""Seconds between SIGTERM and SIGKILL when a container is stopped."""
 MEASURED_S: Final = (0.5, 30.0)
-"""How soon its memory is looked at first, and how seldom later."""
+"""The first and the longest interval between samples of a container's memory use."""
 LAST_WORDS_S: Final = 3.0
-"""So long its output is read once a container is over."""
+"""How long a container's remaining output is read after it has exited."""
 
 
 class Run(Work[str]):
-    """See the module; a container is known by its name.
+    """The container of one attempt. Its handle is the container's name.
 
     Args:
-        engine: where it runs.
-        options: of its job, with secrets in them.
+        engine: the engine that runs the container.
+        options: the job's container options, with secrets resolved.
         request: the attempt.
-        show: takes the output as it comes, and before it how its image is fetched.
+        show: receives the progress of pulling the image, then the output as it arrives.
     """
 
     def __init__(self, engine: Engine, options: Options, request: Request, show: OnOutput):
@@ -56,49 +56,49 @@ class Run(Work[str]):
         self._memory = 0
         self._is_pulling = self._is_read = self._is_stopped = False
         self.has_begun = False
-        """Whether anything of it may have run."""
+        """Whether the container may have started running."""
         self._starting: asyncio.Task[None] | None = None
         self._giving = AsyncExitStack()
 
     async def find(self) -> str | None:
-        """As in `Work`; one that starts just now is waited for."""
+        """Return the run's running or successful container, after any pending start."""
         if self._starting is not None:
             await asyncio.wait((self._starting,))
-        for one in await self._engine.labelled(f"{LABEL}={self._request.execution.id}"):
-            if one.is_running or (one.has_ended and self._is_success(one)):
-                return one.name
+        for container in await self._engine.labelled(f"{LABEL}={self._request.execution.id}"):
+            if container.is_running or (container.has_ended and self._is_success(container)):
+                return container.name
         return None
 
     async def start(self) -> str:
-        """As in `Work`."""
+        """Create and start the container, pulling its image if necessary."""
         if self._options.pull == "always":
             await self._pull()
         config = config_of(self._options, self._request)
         try:
             await self._engine.create(self._name, config)
-        except Refused as no:
-            # Podman has other words than Docker for a name that is taken.
-            known = await self._engine.look(self._name)
-            if known is not None:
-                if known.is_running or known.has_ended:
+        except Refused as refusal:
+            # Docker and Podman report a duplicate name differently, so check for the container.
+            existing = await self._engine.look(self._name)
+            if existing is not None:
+                if existing.is_running or existing.has_ended:
                     return self._name
                 await self._discard()
-            elif no.status != NOT_FOUND or self._options.pull == "never":
+            elif refusal.status != NOT_FOUND or self._options.pull == "never":
                 raise
             else:
                 await self._pull()
             await self._engine.create(self._name, config)
-        # An engine that was asked goes on, also where nobody waits for its answer any more.
+        # The engine finishes a start request even if the caller stops waiting for it.
         self._starting = asyncio.create_task(self._begin())
         await asyncio.shield(self._starting)
         return self._name
 
     async def _discard(self) -> None:
-        """Remove a container that never began: what it was to read went with whoever made it."""
+        """Remove a container that never started, whose input was lost with its creator."""
         try:
             await self._engine.remove(self._name)
-        except Refused as no:  # it begins just now, so there is another look at it
-            raise ConnectionError(str(no)) from None
+        except Refused as refusal:  # it has just started, so retry and inspect it again
+            raise ConnectionError(str(refusal)) from None
 
     async def _begin(self) -> None:
         if text := self._options.input:
@@ -107,35 +107,37 @@ class Run(Work[str]):
         await self._engine.start(self._name)
 
     async def outcome(self, handle: str) -> Reply:
-        """As in `Work`."""
+        """Wait for the container to exit, and return its output or raise `Refusal`."""
         self._name, self.has_begun = handle, True
         reading = asyncio.create_task(self._read(handle))
         measuring = asyncio.create_task(self._measure(handle)) if self._options.memory else None
         try:
             try:
                 await self._engine.wait(handle)
-            except Refused as no:
-                if no.status != NOT_FOUND:
+            except Refused as refusal:
+                if refusal.status != NOT_FOUND:
                     raise
             await asyncio.wait((reading,), timeout=LAST_WORDS_S)
-            found = await self._engine.look(handle)
+            container = await self._engine.look(handle)
         finally:
             reading.cancel()
             if measuring is not None:
                 measuring.cancel()
-        if found is not None and found.is_running:
-            raise ConnectionError("its engine does not wait for its end any more")
+        if container is not None and container.is_running:
+            raise ConnectionError(
+                "the container engine stopped waiting while the container was still running"
+            )
         if not self._is_read:
-            self._log_fault = self._log_fault or "it was not read to its end"
-        if found is None:
-            reason = "somebody removed its container before it said how it ended"
+            self._log_fault = self._log_fault or "the container's log was not read to the end"
+        if container is None:
+            reason = "the container was removed before its exit status could be read"
             raise Refusal(reason, self.so_far(), is_doubtful=True)
-        reply = self.so_far(found.exit_status)
-        if self._is_success(found):
+        reply = self.so_far(container.exit_status)
+        if self._is_success(container):
             if self._request.execution.captures_output:
                 return reply._replace(output=await self._step_output(handle))
             return reply
-        raise Refusal(self._fault_of(found), reply, is_doubtful=True)
+        raise Refusal(self._fault_of(container), reply, is_doubtful=True)
 
     async def _step_output(self, container: str) -> str:
         """Read the standard output of a container that has ended."""
@@ -151,87 +153,91 @@ class Run(Work[str]):
         return stdout.step_output()
 
     async def stop(self, handle: str) -> None:
-        """As in `Work`; nothing is left that the next attempt could take for well done."""
+        """Stop and remove the container, so that the next attempt cannot take it for a success."""
         await self._engine.stop(handle, GRACE_S)
         self._is_stopped = True
         await self._engine.remove(handle)
 
     async def close(self) -> None:
-        """Leave it, over or not."""
+        """Release the container's input stream, whether or not it has finished."""
         await self._giving.aclose()
 
     def so_far(self, exit_status: int = 0) -> Reply:
-        """What it has written, and how it ended; it is asked once."""
+        """Return the container's output so far and its exit status. Call this only once."""
         detail = {"container": self._name, "log": self._log_fault, "memory": self._memory}
-        said: dict[str, Any] = {name: one for name, one in detail.items() if one}
-        return Reply(self._output.over(), exit_status, said | {"bytes": self._output.written})
+        present: dict[str, Any] = {name: value for name, value in detail.items() if value}
+        return Reply(self._output.over(), exit_status, present | {"bytes": self._output.written})
 
     def overdue(self, timeout_us: int) -> str:
-        """What to say once its time is over."""
+        """Return the error message for an attempt that has timed out."""
         within = f"within {timeout_us / 1e6:.1f} s"
         if not self.has_begun:
-            return f"not begun {within}{', as its image was fetched' if self._is_pulling else ''}"
-        ended = "and ended" if self._is_stopped else "and its engine did not say that it ended it"
-        return f"not over {within}, {ended}"
+            return (
+                f"did not start {within}{', while pulling its image' if self._is_pulling else ''}"
+            )
+        ended = "and ended" if self._is_stopped else "and the engine did not confirm stopping it"
+        return f"did not finish {within}, {ended}"
 
-    def _is_success(self, found: Container) -> bool:
-        return found.exit_status in self._options.success_codes
+    def _is_success(self, container: Container) -> bool:
+        return container.exit_status in self._options.success_codes
 
-    def _fault_of(self, found: Container) -> str:
-        ran = Ran(began=True, exit_status=found.exit_status, error=found.error)
-        fault = error_of(ran, self._options.success_codes, 0)
-        if found.is_out_of_memory:
+    def _fault_of(self, container: Container) -> str:
+        ran = Ran(began=True, exit_status=container.exit_status, error=container.error)
+        error = error_of(ran, self._options.success_codes, 0)
+        if container.is_out_of_memory:
             most = self._options.memory
-            fault += f"; it used more than {most} MiB of memory" if most else "; memory ran out"
-        return fault
+            error += f"; it used more than {most} MiB of memory" if most else "; memory ran out"
+        return error
 
     async def _pull(self) -> None:
         options, self._is_pulling = self._options, True
         user, password = options.registry_user, options.registry_password
         try:
-            async for told in self._engine.pull(options.image, user, password):
-                self._show(f"{told}\n")
-        except Refused as no:
-            raise Refusal(f"{options.image} was not fetched: {no}") from None
+            async for progress in self._engine.pull(options.image, user, password):
+                self._show(f"{progress}\n")
+        except Refused as refusal:
+            raise Refusal(f"the image {options.image} could not be pulled: {refusal}") from None
         self._is_pulling = False
 
     async def _read(self, container: str) -> None:
-        """Take what it writes; where a log breaks off, it is read anew and goes on there."""
+        """Read the container's log, resuming at the same position if the stream breaks."""
         while True:
             try:
                 await self._take(self._engine.log(container))
-                found = await self._engine.look(container)
-                if found is None or not found.is_running:  # else the engine stops, and not the log
+                state = await self._engine.look(container)
+                # otherwise the engine is restarting and the log continues
+                if state is None or not state.is_running:
                     self._is_read = True
                     break
-            except Refused as no:  # some engines send their logs elsewhere
-                self._log_fault = str(no)
+            except Refused as refusal:  # some logging drivers do not support reading
+                self._log_fault = str(refusal)
                 break
-            except OSError as fault:
-                log.debug("a log broke off", error=str(fault))
+            except OSError as error:
+                log.debug("container log stream was interrupted", error=str(error))
             await asyncio.sleep(AGAIN_S)
 
     async def _measure(self, container: str) -> None:
-        """Note the most MiB that it was seen to use: it may be given more than it needs."""
+        """Record the container's peak memory use in MiB, to detect oversized memory limits."""
         pause, seldom = MEASURED_S
-        with suppress(Refused, OSError):  # it is over, or its engine does not count
+        # the container has exited, or its engine has no statistics
+        with suppress(Refused, OSError):
             while True:
                 await asyncio.sleep(pause)
                 self._memory = max(self._memory, await self._engine.memory(container))
                 pause = min(2 * pause, seldom)
 
     async def _take(self, written: AsyncIterator[bytes]) -> None:
-        known = self._output.written
+        skip = self._output.written
         async for data in written:
-            new = data[known:]
-            known -= len(data) - len(new)
+            new = data[skip:]
+            skip -= len(data) - len(new)
             if new:
                 self._output.data_received(new)
                 await self._gate.opened()
 
 
 class _Gate(asyncio.ReadTransport):
-    """Holds back what floods the output."""
+    """A transport stub through which `Output` pauses a container that writes too fast."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -252,14 +258,14 @@ class _Gate(asyncio.ReadTransport):
 
 
 async def tidy(engine: Engine, kept: timedelta) -> None:
-    """Remove containers of runs that ended so long ago: no node asks for them any more."""
-    for one in await engine.ended_before(LABEL, kept):
-        with suppress(Refused):  # another node was quicker
-            await engine.remove(one)
+    """Remove the containers of runs that ended more than `kept` ago."""
+    for name in await engine.ended_before(LABEL, kept):
+        with suppress(Refused):  # another node removed it first
+            await engine.remove(name)
 
 
 def config_of(options: Options, request: Request) -> dict[str, Any]:
-    """What an engine is told of a container."""
+    """Return the engine's configuration for an attempt's container."""
     execution, spec = request.execution, request.job.spec
     env = options.env | order_of(request).variables()
     bounds = {

@@ -1,4 +1,4 @@
-"""gRPC, by its own client: any unary method, whose messages are written and shown as JSON."""
+"""The `grpc` protocol, which calls any unary method with messages written as JSON."""
 
 from __future__ import annotations
 
@@ -29,8 +29,8 @@ from engine.model.job import WebhookAuth
 from engine.model.targets.grpc import Grpc as Options
 from engine.model.targets.server import hosts_of
 
-# Read when the first channel is made. What a node forks writes a snapshot and calls nobody;
-# gRPC would log each time that it cannot prepare for more.
+# Read when the first channel is created. A node only forks to write a snapshot, which makes no
+# calls, and gRPC would log a warning on every fork.
 os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "false")
 
 FINAL: Final = frozenset(
@@ -40,9 +40,9 @@ FINAL: Final = frozenset(
         *(StatusCode.FAILED_PRECONDITION, StatusCode.OUT_OF_RANGE),
     }
 )
-"""The same call gets the same answer until somebody changes something."""
+"""Status codes that are not retried, because the same call would fail the same way."""
 REFUSED: Final = FINAL | {StatusCode.ABORTED}
-"""Said by a server that did nothing. The others also come from a client that lost its server."""
+"""Status codes that prove the server did nothing. Others may mean a lost connection."""
 LOOKUP_S: Final = 5.0
 """The timeout of a call that the job did not ask for: a type lookup or a login check."""
 _TOO_LARGE: Final = "message larger than max"
@@ -57,16 +57,16 @@ _LOGIN_UNCHECKED: Final = (
 
 _OPTIONS: Final = (
     ("grpc.primary_user_agent", USER_AGENT),
-    ("grpc.enable_retries", 0),  # whether and when an attempt is repeated is the log's to say
+    ("grpc.enable_retries", 0),  # retries follow the job's policy, not gRPC's
     ("grpc.service_config_disable_resolution", 1),
     ("grpc.enable_http_proxy", 0),
-    # Else a new channel waits as long as others have failed to reach the same server.
+    # Otherwise a new channel inherits the backoff of others that failed to reach the server.
     ("grpc.use_local_subchannel_pool", 1),
 )
 
 
 class GrpcClient:
-    """A channel, and what is known of its server's methods."""
+    """A gRPC channel to one server, with a cache of its method descriptors."""
 
     def __init__(self, channel: grpc.aio.Channel, server: Connection):
         self._channel = channel
@@ -76,18 +76,18 @@ class GrpcClient:
 
     @property
     def is_open(self) -> bool:
-        """Whether it has its server."""
+        """Whether the channel is connected to its server."""
         return self._channel.get_state() is ChannelConnectivity.READY
 
     async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
-        """Call the method, with the job's time-out as deadline."""
+        """Call the gRPC method, using the job's timeout as the deadline."""
         loop = asyncio.get_running_loop()
         deadline = loop.time() + request.job.spec.timeout_us / 1e6
         reflection = Reflection(self._channel, _metadata(self._login | options.headers))
         method, message = await self._packed(options, reflection)
         call = self._channel.unary_unary(f"/{options.method}")
         try:
-            answer = await call(
+            response = await call(
                 message,
                 timeout=request.job.spec.timeout_us / 1e6,
                 metadata=_metadata(self._login | headers),
@@ -97,7 +97,7 @@ class GrpcClient:
         # A slow type lookup must not turn a call that has succeeded into a timeout.
         reflection = reflection._replace(timeout_s=min(LOOKUP_S, (deadline - loop.time()) / 4))
         captures_output = request.execution.captures_output
-        return await method.reply(answer, reflection, captures_output=captures_output)
+        return await method.reply(response, reflection, captures_output=captures_output)
 
     async def check_login(self) -> bool:
         """Call the standard services with the credentials, because connecting does not send them.
@@ -128,35 +128,37 @@ class GrpcClient:
         return any([await probe(path, {}) in _DENIED for path in passed])
 
     async def _packed(self, options: Options, reflection: Reflection) -> tuple[Method, bytes]:
-        """The method, and its message in bytes."""
+        """Look up the method, and return it with the serialized request message."""
         key = options.method, options.descriptors or self._descriptors
-        known = self._methods.get(key)
-        if known is not None:
+        cached = self._methods.get(key)
+        if cached is not None:
             try:
-                return known, await known.packed(options.body, reflection)
-            except ParseError:  # the server may have learned of more since it was asked
+                return cached, await cached.packed(options.body, reflection)
+            except ParseError:  # the server's schema may have changed since it was cached
                 pass
-        found = self._methods[key] = await find_method(reflection, *key)
+        method = self._methods[key] = await find_method(reflection, *key)
         try:
-            return found, await found.packed(options.body, reflection)
+            return method, await method.packed(options.body, reflection)
         except ParseError as error:
-            reason = f"its body is no {found.request_type}: {error}"
+            reason = f"the job's body is not a valid {method.request_type}: {error}"
             raise Refusal(reason, is_final=True) from None
 
     async def close(self) -> None:
-        """Leave the server."""
+        """Close the channel."""
         await self._channel.close()
 
 
 @dispatchers.register("grpc")
 class GrpcDispatcher(Carrier[Options]):
-    """See `Carrier`."""
+    """Dispatcher that calls unary gRPC methods."""
 
     async def connect(self, server: Connection) -> GrpcClient:
-        """A channel that has reached its server."""
-        (host, port), *others = hosts_of(server)
-        if others:
-            raise ValueError("its address has several hosts; a name may stand for them")
+        """Open a gRPC channel and wait until it is connected."""
+        (host, port), *other_hosts = hosts_of(server)
+        if other_hosts:
+            raise ValueError(
+                "the connection lists several hosts; use one DNS name that resolves to all of them"
+            )
         address = f"ipv6:[{host}]:{port}" if ":" in host else f"dns:///{host}:{port}"
         if Options.is_encrypted(server):
             credentials = grpc.ssl_channel_credentials(
@@ -185,10 +187,10 @@ class GrpcDispatcher(Carrier[Options]):
 
 
 async def _ready(channel: grpc.aio.Channel) -> None:
-    """Wait until a channel has its server, or has failed to reach it once."""
+    """Wait until a channel is connected, or raise an error on its first failure."""
     while (state := channel.get_state(try_to_connect=True)) is not ChannelConnectivity.READY:
         if state is ChannelConnectivity.TRANSIENT_FAILURE:
-            try:  # only a call is told why; it fails at once
+            try:  # only a call reveals the reason; it fails immediately
                 await channel.unary_unary(_HEALTH)(b"")
             except grpc.aio.AioRpcError as error:
                 if error.code() is StatusCode.UNAVAILABLE:
@@ -198,7 +200,7 @@ async def _ready(channel: grpc.aio.Channel) -> None:
 
 
 def _login(server: Connection) -> dict[str, str]:
-    """The metadata that log in; a password without a user is a token."""
+    """Return the authorization metadata. A password without a username is a bearer token."""
     if not server.password:
         return {}
     auth = WebhookAuth(
@@ -211,14 +213,16 @@ def _login(server: Connection) -> dict[str, str]:
 
 
 def _metadata(headers: dict[str, str]) -> Metadata:
-    """Headers as gRPC has them; binary ones are written as base64."""
+    """Convert headers to gRPC metadata, decoding `-bin` values from base64."""
     try:
         return tuple(
             (key, b64decode(value) if key.endswith("-bin") else value)
             for key, value in {name.lower(): value for name, value in headers.items()}.items()
         )
     except ValueError:
-        raise Refusal("metadata whose name ends in -bin is no base64", is_final=True) from None
+        raise Refusal(
+            "metadata whose name ends in -bin must have a base64 value", is_final=True
+        ) from None
 
 
 def _refusal(error: grpc.aio.AioRpcError) -> Refusal:

@@ -30,7 +30,7 @@ class TypeResolver:
         """The type that the conversion needed and did not find."""
 
     def FindMessageTypeByName(self, name: str) -> Descriptor:  # noqa: N802  # called by protobuf
-        """As in `DescriptorPool`."""
+        """Return the descriptor of a message type, recording its name if it is missing."""
         try:
             return self._extra.get(name) or self._pool.FindMessageTypeByName(name)
         except KeyError:
@@ -39,7 +39,7 @@ class TypeResolver:
 
 
 def message_value(message: Any, types: TypeResolver) -> Any:
-    """A message as expressions see it.
+    """Convert a protobuf message to the value that workflow expressions see.
 
     Unlike in protobuf's JSON mapping, default values are included and 64-bit integers are numbers.
     """
@@ -63,7 +63,9 @@ def _with_integers(value: Any, descriptor: Descriptor, types: TypeResolver) -> A
             continue
         if field.message_type is not None and field.message_type.GetOptions().map_entry:
             entry = field.message_type.fields_by_name["value"]
-            value[key] = {at: _field(child, entry, types) for at, child in value[key].items()}
+            value[key] = {
+                map_key: _field(child, entry, types) for map_key, child in value[key].items()
+            }
         elif field.is_repeated:
             value[key] = [_field(child, field, types) for child in value[key]]
         else:

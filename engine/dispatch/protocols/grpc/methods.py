@@ -1,4 +1,4 @@
-"""What a method takes and answers: told by its server, or by descriptors that people gave."""
+"""Finds a gRPC method's message types, by server reflection or from supplied descriptors."""
 
 from __future__ import annotations
 
@@ -27,15 +27,15 @@ from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.model.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, unavailable, value_output
 
 VERSIONS: Final = ("v1", "v1alpha")
-"""Of reflection: the messages of both are the same."""
+"""The versions of the reflection service to try. Both use the same messages."""
 FILES_MAX: Final = 1_000
-"""So many files may describe a method, whatever a server says."""
+"""The maximum number of descriptor files that are fetched for one method."""
 TYPES_MAX: Final = 100
-"""The most types of `Any` values that are looked up for one method."""
+"""The maximum number of `Any` types that are looked up for one method."""
 INLINE_MAX: Final = 16 * 1024
 """A larger response is converted in a thread, so that other calls do not wait for it."""
 _DENIED: Final = (StatusCode.UNAUTHENTICATED, StatusCode.PERMISSION_DENIED)
-_GIVE: Final = "give its connection the descriptors"
+_GIVE: Final = "add the service's descriptors to the connection"
 
 Metadata: TypeAlias = tuple[tuple[str, Any], ...]
 
@@ -59,11 +59,11 @@ class Method:
         self._extra: dict[str, Descriptor] = {}
 
     async def packed(self, text: str, reflection: Reflection) -> bytes:
-        """Serialize a request that is written as JSON.
+        """Serialize a gRPC request that is written as JSON.
 
         Raises:
-            ParseError: it does not match the request type.
-            Refusal: it holds an `Any` of a type that the server does not describe.
+            ParseError: the JSON does not match the request type.
+            Refusal: the request has an `Any` of a type that the server does not describe.
         """
         while True:
             types = TypeResolver(self._pool, self._extra)
@@ -104,7 +104,9 @@ class Method:
 
     async def _add_type(self, name: str, reflection: Reflection) -> None:
         if len(self._extra) >= TYPES_MAX:
-            raise Refusal(f"its Any fields hold more than {TYPES_MAX} types", is_final=True)
+            raise Refusal(
+                f"the message's Any fields contain more than {TYPES_MAX} types", is_final=True
+            )
         try:
             files = await _asked(reflection, name)
             self._extra[name] = _pool_of(files).FindMessageTypeByName(name)
@@ -113,11 +115,11 @@ class Method:
 
 
 async def find_method(reflection: Reflection, name: str, descriptors: str) -> Method:
-    """A method by `package.Service/Method`.
+    """Look up a gRPC method by `package.Service/Method`.
 
     Raises:
-        Refusal: there is none of that name, or nobody says what it takes.
-        NotSent: its server could not be asked.
+        Refusal: the method does not exist, or its message types are not available.
+        NotSent: the server's reflection service could not be reached.
     """
     service, _, short = name.partition("/")
     files = _files_in(descriptors) if descriptors else await _asked(reflection, service)
@@ -125,8 +127,10 @@ async def find_method(reflection: Reflection, name: str, descriptors: str) -> Me
         pool = _pool_of(files)
         method = pool.FindServiceByName(service).methods_by_name.get(short)
     except (KeyError, TypeError):
-        reason = f"the descriptors have no {service}, or lack what it imports"
-        raise Refusal(f"{reason}; protoc --include_imports adds that", is_final=True) from None
+        reason = f"the descriptors do not include {service} or the files that it imports"
+        raise Refusal(
+            f"{reason}; generate them with protoc --include_imports", is_final=True
+        ) from None
     if method is None:
         raise Refusal(f"{service} has no method {short}", is_final=True)
     if method.client_streaming or method.server_streaming:
@@ -142,16 +146,16 @@ def _pool_of(files: list[FileDescriptorProto]) -> DescriptorPool:
 
 
 def _linked(files: list[FileDescriptorProto]) -> list[FileDescriptorProto]:
-    """The same; each names all others that it uses, which some servers leave out."""
+    """Add the imports that some servers omit from their file descriptors."""
     homes = {
-        f"{file.package}.{one.name}": file.name
+        f"{file.package}.{definition.name}": file.name
         for file in files
-        for one in (*file.message_type, *file.enum_type)
+        for definition in (*file.message_type, *file.enum_type)
     }
     for file in files:
         for used in _used(file.message_type):
             name = used.removeprefix(".")
-            while name and name not in homes:  # within another message
+            while name and name not in homes:  # a type nested in another message
                 name = name.rpartition(".")[0]
             home = homes.get(name, file.name)
             if home != file.name and home not in file.dependency:
@@ -174,7 +178,7 @@ def _files_in(descriptors: str) -> list[FileDescriptorProto]:
 
 
 async def _asked(reflection: Reflection, service: str) -> list[FileDescriptorProto]:
-    """What a server says of a service, and of all that this needs."""
+    """Fetch the descriptors of a service and its dependencies by server reflection."""
     for version in VERSIONS:
         try:
             return await _reflected(reflection, version, service)
@@ -190,27 +194,29 @@ async def _asked(reflection: Reflection, service: str) -> list[FileDescriptorPro
 async def _reflected(
     reflection: Reflection, version: str, service: str
 ) -> list[FileDescriptorProto]:
-    # A stream in both directions, of which each question has one of its own: as a unary call.
-    ask = reflection.channel.unary_unary(
+    # Reflection is a bidirectional stream, but each request is sent as its own unary call.
+    call = reflection.channel.unary_unary(
         f"/grpc.reflection.{version}.ServerReflection/ServerReflectionInfo",
         request_serializer=ServerReflectionRequest.SerializeToString,
         response_deserializer=ServerReflectionResponse.FromString,
     )
-    found: dict[str, FileDescriptorProto] = {}
-    wanted = [ServerReflectionRequest(file_containing_symbol=service)]
-    asked: set[str] = set()
-    while wanted:
-        answer = await ask(wanted.pop(), metadata=reflection.metadata, timeout=reflection.timeout_s)
-        if answer.HasField("error_response"):
-            said = answer.error_response.error_message
-            raise Refusal(f"the server knows no {service}: {said}", is_final=True)
-        for data in answer.file_descriptor_response.file_descriptor_proto:
+    files: dict[str, FileDescriptorProto] = {}
+    pending = [ServerReflectionRequest(file_containing_symbol=service)]
+    requested: set[str] = set()
+    while pending:
+        response = await call(
+            pending.pop(), metadata=reflection.metadata, timeout=reflection.timeout_s
+        )
+        if response.HasField("error_response"):
+            message = response.error_response.error_message
+            raise Refusal(f"the server knows no {service}: {message}", is_final=True)
+        for data in response.file_descriptor_response.file_descriptor_proto:
             file = FileDescriptorProto.FromString(data)
-            found[file.name] = file
-        needed = {name for file in found.values() for name in file.dependency}
-        for name in sorted(needed - found.keys() - asked):
-            asked.add(name)
-            wanted.append(ServerReflectionRequest(file_by_filename=name))
-        if len(found) + len(wanted) > FILES_MAX:
+            files[file.name] = file
+        needed = {name for file in files.values() for name in file.dependency}
+        for name in sorted(needed - files.keys() - requested):
+            requested.add(name)
+            pending.append(ServerReflectionRequest(file_by_filename=name))
+        if len(files) + len(pending) > FILES_MAX:
             raise Refusal(f"more than {FILES_MAX} files describe {service}", is_final=True)
-    return list(found.values())
+    return list(files.values())

@@ -1,4 +1,4 @@
-"""Kubernetes, by its REST API: each run is a Job, followed to its end by whoever leads."""
+"""The `kubernetes` protocol. Each run is a Job, which any leader can follow to its end."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ from engine.model.targets.line import OUTPUT_MAX
 
 @dispatchers.register("kubernetes")
 class KubernetesDispatcher(Carrier[Options]):
-    """See `Carrier`.
+    """Dispatcher that runs Kubernetes Jobs.
 
     Args:
-        on_live: is shown what pods write, and what they wait for.
+        on_live: receives the output of pods, and the reasons why they are pending.
     """
 
     def __init__(
@@ -42,11 +42,11 @@ class KubernetesDispatcher(Carrier[Options]):
     ):
         self._on_live = on_live
         self._runs: dict[Attempt, Run] = {}
-        # What is kept of a log is the job's to say.
+        # Each job sets its own limit for stored output.
         super().__init__(reactor, replace(limits, response_bytes_max=OUTPUT_MAX), clock, may_send)
 
     async def connect(self, server: Connection) -> _Client:
-        """See that the cluster is there; whom it lets in, it says to each call."""
+        """Check that the cluster's API is reachable. Credentials are checked on each call."""
         api = Api(server, Route.of_node(self.limits))
         try:
             with suppress(Refusal):
@@ -57,7 +57,7 @@ class KubernetesDispatcher(Carrier[Options]):
         return _Client(api, self)
 
     async def run(self, api: Api, options: Options, request: Request) -> Reply:
-        """Create the Job of an attempt, unless its run has one, and wait for its end."""
+        """Create an attempt's Kubernetes Job unless its run has one, and wait for it to end."""
         if not options.has_valid_namespace:  # it becomes part of the API's paths
             reason = f"the manifest's namespace {options.space[:60]!r} is not a valid name"
             raise Refusal(reason, is_final=True)
@@ -70,11 +70,11 @@ class KubernetesDispatcher(Carrier[Options]):
         return await follow(run, execution, self._is_followed_on)
 
     def _is_followed_on(self) -> bool:
-        """Whether another node goes on with what this one lets go of."""
+        """Return whether another leader will take over the Jobs that this node abandons."""
         return self.is_leaving or not self._may_send()
 
     async def carry(self, request: Request) -> AttemptResult:
-        """As in `Carrier`; that a Job fails or takes long is not its cluster's fault."""
+        """Run an attempt. A failed or slow Job does not count against the cluster as a target."""
         key = request.execution.id, request.execution.attempt
         try:
             result = await super().carry(request)
@@ -85,19 +85,22 @@ class KubernetesDispatcher(Carrier[Options]):
             self._runs.pop(key, None)
 
     def overdue(self, request: Request, attempt: Progress) -> AttemptResult:
-        """As in `Carrier`, with what the Job has come to."""
+        """Return the result of a timeout, with the Job's output and why its pods are pending."""
         run = self._runs.get((request.execution.id, request.execution.attempt))
         if run is None or not run.is_there:
             return super().overdue(request, attempt)
-        reason = f"not over within {request.job.spec.timeout_us / SECOND_US:.1f} s, and ended"
+        reason = (
+            f"did not finish within {request.job.spec.timeout_us / SECOND_US:.1f} s; it was "
+            "terminated"
+        )
         reason += f"; {run.waits_for}" if run.waits_for else ""
         return attempt.ended(run.so_far(), reason, AttemptOutcome.TIMEOUT)
 
 
 class _Client:
-    """As a `Carrier` wants it."""
+    """A `Carrier` client for one Kubernetes cluster."""
 
-    is_open = True  # it connects by itself
+    is_open = True  # it connects on demand
 
     def __init__(self, api: Api, dispatcher: KubernetesDispatcher):
         self._api = api

@@ -1,4 +1,4 @@
-"""The few calls of the Kubernetes API that a Job needs."""
+"""A minimal Kubernetes API client with the calls needed to run a Job."""
 
 from __future__ import annotations
 
@@ -21,29 +21,29 @@ from engine.model.targets.kubernetes import Json
 CALL_S: Final = 10.0
 CLOSE_S: Final = 1.8
 WATCH_S: Final = 300
-"""So long a watch lasts; then the object is looked at again, also where a connection died."""
+"""Maximum duration of a watch. The object is then re-read, in case the connection died."""
 SHOWN: Final = 1_000
 LATER: Final = frozenset({408, 409, 410, 429})
-"""What another call may not meet, as from 500 on: a conflict, a history that is over."""
+"""Statuses below 500 that may succeed on retry, such as a conflict or an expired watch."""
 FULL: Final = "exceeded quota"
-"""Said of what is forbidden until others have ended."""
+"""Text of a Forbidden error that is temporary, because other Jobs will free the quota."""
 
 T = TypeVar("T")
 
 
 class NotFound(Refusal):
-    """There is no such object."""
+    """The requested Kubernetes object does not exist."""
 
 
 class Exists(Refusal):
-    """There is an object of that name."""
+    """A Kubernetes object with that name already exists."""
 
 
 class Api:
-    """Of one cluster; lives on one event loop.
+    """Client for one Kubernetes cluster. Use it on a single event loop.
 
-    Each call raises `Refusal` with the API's own message, or `ConnectionError` where another one
-    may do better.
+    Each call raises `Refusal` with the API's own message, or `ConnectionError` if a retry may
+    succeed.
     """
 
     def __init__(self, server: Connection, route: Route):
@@ -52,22 +52,22 @@ class Api:
             server,
             base_url=server.url,
             headers={"User-Agent": USER_AGENT} | _login(server),
-            limits=httpx.Limits(max_connections=None),  # a Job has two for as long as it runs
+            limits=httpx.Limits(max_connections=None),  # each running Job holds two
             timeout=CALL_S,
         )
         self._tasks: set[asyncio.Task[Any]] = set()
-        """What goes on whoever is cancelled; the loop itself holds none."""
+        """Strong references to background tasks that outlive a cancelled caller."""
 
     async def get(self, path: str, **asked: str) -> Json:
-        """An object, or a list of them."""
+        """Return a Kubernetes object, or a list of objects."""
         return await self._call("GET", path, params=asked)
 
     async def create(self, path: str, thing: Json) -> Json:
-        """Add to a collection; `Exists` where it has one of that name."""
+        """Create an object in a collection, or raise `Exists` if its name is taken."""
         return await self._call("POST", path, json=thing)
 
     async def delete(self, path: str) -> None:
-        """Delete an object, and then what belongs to it; it need not be there."""
+        """Delete an object and, in the background, its dependents. A missing one is ignored."""
         with suppress(NotFound):
             await self._call("DELETE", path, params={"propagationPolicy": "Background"})
 
@@ -77,69 +77,77 @@ class Api:
         since: Json,
         holds: Callable[[Json], bool],
         within_s: int = WATCH_S,
-        **asked: str,
+        **selectors: str,
     ) -> Json | None:
-        """An object of a collection, once this holds for it, or it is deleted.
+        """Watch a collection until an object satisfies a condition or is deleted.
 
         Args:
-            path: of the collection.
-            since: an object of it, or a list, whose later changes count.
-            holds: see above.
-            within_s: how long to wait.
-            asked: which objects it is about.
+            path: the collection's path.
+            since: an object or list. Only changes after its resource version count.
+            holds: the condition to wait for.
+            within_s: the maximum time to wait, in seconds.
+            selectors: the field or label selectors for the objects to watch.
 
         Returns:
-            None where that takes longer: then it is to be looked at again.
+            The object, or None if the time ran out, in which case the caller should re-read it.
         """
         version = since["metadata"]["resourceVersion"]
-        how = {"watch": "true", "timeoutSeconds": str(within_s), "resourceVersion": version}
-        patience = httpx.Timeout(CALL_S, read=within_s + CALL_S)
-        async with self._asked("GET", path, params=asked | how, timeout=patience) as answer:
-            async for line in lines_of(answer):
+        watch_params = {
+            "watch": "true",
+            "timeoutSeconds": str(within_s),
+            "resourceVersion": version,
+        }
+        timeout = httpx.Timeout(CALL_S, read=within_s + CALL_S)
+        async with self._asked(
+            "GET", path, params=selectors | watch_params, timeout=timeout
+        ) as response:
+            async for line in lines_of(response):
                 event = msgspec.json.decode(line)
-                found: Json = event["object"]
-                if event["type"] == "ERROR":  # mostly its history does not reach back so far
-                    raise ConnectionError(f"the watch ended: {found.get('message')}")
-                if event["type"] == "DELETED" or holds(found):
-                    return found
+                resource: Json = event["object"]
+                if event["type"] == "ERROR":  # usually the resource version is too old
+                    raise ConnectionError(f"the watch ended: {resource.get('message')}")
+                if event["type"] == "DELETED" or holds(resource):
+                    return resource
         return None
 
     async def text(self, path: str, **asked: str) -> AsyncIterator[bytes]:
-        """A text as it comes, such as a log, which may go on for hours."""
-        patience = httpx.Timeout(CALL_S, read=None)
-        async with self._asked("GET", path, params=asked, timeout=patience) as answer:
-            async for part in answer.aiter_bytes():
+        """Stream a text response, such as a log, which may continue for hours."""
+        timeout = httpx.Timeout(CALL_S, read=None)
+        async with self._asked("GET", path, params=asked, timeout=timeout) as response:
+            async for part in response.aiter_bytes():
                 yield part
 
     async def close(self) -> None:
-        """Give its connections back."""
+        """Wait briefly for background tasks, then close the client's connections."""
         if self._tasks:
             await asyncio.wait(self._tasks, timeout=CLOSE_S)
         await self._client.aclose()
 
-    async def _call(self, method: str, path: str, **how: Any) -> Json:
-        async with self._asked(method, path, **how) as answer:
+    async def _call(self, method: str, path: str, **options: Any) -> Json:
+        async with self._asked(method, path, **options) as response:
             try:
-                return msgspec.json.decode(await answer.aread(), type=Json)
+                return msgspec.json.decode(await response.aread(), type=Json)
             except msgspec.DecodeError:
-                raise ConnectionError("it does not answer as a Kubernetes API server") from None
+                raise ConnectionError(
+                    "the server's response is not from a Kubernetes API server"
+                ) from None
 
     @asynccontextmanager
     async def _asked(self, method: str, path: str, **how: Any) -> AsyncIterator[httpx.Response]:
         try:
-            answer = await self._sent(self._client.build_request(method, path, **how))
+            response = await self._sent(self._client.build_request(method, path, **how))
             try:
-                if not answer.is_success:
-                    await answer.aread()
-                    raise _fault_of(answer)
-                yield answer
+                if not response.is_success:
+                    await response.aread()
+                    raise _fault_of(response)
+                yield response
             finally:
-                await answer.aclose()
+                await response.aclose()
         except httpx.HTTPError as error:
             raise ConnectionError(str(error) or type(error).__name__) from None
 
     async def _sent(self, request: httpx.Request) -> httpx.Response:
-        """Send it; who is cancelled while the client connects would leave a socket open."""
+        """Send a request, shielded because cancelling during connect would leak a socket."""
         sending = self._begun(self._client.send(request, stream=True))
         try:
             return await asyncio.shield(sending)
@@ -148,7 +156,7 @@ class Api:
             raise
 
     def _drop(self, sending: asyncio.Task[httpx.Response]) -> None:
-        """Close an answer that nobody waits for."""
+        """Close the response to a request whose caller was cancelled."""
         if not sending.cancelled() and sending.exception() is None:
             self._begun(sending.result().aclose())
 
@@ -159,37 +167,42 @@ class Api:
         return task
 
 
-async def lines_of(answer: httpx.Response) -> AsyncIterator[bytes]:
-    """What stands between line feeds alone: JSON may hold other ends of lines."""
-    rest = b""
-    async for part in answer.aiter_bytes():
-        *whole, rest = (rest + part).split(b"\n")
-        for line in whole:
+async def lines_of(response: httpx.Response) -> AsyncIterator[bytes]:
+    """Yield a response's lines, split only at line feeds, as JSON may hold other breaks."""
+    partial_line = b""
+    async for part in response.aiter_bytes():
+        *lines, partial_line = (partial_line + part).split(b"\n")
+        for line in lines:
             yield line
 
 
 def _login(server: Connection) -> dict[str, str]:
-    """The header that logs in; a password without a user is a token."""
+    """Return the authorization header. A password without a username is a bearer token."""
     if server.auth == "password" and not server.username:
         server = server._replace(auth="bearer")
     if server.auth not in ("password", "bearer", "header"):
-        how = "auth bearer with the token of a service account, or a certificate"
-        raise ConnectionError(f"auth {server.auth} is not for Kubernetes; write {how}")
+        supported = "auth bearer with a service account token, or a certificate"
+        raise ConnectionError(
+            f"auth {server.auth} is not supported for Kubernetes; use {supported}"
+        )
     auth = auth_of(server) if server.password else None
     return dict([auth_header(auth).split(": ", 1)]) if auth else {}
 
 
-def _fault_of(answer: httpx.Response) -> Exception:
-    """What an answer means that is no success."""
+def _fault_of(response: httpx.Response) -> Exception:
+    """Return the exception for an unsuccessful Kubernetes API response."""
     try:
-        said: Any = msgspec.json.decode(answer.content)
+        body: Any = msgspec.json.decode(response.content)
     except msgspec.DecodeError:
-        said = None
-    said = said if isinstance(said, dict) else {}
-    status, reason = answer.status_code, str(said.get("message") or answer.reason_phrase)[:SHOWN]
-    if said.get("reason") == "AlreadyExists":
+        body = None
+    body = body if isinstance(body, dict) else {}
+    status, reason = (
+        response.status_code,
+        str(body.get("message") or response.reason_phrase)[:SHOWN],
+    )
+    if body.get("reason") == "AlreadyExists":
         return Exists(reason)
     if status in LATER or status >= 500:
-        return ConnectionError(f"the API server answered {status}: {reason}")
+        return ConnectionError(f"the API server returned {status}: {reason}")
     kind = NotFound if status == 404 else Refusal
     return kind(reason, Reply(status_code=status), is_final=FULL not in reason)

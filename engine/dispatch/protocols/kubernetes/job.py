@@ -1,4 +1,4 @@
-"""The Job of an attempt, as the cluster gets it."""
+"""Builds the Kubernetes Job manifest for an attempt."""
 
 from __future__ import annotations
 
@@ -12,24 +12,24 @@ from engine.dispatch.dispatcher import Request
 from engine.model.targets.kubernetes import Json, Kubernetes, containers_of
 
 RUN: Final = "chronos/execution-id"
-"""The label by which all Jobs of a run are found."""
+"""The label that identifies all Kubernetes Jobs of a run."""
 KEPT_S: Final = 3600
-"""So long an ended Job stays, with its pods and their logs, where nobody says otherwise."""
+"""The default time that a finished Job is retained, with its pods and their logs."""
 SPARE_S: Final = 10
-"""The cluster ends a Job by itself so long after its time-out: where nobody else has done so."""
+"""Kubernetes ends a Job this long after its timeout, in case Chronos has not done so."""
 EMPTY: Final[Json] = {"spec": {"template": {"spec": {"containers": [{"name": "job"}]}}}}
 GENERATED: Final = frozenset(
     f"{prefix}{name}"
     for prefix in ("", "batch.kubernetes.io/")
     for name in ("controller-uid", "job-name")
 )
-"""Labels that the cluster gives to the pods of each Job,"""
+"""Labels that Kubernetes generates for each Job's pods. They are removed from templates."""
 SELECTS: Final = frozenset({"selector", "manualSelector"})
-"""and what finds them by these: of another Job, where the manifest was one."""
+"""Selector fields, removed because a manifest copied from a Job would select its pods."""
 
 
 def job_of(template: Json, options: Kubernetes, request: Request, name: str) -> Json:
-    """A Job of this name by a template, with what the options say otherwise."""
+    """Build a Job manifest from a template, applying the overrides in the options."""
     job, execution = deepcopy(template), request.execution
     spec = {part: value for part, value in job["spec"].items() if part not in SELECTS}
     order = order_of(request)
@@ -41,7 +41,7 @@ def job_of(template: Json, options: Kubernetes, request: Request, name: str) -> 
         _add_env(container, order.variables())
     if options.service_account:
         pod["serviceAccountName"] = options.service_account
-    if "backoffLimit" not in spec:  # then a failure is the log's to repeat, not the cluster's
+    if "backoffLimit" not in spec:  # Chronos retries failures, not Kubernetes
         spec["backoffLimit"] = 0
         pod["restartPolicy"] = "Never"
     if options.keep:
@@ -55,7 +55,7 @@ def job_of(template: Json, options: Kubernetes, request: Request, name: str) -> 
 
 
 def _describe(container: Json, options: Kubernetes) -> None:
-    """Have a container be as the options say."""
+    """Apply the options' image, command, arguments, resources and variables to a container."""
     if options.image:
         container["image"] = options.image
     if options.command:
@@ -64,16 +64,18 @@ def _describe(container: Json, options: Kubernetes) -> None:
         container["args"] = options.args
     if options.resources:
         container["resources"] = (container.get("resources") or {}) | options.resources
-    given = [one for one in container.get("env") or () if one["name"] not in options.env]
-    container["env"] = [*given, *_env(options.env)]
+    existing = [
+        variable for variable in container.get("env") or () if variable["name"] not in options.env
+    ]
+    container["env"] = [*existing, *_env(options.env)]
 
 
 def _add_env(container: Json, variables: dict[str, str]) -> None:
-    """Name the run first: what follows may refer to it, as `$(CHRONOS_JOB)`."""
-    given = container.get("env") or []
-    names = {one["name"] for one in given}
-    own = {name: value for name, value in variables.items() if name not in names}
-    container["env"] = [*_env(own), *given]
+    """Prepend the run's variables, so that later ones can refer to them as `$(CHRONOS_JOB)`."""
+    existing = container.get("env") or []
+    names = {variable["name"] for variable in existing}
+    added = {name: value for name, value in variables.items() if name not in names}
+    container["env"] = [*_env(added), *existing]
 
 
 def _seconds(duration_us: int) -> int:
@@ -84,10 +86,15 @@ def _env(variables: dict[str, str]) -> list[Json]:
     return [{"name": name, "value": value} for name, value in variables.items()]
 
 
-def _about(thing: Json, labels: dict[str, str], notes: dict[str, str]) -> Json:
-    """Its labels and annotations, with ours."""
-    given = thing.get("metadata") or {}
-    kept = {
-        name: value for name, value in (given.get("labels") or {}).items() if name not in GENERATED
+def _about(resource: Json, labels: dict[str, str], notes: dict[str, str]) -> Json:
+    """Return an object's labels and annotations, merged with those that Chronos adds."""
+    metadata = resource.get("metadata") or {}
+    existing_labels = {
+        name: value
+        for name, value in (metadata.get("labels") or {}).items()
+        if name not in GENERATED
     }
-    return {"labels": kept | labels, "annotations": (given.get("annotations") or {}) | notes}
+    return {
+        "labels": existing_labels | labels,
+        "annotations": (metadata.get("annotations") or {}) | notes,
+    }

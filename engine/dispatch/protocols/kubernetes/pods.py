@@ -1,4 +1,4 @@
-"""What a pod says of itself: whose log tells most, why it failed, why it does not get on."""
+"""Summarizes a pod's status: which log to show, why it failed or why it is pending."""
 
 from __future__ import annotations
 
@@ -7,16 +7,16 @@ from typing import Final, NamedTuple
 from engine.model.targets.kubernetes import Json
 
 ORDINARY: Final = (None, "", "Error", "Completed", "ContainerCreating", "PodInitializing")
-"""Reasons that explain nothing."""
+"""Status reasons that are too generic to include in an error message."""
 DEFAULT: Final = "kubectl.kubernetes.io/default-container"
 SHOWN: Final = 500
 
 
 class Pod(NamedTuple):
-    """A pod, and the container that matters: the one that failed, else the one it is about.
+    """A pod and its relevant container: the one that failed, or else the default one.
 
-    `starts` counts how often that began. `fault` says why the pod failed, `waits_for` what keeps it
-    from running; both are empty where there is nothing of the kind.
+    `starts` is how many times that container has started. `fault` is why the pod failed, and
+    `waits_for` is what keeps it from running. Each is empty if it does not apply.
     """
 
     name: str
@@ -27,35 +27,39 @@ class Pod(NamedTuple):
     waits_for: str = ""
 
 
-def pod_of(found: Json) -> Pod:
-    """What the cluster has of a pod, in short."""
-    about, status = found["metadata"], found.get("status", {})
-    first = (about.get("annotations") or {}).get(DEFAULT) or found["spec"]["containers"][0]["name"]
-    pod = Pod(about["name"], first)
-    for one in status.get("conditions") or ():
-        if one["type"] == "PodScheduled" and one["status"] == "False":
-            return pod._replace(waits_for=said(one))
+def pod_of(resource: Json) -> Pod:
+    """Summarize a pod object from the Kubernetes API."""
+    metadata, status = resource["metadata"], resource.get("status", {})
+    first = (metadata.get("annotations") or {}).get(DEFAULT) or resource["spec"]["containers"][0][
+        "name"
+    ]
+    pod = Pod(metadata["name"], first)
+    for entry in status.get("conditions") or ():
+        if entry["type"] == "PodScheduled" and entry["status"] == "False":
+            return pod._replace(waits_for=said(entry))
     containers = status.get("containerStatuses") or []
-    for one in (*containers, *(status.get("initContainerStatuses") or ())):
-        state = one.get("state") or {}
-        starts = one["restartCount"] + ("waiting" not in state)
-        ended = state.get("terminated") or (one.get("lastState") or {}).get("terminated") or {}
+    for entry in (*containers, *(status.get("initContainerStatuses") or ())):
+        state = entry.get("state") or {}
+        starts = entry["restartCount"] + ("waiting" not in state)
+        ended = state.get("terminated") or (entry.get("lastState") or {}).get("terminated") or {}
         if code := ended.get("exitCode"):
-            fault = said(ended, f"exit status {code}")
-            return pod._replace(container=one["name"], starts=starts, exit_status=code, fault=fault)
+            error = said(ended, f"exit status {code}")
+            return pod._replace(
+                container=entry["name"], starts=starts, exit_status=code, fault=error
+            )
         if reason := said(state.get("waiting") or {}):
             pod = pod._replace(waits_for=reason)
-        if one["name"] == first:
+        if entry["name"] == first:
             pod = pod._replace(starts=starts)
     return pod._replace(fault=said(status)) if status.get("phase") == "Failed" else pod
 
 
-def said(of: Json, first: str = "") -> str:
-    """Reason and message in one line, after a text.
+def said(status: Json, first: str = "") -> str:
+    """Format a Kubernetes status's reason and message on one line, after `first`.
 
     >>> said({"reason": "OOMKilled"}, "exit status 137"), said({"message": "it is gone"})
     ('exit status 137, OOMKilled', 'it is gone')
     """
-    reason = "" if of.get("reason") in ORDINARY else str(of["reason"])
-    message = " ".join(str(of.get("message") or "").split())[:SHOWN]
+    reason = "" if status.get("reason") in ORDINARY else str(status["reason"])
+    message = " ".join(str(status.get("message") or "").split())[:SHOWN]
     return ": ".join(filter(None, [", ".join(filter(None, [first, reason])), message]))

@@ -1,4 +1,4 @@
-"""The Job of one attempt: created, watched to its end, and read."""
+"""Runs the Kubernetes Job of one attempt: creates it, watches it and reads its logs."""
 
 from __future__ import annotations
 
@@ -23,18 +23,18 @@ from engine.model.targets.kubernetes import Kubernetes as Options
 
 _NO_LOG: Final = unavailable("could not be read from the log of its pod")
 LAST_WORDS_S: Final = 3.0
-"""So long its pods are read once a Job is over,"""
+"""How long the pods' status and logs are read after a Job has finished."""
 WHY_S: Final = 2.0
-"""and so long they are looked at before it is ended."""
+"""How long the pods' status is read for diagnosis before a Job is stopped."""
 NONE_S: Final = 2
-"""While there are none, they are looked for so often."""
+"""How often to check for a Job's pods while it has none."""
 LATE: Final = "DeadlineExceeded"
-"""Then the cluster has ended its pods, whatever they say."""
+"""The Job failure reason that means Kubernetes killed the pods, whatever they report."""
 
 
 @dataclass
 class Known:
-    """A Job by its name and its own id; it may be one that an earlier attempt has left."""
+    """A Kubernetes Job's name and UID. `is_left` is set if an earlier attempt created it."""
 
     name: str
     uid: str
@@ -42,13 +42,13 @@ class Known:
 
 
 class Run(Work[Known]):
-    """See the module.
+    """The Kubernetes Job of one attempt.
 
     Args:
-        api: of its cluster.
-        options: of the Chronos job, with secrets in them.
+        api: the client for the cluster.
+        options: the Chronos job's options, with secrets resolved.
         request: the attempt.
-        show: takes what its pods write as it comes, and what they wait for.
+        show: receives the pods' output as it arrives, and the reasons why they are pending.
     """
 
     def __init__(self, api: Api, options: Options, request: Request, show: OnOutput):
@@ -63,19 +63,19 @@ class Run(Work[Known]):
         self._batch = f"apis/batch/v1/namespaces/{options.space}"
         self._pods: list[Pod] = []
         self._read: dict[tuple[str, str, int], int] = {}
-        """How many bytes there are of each log: by pod, container, and which of its starts;"""
+        """The bytes read so far from each log, by pod, container and start count."""
         self._whole: set[tuple[str, str, int]] = set()
-        """and which have been read to what seems their end."""
+        """The logs that appear to have been read to the end."""
         self._detail: dict[str, Any] = {}
         self.is_there = False
-        """Whether the cluster has the Job."""
+        """Whether the Job exists in the cluster."""
         self.is_over = False
-        """Whether its end is known: then that is the Job's own, and not the cluster's."""
+        """Whether the Job's result is known, so that a failure is not the cluster's."""
         self.waits_for = ""
-        """What keeps its pods from running."""
+        """The reason why the Job's pods are not running, if any."""
 
     async def find(self) -> Known | None:
-        """As in `Work`."""
+        """Return this run's Job if one exists that has not failed and is not being deleted."""
         run = f"{RUN}={self._request.execution.id}"
         for job in (await self._api.get(f"{self._batch}/jobs", labelSelector=run))["items"]:
             if "deletionTimestamp" not in job["metadata"] and _ended(job)[0] != "Failed":
@@ -83,39 +83,44 @@ class Run(Work[Known]):
         return None
 
     async def start(self) -> Known:
-        """As in `Work`."""
+        """Create the attempt's Job, or adopt an existing Job with the same name."""
         name = name_of(self._request.execution)
         job = job_of(await self._template(), self._options, self._request, name)
         try:
-            made = await self._api.create(f"{self._batch}/jobs", job)
+            created = await self._api.create(f"{self._batch}/jobs", job)
         except Exists:
-            made = await self._api.get(f"{self._batch}/jobs/{name}")
-        return Known(name, made["metadata"]["uid"])
+            created = await self._api.get(f"{self._batch}/jobs/{name}")
+        return Known(name, created["metadata"]["uid"])
 
     async def _template(self) -> Json:
         if self._options.manifest:
             return template_in(self._options.manifest)
         if not self._options.cronjob:
             return EMPTY
-        found = await self._api.get(f"{self._batch}/cronjobs/{self._options.cronjob}")
-        template: Json = found["spec"]["jobTemplate"]
+        cronjob = await self._api.get(f"{self._batch}/cronjobs/{self._options.cronjob}")
+        template: Json = cronjob["spec"]["jobTemplate"]
         return template
 
     async def outcome(self, handle: Known) -> Reply:
-        """As in `Work`."""
+        """Wait for the Job to finish, and return its output or raise `Refusal`."""
         self.is_there = True
         self._detail["job"] = f"{self._options.space}/{handle.name}"
         reading = asyncio.create_task(self._accompany(handle))
         try:
-            end, why = await self._end(handle.name)
-        except Refusal as no:  # such as a token that has expired; another attempt finds the Job
-            reply = no.reply._replace(status_code=0)  # the API's status says nothing of the Job
-            raise Refusal(f"its Job goes on unseen: {no}", reply, is_doubtful=True) from None
+            end, end_reason = await self._end(handle.name)
+        except Refusal as refusal:  # such as an expired token; the next attempt finds the Job again
+            # the API's status code is not the Job's exit status
+            reply = refusal.reply._replace(status_code=0)
+            raise Refusal(
+                f"the Kubernetes Job may still be running, but cannot be watched: {refusal}",
+                reply,
+                is_doubtful=True,
+            ) from None
         finally:
             reading.cancel()
-        if not end and handle.is_left:  # the attempt that began it has ended it only now
-            own = await self.start()
-            handle.name, handle.uid, handle.is_left = own.name, own.uid, False
+        if not end and handle.is_left:  # the earlier attempt that created it has just deleted it
+            replacement = await self.start()
+            handle.name, handle.uid, handle.is_left = replacement.name, replacement.uid, False
             return await self.outcome(handle)
         waited_for, has_logs = self.waits_for, False
         with suppress(ConnectionError, Refusal, TimeoutError):
@@ -126,46 +131,49 @@ class Run(Work[Known]):
         if end == "Complete":
             return self.so_far()._replace(output=self._step_output() if has_logs else _NO_LOG)
         failed = next((pod for pod in self._pods if pod.fault), None)
-        if failed is None or why.startswith(LATE):
-            reason = "; ".join(filter(None, (why, waited_for)))
+        if failed is None or end_reason.startswith(LATE):
+            reason = "; ".join(filter(None, (end_reason, waited_for)))
             raise Refusal(reason, self.so_far(), is_doubtful=True)
         raise Refusal(failed.fault, self.so_far(failed.exit_status), is_doubtful=True)
 
     async def stop(self, handle: Known) -> None:
-        """As in `Work`."""
+        """Record the pods' status for diagnosis, then delete the Job."""
         with suppress(ConnectionError, Refusal, TimeoutError):
             async with asyncio.timeout(WHY_S):
                 await self._look(handle)
         await self._api.delete(f"{self._batch}/jobs/{handle.name}")
 
     def so_far(self, exit_status: int = 0) -> Reply:
-        """What its pods have written, once its end is known."""
+        """Mark the Job as finished, and return its pods' output."""
         self.is_over = True
         return Reply(self._output.over(), exit_status, self._detail)
 
     def _step_output(self) -> str:
-        """The log of the newest pod. Kubernetes merges standard error into it."""
+        """Return the newest pod's log, into which Kubernetes merges standard error."""
         pod = self._pods[0]
         return self._logs.get((pod.name, pod.container, pod.starts), StdoutBuffer(())).step_output()
 
     async def _end(self, name: str) -> tuple[str, str]:
-        """Wait until a Job is over; how, and why."""
-        place = f"{self._batch}/jobs"
+        """Wait until a Job has finished, and return its final condition and the reason."""
+        jobs_path = f"{self._batch}/jobs"
         while True:
             try:
-                job = await self._api.get(f"{place}/{name}")
+                job = await self._api.get(f"{jobs_path}/{name}")
             except NotFound:
-                return "", "its Job was deleted before it said how it ended"
+                return "", "the Kubernetes Job was deleted before its result could be read"
             if not _ended(job)[0]:
                 changed = await self._api.changed(
-                    place, job, lambda one: bool(_ended(one)[0]), fieldSelector=_named(name)
+                    jobs_path,
+                    job,
+                    lambda updated: bool(_ended(updated)[0]),
+                    fieldSelector=_named(name),
                 )
                 job = changed or job
             if (end := _ended(job))[0]:
                 return end
 
     async def _accompany(self, job: Known) -> None:
-        """Show what the pods of a Job wait for and write, until it is cancelled."""
+        """Stream the output and pending reasons of a Job's pods, until cancelled."""
         while True:
             try:
                 pods = await self._look(job)
@@ -176,15 +184,15 @@ class Run(Work[Known]):
                 )
             except ConnectionError:
                 await asyncio.sleep(AGAIN_S)
-            except Refusal as no:  # by its role: then only the Job itself is seen
-                self._detail["pods"] = str(no)
+            except Refusal as refusal:  # RBAC forbids reading pods, so only the Job is visible
+                self._detail["pods"] = str(refusal)
                 return
 
     async def _look(self, job: Known) -> Json:
-        """Take what there is to know of a Job's pods now."""
+        """Fetch the current status of a Job's pods, and report why they are pending."""
         listed = await self._api.get(f"{self._core}/pods", labelSelector=_of(job))
         newest = sorted(listed["items"], key=_created, reverse=True)
-        self._pods = [pod_of(one) for one in newest]
+        self._pods = [pod_of(item) for item in newest]
         waits_for = next((pod.waits_for for pod in self._pods if pod.waits_for), "")
         if not self._pods:
             waits_for = await self._warning(job)
@@ -194,28 +202,29 @@ class Run(Work[Known]):
         return listed
 
     async def _take_logs(self, *, is_over: bool = False) -> None:
-        """Take what pods write, until they end."""
+        """Read the logs of the Job's started pods until they end."""
         for pod in reversed(self._pods):
             if pod.starts:
                 self._detail["pod"] = pod.name
                 try:
                     await self._take_log(pod, is_over=is_over)
-                except Refusal as no:  # by its role, or it went with its node
-                    self._detail["log"] = str(no)
+                except Refusal as refusal:  # RBAC forbids it, or the log was lost with its node
+                    self._detail["log"] = str(refusal)
 
     async def _take_log(self, pod: Pod, *, is_over: bool) -> None:
-        """Take what a container writes; a log that broke off is read anew, and goes on there.
+        """Read a container's log, skipping the part that has already been read.
 
-        That it broke off is not always said. So each is read once more when the Job is over.
+        A broken stream is not always reported, so each log is read once more after the Job has
+        finished.
         """
         key = pod.name, pod.container, pod.starts
         if key in self._whole and not is_over:
             return
-        known = self._read.get(key, 0)
-        how = {"container": pod.container} | ({} if is_over else {"follow": "true"})
-        async for data in self._api.text(f"{self._core}/pods/{pod.name}/log", **how):
-            new = data[known:]
-            known -= len(data) - len(new)
+        skip = self._read.get(key, 0)
+        params = {"container": pod.container} | ({} if is_over else {"follow": "true"})
+        async for data in self._api.text(f"{self._core}/pods/{pod.name}/log", **params):
+            new = data[skip:]
+            skip -= len(data) - len(new)
             if new:
                 self._read[key] = self._read.get(key, 0) + len(new)
                 self._output.data_received(new)
@@ -225,26 +234,26 @@ class Run(Work[Known]):
         self._whole.add(key)
 
     async def _warning(self, job: Known) -> str:
-        """Why a Job has no pods, such as a quota or a service account that is not there."""
+        """Return why a Job has no pods, such as an exceeded quota or missing service account."""
         about = f"involvedObject.uid={job.uid},type=Warning"
         try:
             events = (await self._api.get(f"{self._core}/events", fieldSelector=about))["items"]
-        except Refusal:  # by its role
+        except Refusal:  # RBAC forbids reading events
             return ""
-        # Each try would have made a pod of another name.
+        # Remove the pod name, which differs on every try.
         return re.sub(f' "{re.escape(job.name)}-[a-z0-9]+"', "", said(events[-1])) if events else ""
 
 
 def _ended(job: Json) -> tuple[str, str]:
-    """How a Job has ended, `Complete` or `Failed`, and why; both empty where it has not."""
-    for one in job.get("status", {}).get("conditions") or ():
-        if one["type"] in ("Complete", "Failed") and one["status"] == "True":
-            return one["type"], said(one)
+    """Return a Job's final condition, `Complete` or `Failed`, and why. Empty if unfinished."""
+    for condition in job.get("status", {}).get("conditions") or ():
+        if condition["type"] in ("Complete", "Failed") and condition["status"] == "True":
+            return condition["type"], said(condition)
     return "", ""
 
 
-def _created(found: Json) -> str:
-    return str(found["metadata"]["creationTimestamp"])
+def _created(pod: Json) -> str:
+    return str(pod["metadata"]["creationTimestamp"])
 
 
 def _named(name: str) -> str:
@@ -252,5 +261,5 @@ def _named(name: str) -> str:
 
 
 def _of(job: Known) -> str:
-    """The label of a Job's pods; those of one that had its name before may not have ended yet."""
+    """Return the label selector for a Job's pods, by UID because names can be reused."""
     return f"controller-uid={job.uid}"
