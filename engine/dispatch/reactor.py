@@ -1,7 +1,7 @@
-"""One thread's place to wait: sockets, one timer, and orders from other threads.
+"""Single-threaded event loop for sockets, timers and calls queued by other threads.
 
-It knows nothing of attempts. A dispatcher built on sockets watches them here; whatever else wants
-the thread's attention wakes it.
+It knows nothing about attempts. Socket-based dispatchers register their sockets with it, and any
+other code that needs the thread wakes it.
 """
 
 from __future__ import annotations
@@ -20,11 +20,14 @@ from engine.core.ids import Instant
 READ, WRITE, FAULT = select.EPOLLIN, select.EPOLLOUT, select.EPOLLERR | select.EPOLLHUP
 
 Ready = Callable[[int, int], None]
-"""Called with the descriptor and its mask of READ, WRITE and FAULT."""
+"""Callback that receives a file descriptor and its event mask of READ, WRITE and FAULT."""
 
 
 class Reactor:
-    """Waits for whatever comes first. `order` and `wake` may be called from any thread."""
+    """Event loop that waits for sockets, timers and calls queued by other threads.
+
+    `order` and `wake` may be called from any thread.
+    """
 
     def __init__(self, clock: Clock):
         self._clock = clock
@@ -35,7 +38,10 @@ class Reactor:
         self._closed = False
         self._ahead_us = clock.now_us() - clock.monotonic_us()
         self.woke_us = 0
-        """Monotonic time at which the last wait ended: what was ready by then had come by then."""
+        """Monotonic time at which the last wait ended.
+
+        All events that it returned arrived before then.
+        """
         self._wake_read, self._wake_write = os.pipe()
         os.set_blocking(self._wake_read, False)
         os.set_blocking(self._wake_write, False)
@@ -44,26 +50,26 @@ class Reactor:
 
     @property
     def has_orders(self) -> bool:
-        """Whether an order waits that `obey` has not carried out."""
+        """Whether any queued call is still waiting for `obey` to run it."""
         return bool(self._orders)
 
-    # ---- from any thread ---------------------------------------------------------------------
+    # ---- callable from any thread ----------------------------------------------------------------
 
     def order(self, action: Callable[[], None]) -> None:
-        """Have `action` run in the reactor's thread; never blocks."""
+        """Queue `action` to run in the reactor's thread. This never blocks."""
         self._orders.append(action)
         self.wake()
 
     def wake(self) -> None:
-        """End the wait that is going on, or the next one."""
-        # Under a lock: a closed descriptor's number may belong to a file of somebody else by now.
+        """Interrupt the reactor's current wait, or its next one if it is not waiting."""
+        # Hold the lock because a closed descriptor's number may have been reused for another file.
         with self._wake_lock:
             if not self._closed:
-                with contextlib.suppress(BlockingIOError):  # full: it is awake already
+                with contextlib.suppress(BlockingIOError):  # a full pipe already wakes it
                     os.write(self._wake_write, b"x")
 
     def close(self) -> None:
-        """Give the descriptors back; later calls of `order` and `wake` do nothing."""
+        """Close the reactor's descriptors. Later calls to `order` and `wake` have no effect."""
         with self._wake_lock:
             if not self._closed:
                 self._closed = True
@@ -71,41 +77,41 @@ class Reactor:
                 os.close(self._wake_write)
                 self._epoll.close()
 
-    # ---- in the reactor's thread -------------------------------------------------------------
+    # ---- only in the reactor's thread ------------------------------------------------------------
 
     def watch(self, descriptor: int, mask: int, ready: Ready) -> None:
-        """Call `ready` whenever the descriptor is; a second call changes mask and callback."""
+        """Call `ready` when the descriptor is ready, replacing any earlier mask and callback."""
         try:
             self._epoll.modify(descriptor, mask)
-        except OSError:  # new, or a number that was closed and given out again
+        except OSError:  # a new descriptor, or a number that was closed and reused
             self._epoll.register(descriptor, mask)
         self._ready[descriptor] = ready
 
     def unwatch(self, descriptor: int) -> None:
-        """Forget a descriptor."""
+        """Stop watching a file descriptor."""
         self._ready.pop(descriptor, None)
-        with contextlib.suppress(OSError):  # closed, and so forgotten by epoll already
+        with contextlib.suppress(OSError):  # epoll has already dropped a closed descriptor
             self._epoll.unregister(descriptor)
 
     def call_after(self, wait_us: int | None, action: Callable[[], None]) -> None:
-        """Call `action` once after `wait_us` microseconds; this replaces its earlier date."""
+        """Schedule `action` to run once in `wait_us` microseconds, replacing its earlier timer."""
         if wait_us is None:
             self._due.pop(action, None)
         else:
             self._due[action] = self._clock.monotonic_us() + wait_us
 
     def obey(self) -> None:
-        """Carry out the orders that have come."""
+        """Run the calls that have been queued for the reactor's thread."""
         while self._orders:
             self._orders.popleft()()
         self._ahead_us = self._clock.now_us() - self._clock.monotonic_us()
 
     def wall_us(self, at_us: int) -> Instant:
-        """Wall time of a monotonic moment since `obey`, whose two readings serve the whole turn."""
+        """Convert monotonic time to wall time, using the offset that `obey` last measured."""
         return at_us + self._ahead_us
 
     def wait(self, most_s: float) -> None:
-        """Wait at most so many seconds; then call whatever is ready or due."""
+        """Wait up to `most_s` seconds, then run the callbacks of ready sockets and due timers."""
         events = self._epoll.poll(self._until_due(most_s))
         self.woke_us = self._clock.monotonic_us()
         for descriptor, mask in events:
@@ -114,7 +120,7 @@ class Reactor:
             elif (ready := self._ready.get(descriptor)) is not None:
                 try:
                     ready(descriptor, mask)
-                except Exception as error:  # the attempt that uses the socket ends by its timeout
+                except Exception as error:  # the attempt that uses the socket will time out
                     report_item_failure("socket", str(descriptor), error)
         if self._due and min(self._due.values()) <= (now := self._clock.monotonic_us()):
             for action in [action for action, due in self._due.items() if due <= now]:

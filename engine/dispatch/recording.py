@@ -1,4 +1,4 @@
-"""What is reported of an HTTP attempt: its outcome by the job's success codes, and its steps."""
+"""Builds the result of an HTTP attempt: its outcome and the trace of its steps."""
 
 from __future__ import annotations
 
@@ -33,12 +33,15 @@ LASTING: Final = frozenset(
         *(422, 426, 428, 431, 451, 501, 505),
     }
 )
-"""Status codes that the same request gets again. Others may pass: a conflict (409), a lock (423), a
-limit (429), a fault of the server."""
+"""HTTP status codes that a retry of the same request would get again.
+
+Others may be temporary, such as a conflict (409), a lock (423), a rate limit (429) or a server
+error.
+"""
 
 
 class Times(msgspec.Struct, frozen=True, gc=False):
-    """When things happened, microseconds since the attempt began; 0 for what did not."""
+    """Timings of an HTTP attempt in microseconds since its start; 0 for phases not reached."""
 
     lookup_us: int
     connected_us: int
@@ -49,10 +52,10 @@ class Times(msgspec.Struct, frozen=True, gc=False):
 
 
 class Received(msgspec.Struct, frozen=True, gc=False):
-    """What came back: `status` 0 where nothing did; `headers` is a JSON object without secrets.
+    """HTTP response as far as it was received. `status` is 0 if nothing arrived.
 
-    `version` is that of HTTP, such as 1.1 or 2.
-    `kept_max` bounds the text that is stored; the `body` of a status response may be longer.
+    `headers` is a JSON object with secrets redacted. `version` is the HTTP version, such as 1.1 or
+    2. `kept_max` limits the text that is stored; the `body` of a status response may be longer.
     """
 
     version: str = ""
@@ -81,38 +84,38 @@ def attempt_result(
     resent: bool = False,
     is_final: bool = False,
 ) -> AttemptResult:
-    """The report of an attempt that is over.
+    """Build the result of a finished HTTP attempt.
 
     Args:
-        request: what was asked for.
-        prepared: of the request's job.
-        settings: of the node.
-        started_us: when it began, wall time.
-        times: of its moments.
-        received: the answer, as far as it came.
-        fault: why there is no whole answer; None where there is one.
-        reached: whether something of the request left.
-        resent: whether it left a second time, since the first met a connection that was closing.
-        is_final: whether another attempt would meet the same fault.
+        request: the dispatch request for the attempt.
+        prepared: the prepared HTTP request of the job.
+        settings: the node's HTTP settings.
+        started_us: wall time at which the attempt started.
+        times: timings of the attempt's phases.
+        received: the response, as far as it was received.
+        fault: why the response is incomplete, or None if it is complete.
+        reached: whether any part of the request was sent.
+        resent: whether the request was sent again because the first connection was closing.
+        is_final: whether another attempt would fail in the same way.
     """
     code = received.status
     finished_us = started_us + times.total_us
-    again_us: int | None = 0
+    retry_after_us: int | None = 0
     if fault is not None:
         outcome, error = fault
-        again_us = None if is_final else 0
+        retry_after_us = None if is_final else 0
     elif succeeded(code, prepared.webhook.success_codes):
         outcome, error = AttemptOutcome.SUCCESS, ""
     else:
         outcome, error = AttemptOutcome.FAILED, _refusal(received, prepared, settings)
-        again_us = asked_wait_us(received.notes, finished_us)
+        retry_after_us = asked_wait_us(received.notes, finished_us)
         if codes := prepared.webhook.retry_codes:
-            again_us = again_us if succeeded(code, codes) else None
-        elif not again_us and code in LASTING:
-            # A job with a policy of its own is tried again as that says, whatever the answer.
-            again_us = None if NO_RETRY_POLICY in request.job.spec.written else 0
+            retry_after_us = retry_after_us if succeeded(code, codes) else None
+        elif not retry_after_us and code in LASTING:
+            # A job with its own retry policy is retried by that policy, whatever the status code.
+            retry_after_us = None if NO_RETRY_POLICY in request.job.spec.written else 0
     lease: Lease | UnsetType = UNSET
-    is_ambiguous = fault is not None and code != 0  # the response broke off
+    is_ambiguous = fault is not None and code != 0  # the response was cut short
     if prepared.webhook.accepted is not None:
         outcome, error, lease, is_unknown = later.judged(
             request,
@@ -126,7 +129,7 @@ def attempt_result(
         is_ambiguous = is_ambiguous or is_unknown
         # A retry would start the work again, with the same result.
         if error in (later.UNREADABLE, later.NO_STATE):
-            again_us = None
+            retry_after_us = None
     execution = request.execution
     result = AttemptResult(
         execution_id=execution.id,
@@ -139,7 +142,7 @@ def attempt_result(
         response=text_of(received.body[: received.kept_max], received.notes, received.kept_max),
         trace=_trace(request, prepared, times, received, error, resent),
         reached=reached,
-        retry_after_us=again_us,
+        retry_after_us=retry_after_us,
         lease=lease,
         is_ambiguous=is_ambiguous,
     )
@@ -149,37 +152,37 @@ def attempt_result(
 
 
 def _refusal(received: Received, prepared: Prepared, settings: HttpSettings) -> str:
-    """What is wrong with an answer that is no success."""
+    """Return the error message for an HTTP response with an unsuccessful status code."""
     code, location = received.status, received.notes.location
     if code not in REDIRECTS or not location:
         return f"HTTP {code}"
     is_followed = follows(prepared.webhook, settings)
     followed = "it was not followed" if is_followed else "redirects are not followed"
     location = redacted_url(location)
-    if len(location) > LOCATION_SHOWN:  # a truncated secret is recognised best at the end of a text
+    if len(location) > LOCATION_SHOWN:  # a truncated secret is easiest to detect at the end
         return f"HTTP {code}; {followed}: {location[:LOCATION_SHOWN]}"
     return f"HTTP {code} to {location}; {followed}"
 
 
 def timed_out(total_us: int, *, reached: bool) -> Fault:
-    """The fault of an attempt whose time ran out."""
-    wanted = "answer" if reached else "connection"
-    return AttemptOutcome.TIMEOUT, f"no {wanted} within {total_us / 1e6:.1f} s"
+    """Return the outcome and error message for an HTTP attempt that timed out."""
+    awaited = "answer" if reached else "connection"
+    return AttemptOutcome.TIMEOUT, f"no {awaited} within {total_us / 1e6:.1f} s"
 
 
 @lru_cache(maxsize=1024)
 def succeeded(code: int, success_codes: tuple[int | str, ...]) -> bool:
-    """Whether a status code is among those that count as success, or as something else.
+    """Return whether an HTTP status code matches any of the given codes or ranges.
 
     >>> succeeded(204, ("200-299",)), succeeded(404, (200, "400-404")), succeeded(500, (200,))
     (True, True, False)
     """
-    for wanted in success_codes:
-        if isinstance(wanted, int):
-            if code == wanted:
+    for entry in success_codes:
+        if isinstance(entry, int):
+            if code == entry:
                 return True
         else:
-            low, _, high = wanted.partition("-")
+            low, _, high = entry.partition("-")
             if int(low) <= code <= int(high):
                 return True
     return False
@@ -193,16 +196,16 @@ def _trace(
     error: str,
     resent: bool,
 ) -> str:
-    """The steps as JSON; offsets in microseconds from the attempt's start."""
+    """Return an attempt's steps as JSON, with offsets in microseconds from its start."""
     steps = [opening_steps(request.execution)]
     if prepared.webhook.auth is not None:
         steps.append(_step(("auth", 0, {"type": prepared.webhook.auth.type})))
     elif request.lines:
         steps.append(_step(("auth", 0, {"type": "signature"})))
-    again = ',"resent":true' if resent else ""
+    resent_field = ',"resent":true' if resent else ""
     steps.append(
         f'["request",{times.sent_us},{prepared.shown},"dns_us":{times.lookup_us}'
-        f',"connect_us":{times.connected_us},"tls_us":{times.secured_us}{again}}}]'
+        f',"connect_us":{times.connected_us},"tls_us":{times.secured_us}{resent_field}}}]'
     )
     if received.status:
         cut = ',"cut":true' if received.cut else ""

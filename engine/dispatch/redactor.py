@@ -1,8 +1,8 @@
-"""Replaces the known values of secrets with `***` in any text that a run stores, logs or sends.
+"""Replaces known secret values with `***` in any text that a run stores, logs or sends.
 
-`secret_matcher.py` finds all spans in the original text before anything is replaced, so masking
-one secret cannot keep another from matching. Secrets whose values are unknown are recognised by
-their field names instead, in `engine/model/redaction.py`.
+`SecretMatcher` finds all spans in the original text before anything is replaced, so masking one
+secret cannot keep another from matching. Secrets whose values are unknown are redacted separately,
+by their field names.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ log = structlog.get_logger(__name__)
 
 
 def credentials_of(server: Connection | None) -> tuple[str, ...]:
-    """The secret values of a connection."""
+    """Return the secret values of a connection."""
     if server is None:
         return ()
     vaulted = (value for _, value in server.vaulted)
@@ -36,7 +36,7 @@ def credentials_of(server: Connection | None) -> tuple[str, ...]:
 
 
 def secrets_of(request: Request) -> tuple[str, ...]:
-    """The secret values of a resolved request of any protocol other than HTTP."""
+    """Return the secret values of a resolved request for any protocol other than HTTP."""
     return (*request.secrets.values(), *credentials_of(request.server))
 
 
@@ -58,7 +58,7 @@ def log_exception(event: str, error: Exception, secrets: Iterable[str], **fields
 
 
 def log_protocol_failure(request: Request, error: Exception, secrets: Iterable[str]) -> None:
-    """Log an unexpected error of the protocol that carries a request."""
+    """Log an unexpected error raised by a request's protocol, with secrets redacted."""
     log_exception("a protocol failed", error, secrets, protocol=request.job.spec.protocol)
 
 
@@ -98,12 +98,12 @@ def _matcher(secrets: tuple[str, ...]) -> SecretMatcher:
 
 
 def _masked(text: str, spans: Iterable[Span]) -> str:
-    """Replace spans, which must be sorted and must not overlap."""
-    kept, position = [], 0
+    """Replace each span of the text with `***`. Spans must be sorted and must not overlap."""
+    parts, position = [], 0
     for start, end in spans:
-        kept.append(text[position:start])
+        parts.append(text[position:start])
         position = end
-    return HIDDEN.join([*kept, text[position:]])
+    return HIDDEN.join([*parts, text[position:]])
 
 
 class StreamRedactor:
@@ -114,12 +114,12 @@ class StreamRedactor:
         self._matcher = _matcher(values) if values else None
         self._buffer = ""
         self._returned = 0
-        """How much of the buffer has been returned, and is kept only to match what follows."""
+        """Length of the buffer prefix that was already returned and is kept only for matching."""
         self._is_at_start = True
         self._ends_masked = False
 
     def feed(self, chunk: str) -> str:
-        """Return what is safe to show. What may be the beginning of a secret is held back."""
+        """Add a chunk and return the redacted text, holding back a possible start of a secret."""
         if self._matcher is None or not chunk:
             return chunk
         text = self._buffer = self._buffer + chunk
@@ -128,20 +128,20 @@ class StreamRedactor:
         if text.endswith("\n"):  # do not delay a line whose last letter is the first of a secret
             stop = max(earliest, self._matcher.pending_start(text))
         spans = self._matcher.find(text, is_start=self._is_at_start, is_end=False)
-        shown = self._release(spans, stop)
+        released = self._release(spans, stop)
         if (dropped := pending - self._matcher.CONTEXT) > 0:
             self._buffer, self._is_at_start = text[dropped:], False
             self._returned -= dropped
-        return shown
+        return released
 
     def flush(self) -> str:
-        """Return what was held back, because the stream has ended."""
+        """Redact and return the text that was held back. Call this at the end of the stream."""
         if self._matcher is None:
             return ""
         spans = self._matcher.find(self._buffer, is_start=self._is_at_start)
-        shown = self._release(spans, len(self._buffer))
+        released = self._release(spans, len(self._buffer))
         self._buffer, self._returned = "", 0
-        return shown
+        return released
 
     def _release(self, spans: Iterable[Span], stop: int) -> str:
         """Return the buffer up to `stop`, or up to the end of a span that includes `stop`."""

@@ -1,4 +1,4 @@
-"""Where an answer points elsewhere, and the job, or the node's operator, has it followed."""
+"""Follows HTTP redirects when the job or the node's settings enable that."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from engine.model.redaction import is_sensitive
 
 REDIRECTS: Final = frozenset({301, 302, 303, 307, 308})
 SEE_OTHER: Final = (302, 303)
-"""The redirects by which a target says that the work is done and that its result is elsewhere."""
+"""Redirect codes with which a target reports that the work is done and the result is elsewhere."""
 FOLLOWED_MAX: Final = 10
 
 _PORTS: Final = {"http": 80, "https": 443}
@@ -26,7 +26,7 @@ _encode = msgspec.json.Encoder().encode
 
 
 class Redirected(Ended, frozen=True, gc=False):
-    """An attempt whose answer points elsewhere; its result stands if that is not followed."""
+    """HTTP attempt that received a redirect. Its result is final unless that is followed."""
 
     request: Request
     status: int
@@ -34,13 +34,13 @@ class Redirected(Ended, frozen=True, gc=False):
 
 
 def follows(webhook: Webhook, settings: HttpSettings) -> bool:
-    """Whether an attempt goes on where a redirect points: the job says, else the node."""
-    own = webhook.follow_redirects
-    return settings.follows_redirects if own is None else own
+    """Return whether to follow redirects. The job's setting overrides the node's."""
+    job_setting = webhook.follow_redirects
+    return settings.follows_redirects if job_setting is None else job_setting
 
 
 def ended(request: Request, status: int, location: str, make: Callable[[], AttemptResult]) -> Ended:
-    """An attempt that is over, or may go on elsewhere."""
+    """Return a finished HTTP attempt, marked as `Redirected` if it received a redirect."""
     key = request.execution.id, request.execution.attempt
     if location and status in REDIRECTS:
         return Redirected(*key, make, request, status, location)
@@ -48,10 +48,10 @@ def ended(request: Request, status: int, location: str, make: Callable[[], Attem
 
 
 def next_request(redirected: Redirected) -> Request:
-    """The attempt, sent to where its answer points.
+    """Return the request that follows an attempt's redirect.
 
     Raises:
-        Unsendable: that is no HTTP URL.
+        Unsendable: the redirect location is not an HTTP URL.
     """
     request = redirected.request
     spec = request.job.spec
@@ -65,31 +65,32 @@ def next_request(redirected: Redirected) -> Request:
 
 
 def next_webhook(webhook: Webhook, status: int, location: str) -> Webhook:
-    """What is sent to where an answer points; by the rules that browsers and curl keep to.
+    """Return the webhook to send to a redirect's location, as browsers and curl would.
 
-    303 is followed by GET, and so are 301 and 302 after a POST; all else repeats the request.
-    Credentials go to the host that they are for, and over TLS as before or for the first time.
+    A 303 is followed with GET, and so are 301 and 302 after a POST. Other redirects repeat the
+    request. Credentials are only sent to the same host, with the same scheme and port or on an
+    upgrade to HTTPS.
 
     Raises:
-        ValueError: it does not point to an HTTP URL.
+        ValueError: the redirect location is not an HTTP URL.
     """
     url = urljoin(webhook.url, location)
     parts = urlsplit(url)
     if parts.scheme not in _PORTS or not parts.hostname:
-        raise ValueError("it does not point to an HTTP URL")
-    found = structs.replace(webhook, url=url)
+        raise ValueError("the redirect location is not an HTTP URL")
+    redirected = structs.replace(webhook, url=url)
     if (status == 303 and webhook.method != "HEAD") or (
         status in (301, 302) and webhook.method == "POST"
     ):
-        found = structs.replace(found, method="GET", body="")
+        redirected = structs.replace(redirected, method="GET", body="")
     if is_trusted(webhook.url, url):
-        return found
+        return redirected
     headers = {name: value for name, value in webhook.headers.items() if not is_sensitive(name)}
-    return structs.replace(found, auth=None, headers=headers, signing_keys=())
+    return structs.replace(redirected, auth=None, headers=headers, signing_keys=())
 
 
 def is_trusted(old: str, new: str) -> bool:
-    """Whether credentials for one URL may go to the other.
+    """Return whether credentials for the `old` URL may be sent to the `new` URL.
 
     >>> is_trusted("http://a.example/x", "https://a.example/x")
     True
@@ -99,16 +100,16 @@ def is_trusted(old: str, new: str) -> bool:
     before, after = urlsplit(old), urlsplit(new)
     if before.hostname != after.hostname:
         return False
-    ports = [one.port or _PORTS[one.scheme] for one in (before, after)]
+    ports = [parts.port or _PORTS[parts.scheme] for parts in (before, after)]
     return (before.scheme, ports[0]) == (after.scheme, ports[1]) or (
         after.scheme == "https" and ports == [80, 443]
     )
 
 
 def joined(first: AttemptResult, last: AttemptResult) -> AttemptResult:
-    """One attempt of two requests: the outcome of the last, and the steps of both.
+    """Merge two requests of a redirected attempt: the last outcome and the steps of both.
 
-    The first was answered, so that the job may have run, whatever became of the last.
+    The first request received a response, so the job may have run even if the last one failed.
     """
     since_us = last.started_us - first.started_us
     steps = [step for step in _steps.decode(first.trace) if step[0] != "error"]

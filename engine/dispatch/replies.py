@@ -1,4 +1,4 @@
-"""What came of an attempt at a server: its reply, a refusal or a fault, and the report of it."""
+"""Replies and errors from a target server, and their conversion to attempt results."""
 
 from __future__ import annotations
 
@@ -33,10 +33,10 @@ NOTHING: Final = Reply()
 
 
 class Refusal(Exception):
-    """The target said no.
+    """The target rejected the request.
 
-    `is_final` where the same attempt would get the same answer, `is_doubtful` where it may have had
-    its effect all the same. `wait_us` is how long it asks to be left alone.
+    `is_final` means that a retry would be rejected too. `is_doubtful` means that the request may
+    have taken effect anyway. `wait_us` is how long the target asks callers to wait before retrying.
     """
 
     def __init__(
@@ -56,24 +56,24 @@ class Refusal(Exception):
 
 
 class NotSent(Exception):
-    """It is certain that nothing of the attempt left."""
+    """The attempt failed before any of its request was sent to the target."""
 
 
-def reason_of(fault: BaseException) -> str:
-    """What an error says, of the system or of a library; many say nothing but their name.
+def reason_of(error: BaseException) -> str:
+    """Return a readable message for an OS or library error, or its type if it has none.
 
     >>> reason_of(ConnectionRefusedError(111, "Connect call failed ('::1', 4222)"))
     'Connection refused'
     """
-    if isinstance(fault, OSError) and not isinstance(fault, ssl.SSLError):
-        if fault.errno and fault.errno > 0:
-            return os.strerror(fault.errno)
-        return str(fault.strerror or fault) or type(fault).__name__
-    return f"{type(fault).__name__}: {fault}" if str(fault) else type(fault).__name__
+    if isinstance(error, OSError) and not isinstance(error, ssl.SSLError):
+        if error.errno and error.errno > 0:
+            return os.strerror(error.errno)
+        return str(error.strerror or error) or type(error).__name__
+    return f"{type(error).__name__}: {error}" if str(error) else type(error).__name__
 
 
 class Progress:
-    """How far an attempt has come, and since when; and its report."""
+    """Tracks the progress and timings of an attempt, and builds its result."""
 
     def __init__(self, request: Request, clock: Clock, kept_max: int):
         self._request = request
@@ -83,13 +83,13 @@ class Progress:
         self._begun_us = clock.monotonic_us()
         self._connected_us = 0
         self.reached = False
-        """Whether something of it may have left."""
+        """Whether any part of the request may have been sent."""
 
     def _now(self) -> int:
         return self._clock.monotonic_us() - self._begun_us
 
     def is_connected(self) -> None:
-        """Note that it has a client."""
+        """Record the time at which the attempt obtained a connection."""
         self._connected_us = self._now()
 
     def ended(
@@ -101,11 +101,11 @@ class Progress:
         is_final: bool = False,
         wait_us: int = 0,
     ) -> AttemptResult:
-        """The report of an attempt that ends now; without an error it succeeded."""
+        """Return the result of an attempt that ends now. An empty `error` means success."""
         took_us, execution = self._now(), self._request.execution
         outcome = outcome or (AttemptOutcome.FAILED if error else AttemptOutcome.SUCCESS)
-        kept = reply.text[: self._kept_max]
-        text = kept if isinstance(kept, str) else kept.decode(errors="replace")
+        truncated = reply.text[: self._kept_max]
+        text = truncated if isinstance(truncated, str) else truncated.decode(errors="replace")
         result = AttemptResult(
             execution_id=execution.id,
             attempt=execution.attempt,
@@ -131,14 +131,14 @@ class Progress:
             steps.append(("auth", 0, {"type": server.auth, "username": server.username}))
         headers: dict[str, str] = getattr(options, "headers", {})
         body: str = getattr(options, "body", "")
-        shown = {
+        request_detail = {
             "url": spec.url,
             "method": spec.method,
             "headers": redacted_headers(headers),
             "body": redacted_body(body)[:BODY_SHOWN],
             "connect_us": self._connected_us,
         }
-        steps.append(("request", self._connected_us, shown))
+        steps.append(("request", self._connected_us, request_detail))
         if not error or reply.status_code or reply.detail:
             steps.append(("response", took_us, {"status": reply.status_code, **reply.detail}))
         return steps_of(request.execution, steps, took_us, error)

@@ -1,4 +1,4 @@
-"""Attempts that have ended, held until others hold their results."""
+"""Buffers finished attempts until their results are handed over for recording."""
 
 from __future__ import annotations
 
@@ -19,21 +19,26 @@ from engine.dispatch.waiting import Taken
 from engine.model.execution import AttemptOutcome, AttemptResult
 
 REPORT_US: Final = 300_000
-"""So long what has ended waits for its report while attempts can be begun: sending comes first."""
+"""Longest time that a result is buffered while other attempts can start. Sending has priority."""
 _SUCCESS: Final = AttemptOutcome.SUCCESS
 
 Attempt = tuple[ExecutionId, int]
-"""Two attempts of an execution can be under way: one of a leadership that was lost and found."""
+"""Run id and attempt number.
+
+Two attempts of a run can be in flight at once if the node lost leadership and regained it.
+"""
 
 
 class Reports:
-    """See the module; changed in the worker's thread only.
+    """Buffer of finished attempts whose results have not been handed over yet.
+
+    It is modified only in the dispatch worker's thread.
 
     Args:
-        clock: wall time of attempts.
-        resolver: takes secrets out of results.
-        guards: of the targets.
-        on_results: takes results.
+        clock: provides the wall time for results.
+        resolver: redacts secrets from results.
+        guards: the targets' guards, which are notified of results.
+        on_results: callback that receives the results.
     """
 
     def __init__(
@@ -57,22 +62,22 @@ class Reports:
         return attempt in self._held
 
     def add(self, taken: Taken, ended: AttemptResult | Ended, now_us: int) -> None:
-        """Take what an attempt came to, at a monotonic time."""
+        """Add a finished attempt to the buffer. `now_us` is monotonic time."""
         if not self._held:
             self._due_us = now_us + REPORT_US
         self._held[ended.execution_id, ended.attempt] = taken, ended
 
     def are_due(self, now_us: int) -> bool:
-        """Whether the first has waited for long enough."""
+        """Return whether the oldest buffered result has waited long enough to be reported."""
         return now_us >= self._due_us
 
-    def hand_over(self, others: list[AttemptResult], most: int) -> None:
-        """Give away these results, and those of the first `most` attempts that are held."""
+    def hand_over(self, extra_results: list[AttemptResult], most: int) -> None:
+        """Pass the given results, and up to `most` buffered ones, to `on_results`."""
         attempts = list(islice(self._held, most))
-        results = others + [self._result(*self._held[attempt]) for attempt in attempts]
+        results = extra_results + [self._result(*self._held[attempt]) for attempt in attempts]
         if results:
             self._on_results(results)
-        for attempt in attempts:  # held until others hold it
+        for attempt in attempts:  # remove them only after the callback has them
             del self._held[attempt]
 
     def _result(self, taken: Taken, ended: AttemptResult | Ended) -> AttemptResult:
@@ -80,7 +85,7 @@ class Reports:
             result = self._resolver.shown(taken, result_of(ended))
         except Exception as error:
             log_protocol_failure(taken.request, error, taken.secrets)
-            reason = f"its protocol failed to report: {type(error).__name__}: {error}"
+            reason = f"the protocol failed to report the result: {type(error).__name__}: {error}"
             return self.failed(taken, reason)
         is_of_interest = taken.target.guard is not None or result.outcome is not _SUCCESS
         if is_of_interest and result.injected is UNSET:
@@ -90,30 +95,30 @@ class Reports:
                 report_item_failure("job", taken.request.job.id, error)
         return result
 
-    # ---- results of attempts that no protocol reports -------------------------------------------
+    # ---- results that no protocol produces -------------------------------------------------------
 
     def failed(
         self, taken: Taken, reason: str, outcome: AttemptOutcome = AttemptOutcome.FAILED
     ) -> AttemptResult:
-        """An attempt that its protocol could not carry, or did not end."""
+        """Return the result of an attempt that its protocol failed to run or to finish."""
         return redact_result(self._ended(taken.request, outcome, reason), taken.secrets)
 
     def unsendable(
         self, request: Request, error: Exception, secrets: tuple[str, ...] = ()
     ) -> AttemptResult:
-        """An attempt that never left."""
+        """Return the result of an attempt whose request could not be sent."""
         reason = f"the request cannot be sent: {error}"
         ended = redact_result(self._ended(request, AttemptOutcome.FAILED, reason), secrets)
         is_final = isinstance(error, Unsendable) and error.is_final
         return structs.replace(ended, reached=False, retry_after_us=None if is_final else 0)
 
     def _ended(self, request: Request, outcome: AttemptOutcome, reason: str) -> AttemptResult:
-        at = self._clock.now_us()
+        now_us = self._clock.now_us()
         return AttemptResult(
             execution_id=request.execution.id,
             attempt=request.execution.attempt,
             outcome=outcome,
-            started_us=at,
-            finished_us=at,
+            started_us=now_us,
+            finished_us=now_us,
             error=reason,
         )

@@ -1,4 +1,4 @@
-"""What a job only names: put into an attempt when it is sent, and taken out of its report."""
+"""Resolves a job's secrets and connections at send time, and redacts them from results."""
 
 from __future__ import annotations
 
@@ -25,20 +25,22 @@ from engine.model.reach import Reach, reach_through
 
 NO_CALLBACKS: Final = NoCallbacks()
 REFUSED: Final = (401, 403)
-"""What a target says that does not take a secret."""
+"""HTTP status codes with which a target rejects credentials."""
 
 
 class Resolver:
-    """See the module; used in the worker's thread.
+    """Adds secrets and connections to requests, and redacts them from results.
+
+    It is used only in the dispatch worker's thread.
 
     Args:
-        open_secret: gives the secrets that jobs name.
-        open_connection: gives the connections that jobs name.
-        reach_of: what the jobs of a namespace may call; None where that is anything.
-        barred: why nothing of a job may be sent from here; empty where it may.
-        callbacks: lets targets report that work on after their answer.
-        doubt: told by which secrets, and which values of them, a target let nobody in; says whether
-            another try may have other ones.
+        open_secret: returns a secret that a job refers to.
+        open_connection: returns a connection that a job refers to.
+        reach_of: returns the hosts that a namespace's jobs may call, or None if unrestricted.
+        barred: returns why this node must not send a job, or an empty string if it may.
+        callbacks: lets targets that keep working after they respond report their result later.
+        doubt: called with the names and values of secrets that a target rejected. Returns whether a
+            retry might get different values.
     """
 
     def __init__(
@@ -59,11 +61,11 @@ class Resolver:
         self._doubt = doubt
 
     def resolve(self, taken: Taken) -> None:
-        """Complete the request of an attempt, and note which secrets are in it.
+        """Add secrets and the connection to an attempt's request, and record the values used.
 
         Raises:
-            Awaited: a secret is on its way.
-            Unsendable: something is not to be had, or not for this target.
+            Awaited: a secret is still being fetched.
+            Unsendable: a secret or connection is unavailable, or is not allowed for this target.
         """
         spec = taken.request.job.spec
         if reason := self._barred(taken.request.job):
@@ -87,7 +89,7 @@ class Resolver:
             taken.secrets = (*taken.secrets, secret)
 
     def shown(self, taken: Taken, result: AttemptResult) -> AttemptResult:
-        """A result without secrets, which says whether another try may have other ones."""
+        """Redact a result, and make it retryable if rejected secrets may have been rotated."""
         # Only a success needs its output. It is dropped here, after plugins have set the outcome.
         if result.output and (result.outcome is not AttemptOutcome.SUCCESS or result.lease):
             result = structs.replace(result, output=UNSET)

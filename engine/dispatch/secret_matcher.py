@@ -18,15 +18,18 @@ from engine.model.redaction import redacted_body, redacted_url
 Span: TypeAlias = tuple[int, int]
 
 DEPTH: Final = 3
-"""How many layers of escapes are decoded."""
+"""Number of nested layers of escapes that are decoded when searching for secrets."""
 SECRET_MIN: Final = 4
-"""A shorter secret, or beginning of a secret, would match in any text."""
+"""Minimum length of a secret, or secret prefix, to search for. Shorter ones match any text."""
 ENDING_MIN: Final = 8
-"""The shortest ending of a secret that is masked at the start of a text."""
+"""Minimum length of a secret's suffix that is masked at the start of a text."""
 WRAPPED_MIN: Final = 16
-"""A shorter secret without whitespace could match neighbouring words if whitespace were ignored."""
+"""Minimum length at which a secret without whitespace is matched across whitespace.
+
+A shorter secret could match neighbouring words by accident.
+"""
 BLOCK: Final = 32
-"""A part of a secret is found anywhere in a text if it contains one whole block of this length."""
+"""Block length for partial matches. Any part of a secret that contains a whole block is found."""
 _ESCAPE_REST_MAX: Final = 24
 _ESCAPE_REST: Final = re.compile(r"[\\%u0-9a-fA-F\udc00-\udfff\ufffd]*[nrt]?")
 """The remainder of an escape or a UTF-8 sequence whose beginning was cut off."""
@@ -36,7 +39,7 @@ class SecretMatcher:
     """Finds a fixed set of secrets. Spans refer to the original text, sorted and merged."""
 
     CONTEXT: Final = 16 * BLOCK
-    """How much of a stream must be searched again, so that a block can span two chunks."""
+    """Characters of a stream that are searched again, so that a block can span two chunks."""
 
     def __init__(self, secrets: Iterable[str]):
         self._exact: set[str] = set()
@@ -56,7 +59,7 @@ class SecretMatcher:
         """An upper bound for the length of an encoded secret, apart from added whitespace."""
 
     def _add(self, form: str) -> str:
-        """Search for a form of a secret from now on, and return it without whitespace."""
+        """Add one encoded form of a secret to search for, and return it without whitespace."""
         compact = TextView(form).compacted().text
         if len(compact) >= (SECRET_MIN if len(form.split()) > 1 else WRAPPED_MIN):
             self._compact.add(compact)
@@ -65,17 +68,19 @@ class SecretMatcher:
         return compact
 
     def find_whole(self, text: str) -> list[Span]:
-        """The spans of complete secrets."""
+        """Return the spans of the text that contain a complete secret."""
         spans: list[Span] = []
         for view, forms, _ in self._views(text):
             spans += _original(view, _occurrences(view.text, forms))
         return _merged(spans)
 
     def find(self, text: str, *, is_start: bool = True, is_end: bool = True) -> list[Span]:
-        """The spans of complete secrets, of long parts, and of those cut off by the text's ends.
+        """Return the spans of complete secrets, long parts of secrets, and truncated secrets.
+
+        Truncated secrets are only found at the start and end of the text.
 
         Args:
-            text: is searched.
+            text: the text to search.
             is_start: false if the text continues an earlier one.
             is_end: false if the text will be continued.
         """
@@ -91,9 +96,10 @@ class SecretMatcher:
         return _merged(spans)
 
     def pending_start(self, text: str, shortest: int = SECRET_MIN) -> int:
-        """Where a secret or escape may have begun that the next chunk completes, else the end.
+        """Return the index where a secret or escape may start that the next chunk completes.
 
-        The beginning of a secret counts once it has `shortest` characters.
+        Return the length of the text if there is none. A prefix of a secret counts once it has
+        `shortest` characters.
         """
         starts = [len(text)]
         for view, forms, _ in self._views(text):
@@ -104,7 +110,10 @@ class SecretMatcher:
         return min(starts)
 
     def may_match_json(self, document: str) -> bool:
-        """A quick check that is true whenever `find` would match in a string of a JSON document."""
+        """Quickly check whether any string in a JSON document might contain a secret.
+
+        The result is always true if `find` would match one of the strings.
+        """
         return any(
             any(form[:SECRET_MIN] in view.text or form[-ENDING_MIN:] in view.text for form in forms)
             or any(block in view.text for _, block, _ in blocks)
@@ -114,7 +123,7 @@ class SecretMatcher:
     def _views(
         self, text: str, depth: int = DEPTH
     ) -> Iterator[tuple[TextView, set[str], Iterable[tuple[str, str, str]]]]:
-        """Each view of a text, with the forms and blocks to search for in it."""
+        """Yield each decoded view of a text, with the secret forms and blocks to search for."""
         for view in TextView(text).decodings(depth):
             yield view, self._exact, ()
             if self._compact:
@@ -138,7 +147,10 @@ def _plain_forms(secret: str) -> set[str]:
 
 
 def _base64_forms(secret: str) -> Iterator[str]:
-    """The characters that depend only on the secret, at each of its three possible alignments."""
+    """Yield the base64 encodings of a secret at each of its three possible alignments.
+
+    Characters that also depend on neighbouring data are left out.
+    """
     data = secret.encode(errors="replace")
     for offset in range(3):
         first, last = -(-offset * 8 // 6), (offset + len(data)) * 8 // 6
@@ -147,7 +159,7 @@ def _base64_forms(secret: str) -> Iterator[str]:
 
 
 def _blocks(form: str) -> Iterator[tuple[str, str, str]]:
-    """Blocks that cover a form, each between the characters that precede and follow it."""
+    """Split a secret into blocks, each with the characters that precede and follow it."""
     last = len(form) - BLOCK
     for start in (*range(0, last, BLOCK), last) if last > 0 else ():
         end = start + BLOCK
@@ -155,7 +167,7 @@ def _blocks(form: str) -> Iterator[tuple[str, str, str]]:
 
 
 def _occurrences(text: str, forms: Iterable[str]) -> Iterator[Span]:
-    """Spans that cover every occurrence of the forms, including those that overlap."""
+    """Yield spans that cover every occurrence of the secret forms, including overlaps."""
     for form in forms:
         start = text.find(form)
         while start >= 0:
@@ -170,7 +182,7 @@ def _occurrences(text: str, forms: Iterable[str]) -> Iterator[Span]:
 
 
 def _parts(text: str, blocks: Iterable[tuple[str, str, str]]) -> Iterator[Span]:
-    """The occurrences of blocks, each extended as far as its surroundings match too."""
+    """Yield the span of each secret block in the text, extended while its context matches."""
     for before, block, after in blocks:
         start = text.find(block)
         while start >= 0:
@@ -189,7 +201,7 @@ def _common_length(text: str, other: str) -> int:
 
 
 def _overlap(text: str, form: str, shortest: int) -> int:
-    """The length of the longest incomplete beginning of `form` that ends `text`, or 0."""
+    """Return the length of the longest proper prefix of `form` that ends `text`, or 0."""
     head = form[:shortest]
     start = text.find(head, max(0, len(text) - len(form) + 1))
     while start >= 0 and not form.startswith(text[start:]):
@@ -198,12 +210,12 @@ def _overlap(text: str, form: str, shortest: int) -> int:
 
 
 def _cut_ending(text: str, form: str) -> int:
-    """The end index of a suffix of `form` with which `text` starts; 0 if there is none."""
+    """Return the end index of a suffix of `form` at the start of `text`, or 0 if none."""
     if text.find(form[-ENDING_MIN:], 0, len(form) + _ESCAPE_REST_MAX) < 0:
         return 0
-    rest = _ESCAPE_REST.match(text, 0, _ESCAPE_REST_MAX)
+    escape_rest = _ESCAPE_REST.match(text, 0, _ESCAPE_REST_MAX)
     end = 0
-    for skipped in range(rest.end() + 1 if rest else 1):
+    for skipped in range(escape_rest.end() + 1 if escape_rest else 1):
         if length := _overlap(text[skipped : skipped + len(form)][::-1], form[::-1], ENDING_MIN):
             end = max(end, skipped + length)
     return end

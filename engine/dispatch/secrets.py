@@ -1,4 +1,4 @@
-"""Secrets and connections at the last moment: put into a request when it is sent."""
+"""Inserts secrets and connections into a request just before it is sent."""
 
 from __future__ import annotations
 
@@ -22,7 +22,10 @@ from engine.model.targets.server import Server, hosts_of
 
 
 class Secret(NamedTuple):
-    """A value, the hosts that it may be sent to, and whose jobs may have it: all where none is."""
+    """A secret's value, the hosts it may be sent to, and the namespaces that may use it.
+
+    An empty tuple means that there is no restriction.
+    """
 
     value: str
     hosts: tuple[str, ...] = ()
@@ -30,10 +33,10 @@ class Secret(NamedTuple):
 
 
 class Awaited(Exception):
-    """A secret is on its way.
+    """A secret is still being fetched.
 
-    `then` takes whoever waits for it: they are called once, in any thread, with the reason why
-    there is none, or with "" where it is worth asking again.
+    `then` registers a callback. It is called once, in any thread, with the reason why the secret is
+    unavailable, or with "" if the caller should try again.
     """
 
     def __init__(self, name: str, then: Callable[[Callable[[str], None]], None]):
@@ -42,50 +45,53 @@ class Awaited(Exception):
 
 
 OpenSecret = Callable[[str], Secret]
-"""Gives a secret by `namespace/name`, or as a job's spec has it; never blocks.
+"""Function that returns a secret by `namespace/name`, or by its name in a job's spec.
 
-A `ChronosError` says why there is none, `Awaited` that it may be there soon.
+It never blocks. It raises `ChronosError` if the secret is unavailable, and `Awaited` if it is still
+being fetched.
 """
 
 OpenConnection = Callable[[str], Connection]
-"""Gives a connection by `namespace/name`; a `ChronosError` says why there is none."""
+"""Function that returns a connection by `namespace/name`, or raises `ChronosError`."""
 
 T = TypeVar("T")
 
-_ANYWHERE: Final = "whatever is no call of a server may send it anywhere"
+_ANYWHERE: Final = "a job that does not call a known server could send it anywhere"
 
 
 def no_secrets(name: str) -> Secret:
-    """Where nobody keeps any."""
+    """Fail every secret lookup. This is the default for a node without a secret store."""
     raise ChronosError(f"this node has no secret {name}")
 
 
 def no_connections(name: str) -> Connection:
-    """Where nobody knows any."""
+    """Fail every connection lookup. This is the default for a node without connections."""
     raise ChronosError(f"this node has no connection {name}")
 
 
 def with_secrets(
     request: Request, open_secret: OpenSecret, open_connection: OpenConnection = no_connections
 ) -> tuple[Request, tuple[str, ...]]:
-    """The request with the secrets and the connection that its job names, and their values.
+    """Return an HTTP request with its secrets and connection, and the secret values used.
 
     Raises:
-        Unsendable: one is not to be had, or the connection is none of HTTP.
+        Unsendable: a secret or the connection is unavailable, or the connection is not for HTTP.
     """
     job, spec = request.job, request.job.spec
-    found = _secrets_of_job(spec, open_secret)
-    values = {name: secret.value for name, secret in found.items()}
-    bounds = tuple(Bound(name, secret.hosts) for name, secret in found.items() if secret.hosts)
+    secrets = _secrets_of_job(spec, open_secret)
+    values = {name: secret.value for name, secret in secrets.items()}
+    bounds = tuple(Bound(name, secret.hosts) for name, secret in secrets.items() if secret.hosts)
     written, server = spec.webhook, None
     if name := written.connection:
         server = _opened((name,), open_connection)[name]
         written = through(written, server)
     webhook = filled(written, spec.namespace, values) if values or spec.has_escapes else written
-    # Here, as who sends it names the host, and this one is part of a secret.
+    # Check this here: the sender's error would name the host, which is part of a secret.
     is_moved = bounds and place_of(webhook.url) != place_of(written.url)
     if is_moved and withheld(bounds, webhook.url):
-        reason = f"a secret in its URL leads to another host than {bounds[0].secret} is for"
+        reason = (
+            f"a secret in the URL changes it to a host that {bounds[0].secret} is not allowed for"
+        )
         raise Unsendable(reason, is_final=True)
     if server is not None and webhook.auth is None:
         webhook = structs.replace(webhook, auth=auth_of(server))
@@ -97,56 +103,59 @@ def with_secrets(
 def with_server(
     request: Request, open_secret: OpenSecret, open_connection: OpenConnection
 ) -> tuple[Request, tuple[str, ...]]:
-    """The request with the options of its target and their server, and the secrets in them.
+    """Return a request with its target options and server, and the secret values used.
 
     Raises:
-        Unsendable: a secret or the connection is not to be had, or a secret is not for this server.
+        Unsendable: a secret or the connection is unavailable, or a secret is not allowed for this
+            server.
     """
     spec = request.job.spec
     assert spec.target is not None
     options = options_of(spec.target)
     if request.own:
         options = options.model_copy(update=dict(request.own))
-    found = _secrets_of_job(spec, open_secret)
-    values = {name: secret.value for name, secret in found.items()}
+    secrets = _secrets_of_job(spec, open_secret)
+    values = {name: secret.value for name, secret in secrets.items()}
     if isinstance(options, Server) and (values or spec.has_escapes):
         options = options.filled(spec.namespace, values)
     request = structs.replace(request, options=options, secrets=values)
     if not isinstance(options, Server) or not options.has_server:
-        for name, secret in found.items():
+        for name, secret in secrets.items():
             if secret.hosts:
-                raise Unsendable(f"{name} is for some hosts only, and {_ANYWHERE}", is_final=True)
+                raise Unsendable(
+                    f"{name} is restricted to certain hosts, and {_ANYWHERE}", is_final=True
+                )
         return request, (*values.values(),)
     if spec.connection:
         server = _opened((spec.connection,), open_connection)[spec.connection]
         if server.scheme not in options.PORTS:
-            meant = f"{server.scheme}://, which is not for {spec.protocol}"
-            raise Unsendable(f"the connection {spec.connection} is {meant}", is_final=True)
+            mismatch = f"{server.scheme}://, which does not work with {spec.protocol}"
+            raise Unsendable(f"the connection {spec.connection} uses {mismatch}", is_final=True)
     else:
         server = connection_of(options.url)
         if values or spec.has_escapes:
             server = server.filled(lambda text: with_values(text, spec.namespace, values))
-    bounds = [Bound(name, secret.hosts) for name, secret in found.items() if secret.hosts]
+    bounds = [Bound(name, secret.hosts) for name, secret in secrets.items() if secret.hosts]
     reach = request.reach
-    for place in hosts_of(server) if bounds or reach else ():
-        if reach is not None and (reason := reach.refusal(*place)):
+    for address in hosts_of(server) if bounds or reach else ():
+        if reach is not None and (reason := reach.refusal(*address)):
             raise Unsendable(reason, is_final=True)
-        if reason := withheld(bounds, f"http://{place}/"):
+        if reason := withheld(bounds, f"http://{address}/"):
             raise Unsendable(reason, is_final=True)
     return structs.replace(request, server=server), (*values.values(), *credentials_of(server))
 
 
 def from_vaults(server: Connection, name: str, open_secret: OpenSecret) -> Connection:
-    """A connection with what vaults have in place of the names in its credentials.
+    """Replace the vault references in a connection's credentials with their values.
 
     Args:
-        server: as it is kept.
-        name: of it, as `namespace/name`.
-        open_secret: gives what is named.
+        server: the connection as it is stored.
+        name: the connection's name, as `namespace/name`.
+        open_secret: returns a secret by name.
 
     Raises:
-        Awaited: a vault is being asked.
-        ChronosError: there is no such secret, or it is not for this namespace, or this server.
+        Awaited: a secret is still being fetched from a vault.
+        ChronosError: the secret does not exist, or is not allowed for this namespace or server.
     """
     written = {
         "username": server.username,
@@ -157,63 +166,66 @@ def from_vaults(server: Connection, name: str, open_secret: OpenSecret) -> Conne
         return server
     namespace, values = name.partition("/")[0], {}
     for secret in filter(in_vault, named_in_options(written, namespace)):
-        found = open_secret(secret)
-        if namespace not in (found.namespaces or (namespace,)):
+        entry = open_secret(secret)
+        if namespace not in (entry.namespaces or (namespace,)):
             raise ChronosError(f"{secret} is not for connections of the namespace {namespace}")
-        for place in hosts_of(server) if found.hosts else ():
-            if reason := withheld([Bound(secret, found.hosts)], f"http://{place}/"):
+        for address in hosts_of(server) if entry.hosts else ():
+            if reason := withheld([Bound(secret, entry.hosts)], f"http://{address}/"):
                 raise ChronosError(reason)
-        values[secret] = found.value
+        values[secret] = entry.value
     opened = server.filled(lambda text: with_values(text, namespace, values))
     return opened._replace(vaulted=tuple(values.items()))
 
 
 async def settled(open_one: Callable[[], T]) -> T:
-    """What a function gives that opens secrets, once they are there; raises what it raises."""
+    """Call a function that reads secrets, retrying until none is still being fetched.
+
+    Return its result. Its other exceptions propagate.
+    """
     while True:
         try:
             return open_one()
         except Awaited as awaited:
-            told = _told(awaited)
-        if fault := await told:
-            raise ChronosError(fault)
+            finished = _told(awaited)
+        if reason := await finished:
+            raise ChronosError(reason)
 
 
 def _told(awaited: Awaited) -> asyncio.Future[str]:
     loop = asyncio.get_running_loop()
-    told: asyncio.Future[str] = loop.create_future()
+    finished: asyncio.Future[str] = loop.create_future()
 
-    def note(fault: str) -> None:
-        if not told.done():  # nobody may wait any more
-            told.set_result(fault)
+    def note(reason: str) -> None:
+        if not finished.done():  # the waiter may have been cancelled
+            finished.set_result(reason)
 
     def hear(fault: str) -> None:
-        with suppress(RuntimeError):  # the node has stopped meanwhile
+        with suppress(RuntimeError):  # the node has stopped in the meantime
             loop.call_soon_threadsafe(note, fault)
 
     awaited.then(hear)
-    return told
+    return finished
 
 
 def _secrets_of_job(spec: JobSpec, open_secret: OpenSecret) -> dict[str, Secret]:
-    """The secrets that a job names; those that are not there yet are all asked for at once."""
+    """Return the secrets that a job refers to, starting all missing fetches at once."""
     awaited: list[Awaited] = []
 
     def opened(name: str) -> Secret:
         try:
             return open_secret(name)
-        except Awaited as one:
-            awaited.append(one)
+        except Awaited as pending:
+            awaited.append(pending)
             return Secret("")
 
-    found = _opened(spec.secrets, opened)
+    secrets = _opened(spec.secrets, opened)
     if awaited:
         raise awaited[0]
-    for name, secret in found.items():
+    for name, secret in secrets.items():
         if spec.namespace not in (secret.namespaces or (spec.namespace,)):
             reason = f"{name} is not for jobs of the namespace {spec.namespace}"
             raise Unsendable(reason, is_final=True)
-    return found
+    return secrets
 
 
 def _opened(names: Iterable[str], open_one: Callable[[str], T]) -> dict[str, T]:

@@ -1,4 +1,4 @@
-"""What signs an attempt: Standard Webhooks for whoever has the key, SigV4 for AWS."""
+"""Signs HTTP requests with Standard Webhooks signatures or AWS Signature Version 4."""
 
 from __future__ import annotations
 
@@ -24,19 +24,19 @@ if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 AWS: Final = "aws"
-SECRET: Final = "whsec_"  # noqa: S105  # how such secrets begin
+SECRET: Final = "whsec_"  # noqa: S105  # only the prefix of such secrets
 PRIVATE_KEY: Final = "whsk_"
 _SIGNED: Final = re.compile(r"(?:host|content-type)$|x-amz-")
-"""Headers that a signature of AWS covers."""
+"""Matches the headers that an AWS signature covers."""
 _KEY_BYTES: Final = 32
-_FORMS: Final = "is neither whsec_ nor whsk_ with a key in base64 after it"
+_FORMS: Final = "must be whsec_ or whsk_ followed by a base64-encoded key"
 
 
 def signed(request: Request, prepared: Prepared, now_us: Instant) -> Request:
-    """The attempt with its signatures, if its job or its connection asks for any.
+    """Return the request with the signatures that its job or connection requires.
 
     Raises:
-        Unsendable: a key is none, or nothing says what AWS is asked for.
+        Unsendable: a signing key is invalid, or the AWS region and service are unknown.
     """
     webhook, server = prepared.webhook, request.server
     body = prepared.body if sends_body(webhook) else b""
@@ -46,55 +46,57 @@ def signed(request: Request, prepared: Prepared, now_us: Instant) -> Request:
             lines += webhook_lines(webhook.signing_keys, request.execution.id, now_us, body)
         if server is not None and server.auth == AWS and webhook.auth is None:
             headers = _named(prepared.lines)
-            own = aws_headers(server, webhook.method, prepared.url, headers, body, now_us)
-            lines += [f"{name}: {value}" for name, value in own.items()]
+            signature_headers = aws_headers(
+                server, webhook.method, prepared.url, headers, body, now_us
+            )
+            lines += [f"{name}: {value}" for name, value in signature_headers.items()]
     except ValueError as error:
-        raise Unsendable(f"it cannot be signed: {error}", is_final=True) from error
+        raise Unsendable(f"signing failed: {error}", is_final=True) from error
     text = "".join(f"\r\n{line}" for line in lines)
     return request if text == request.lines else structs.replace(request, lines=text)
 
 
 def webhook_lines(keys: tuple[str, ...], identity: str, now_us: Instant, body: bytes) -> list[str]:
-    """The headers of Standard Webhooks: one signature by each key.
+    """Return the Standard Webhooks header lines, with one signature for each key.
 
     Raises:
-        ValueError: a key is none.
+        ValueError: a signing key is invalid.
     """
-    at = now_us // SECOND_US
-    said = f"{identity}.{at}.".encode() + body
-    signatures = " ".join(_signature(key, said) for key in keys)
+    timestamp = now_us // SECOND_US
+    payload = f"{identity}.{timestamp}.".encode() + body
+    signatures = " ".join(_signature(key, payload) for key in keys)
     return [
         f"webhook-id: {identity}",
-        f"webhook-timestamp: {at}",
+        f"webhook-timestamp: {timestamp}",
         f"webhook-signature: {signatures}",
     ]
 
 
-def _signature(key: str, said: bytes) -> str:
+def _signature(key: str, payload: bytes) -> str:
     if key.startswith(PRIVATE_KEY):
-        return f"v1a,{b64encode(_private_key(key).sign(said)).decode()}"
-    return f"v1,{b64encode(hmac.digest(_bytes(key, SECRET), said, 'sha256')).decode()}"
+        return f"v1a,{b64encode(_private_key(key).sign(payload)).decode()}"
+    return f"v1,{b64encode(hmac.digest(_bytes(key, SECRET), payload, 'sha256')).decode()}"
 
 
 def _bytes(key: str, begins: str) -> bytes:
     text = key.strip().removeprefix(begins)
     try:
-        found = b64decode(text + "=" * (-len(text) % 4), validate=True)
+        decoded = b64decode(text + "=" * (-len(text) % 4), validate=True)
     except ValueError:
-        found = b""
-    if not found:
+        decoded = b""
+    if not decoded:
         raise ValueError(f"a signing key {_FORMS}")
-    return found
+    return decoded
 
 
 @lru_cache(maxsize=1024)
 def _private_key(key: str) -> Ed25519PrivateKey:
-    """A key of ed25519; some write the public half after it."""
+    """Parse an Ed25519 private key, which may be followed by its public key."""
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
     seed = _bytes(key, PRIVATE_KEY)
     if len(seed) not in (_KEY_BYTES, 2 * _KEY_BYTES):
-        raise ValueError(f"a signing key {_FORMS}: ed25519 has {_KEY_BYTES} bytes")
+        raise ValueError(f"a signing key {_FORMS}: an ed25519 key has {_KEY_BYTES} bytes")
     return Ed25519PrivateKey.from_private_bytes(seed[:_KEY_BYTES])
 
 
@@ -106,40 +108,42 @@ def aws_headers(
     body: bytes,
     now_us: Instant,
 ) -> dict[str, str]:
-    """The headers by which AWS knows who sends a request.
+    """Return the headers that authenticate an HTTP request to AWS.
 
     Args:
-        server: has the access key.
-        method: of the request.
-        url: as it is sent.
-        headers: of the request, by their names in small letters.
-        body: of the request.
-        now_us: when it is sent; the signature is good for some minutes.
+        server: the connection that holds the access key.
+        method: the HTTP method.
+        url: the URL exactly as it is sent.
+        headers: the request's headers, by lower-case name.
+        body: the request's body.
+        now_us: the time of sending. The signature is valid for a few minutes.
 
     Raises:
-        ValueError: nothing says region and service.
+        ValueError: the AWS region and service cannot be determined.
     """
     parts = urlsplit(url)
     host = parts.hostname or ""
     usual = {"http": 80, "https": 443}[parts.scheme]
     named = f"[{host}]" if ":" in host else host
     digest = sha256(body).hexdigest()
-    own = {
+    amz_headers = {
         "x-amz-date": to_datetime(now_us).strftime("%Y%m%dT%H%M%SZ"),
         "x-amz-content-sha256": digest,
     }
     signed = {
         "host": named if parts.port in (None, usual) else f"{named}:{parts.port}",
         **{name: value for name, value in headers.items() if _SIGNED.match(name)},
-        **own,
+        **amz_headers,
     }
     access = access_of(server.username, server.password, server.scope, host)
     path, query = parts.path or "/", parts.query
-    return own | {"Authorization": authorization(access, method, path, query, signed, digest)}
+    return amz_headers | {
+        "Authorization": authorization(access, method, path, query, signed, digest)
+    }
 
 
 def _named(lines: Iterable[bytes]) -> dict[str, str]:
-    """Headers by their names in small letters."""
-    found = (line.decode().partition(":") for line in lines)
-    # One without a value is written for libcurl with a semicolon.
-    return {name.removesuffix(";").lower(): value.strip() for name, _, value in found}
+    """Parse HTTP header lines into a dictionary keyed by lower-case name."""
+    pairs = (line.decode().partition(":") for line in lines)
+    # libcurl needs a trailing semicolon on a header that has no value.
+    return {name.removesuffix(";").lower(): value.strip() for name, _, value in pairs}

@@ -1,4 +1,4 @@
-"""AWS Signature Version 4: how AWS, and what speaks like it, knows who sent a request."""
+"""AWS Signature Version 4, which authenticates requests to AWS and compatible services."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ _HOST: Final = re.compile(
 )
 _SCOPE: Final = re.compile(r"([a-z0-9-]+)/([a-z0-9-]+)")
 _SERVICES: Final = {"lambda-url": "lambda"}
-"""What hosts call otherwise than signatures."""
+"""Signing names of the AWS services whose host names use a different name."""
 
 
 class Access(NamedTuple):
-    """Whose key signs, for which service of which region."""
+    """An AWS access key, with the region and service that it signs requests for."""
 
     key_id: str
     secret: str
@@ -30,63 +30,68 @@ class Access(NamedTuple):
 
 
 def access_of(key_id: str, secret: str, scope: str, host: str) -> Access:
-    """Who signs a request to a host; `scope` is `region/service` where the host does not say them.
+    """Return the AWS credentials, region and service for signing a request to a host.
+
+    `scope` gives `region/service` for hosts whose name does not contain them.
 
     >>> access_of("", "", "", "x1.execute-api.eu-west-1.amazonaws.com")[2:]
     ('eu-west-1', 'execute-api')
 
     Raises:
-        ValueError: neither says them.
+        ValueError: neither the scope nor the host name gives the region and service.
     """
-    if found := _SCOPE.fullmatch(scope):
-        return Access(key_id, secret, found[1], found[2])
-    if scope or not (found := _HOST.fullmatch(host)):
-        hint = "write them as the scope of its connection, such as eu-west-1/sqs"
-        raise ValueError(f"nothing says region and service of {host}: {hint}")
-    return Access(key_id, secret, found[2], _SERVICES.get(found[1], found[1]))
+    if match := _SCOPE.fullmatch(scope):
+        return Access(key_id, secret, match[1], match[2])
+    if scope or not (match := _HOST.fullmatch(host)):
+        hint = "set them as the connection's scope, such as eu-west-1/sqs"
+        raise ValueError(f"cannot determine the AWS region and service of {host}: {hint}")
+    return Access(key_id, secret, match[2], _SERVICES.get(match[1], match[1]))
 
 
 def authorization(
     access: Access, method: str, path: str, query: str, headers: Mapping[str, str], digest: str
 ) -> str:
-    """The value of the header that signs a request.
+    """Return the value of the SigV4 Authorization header for a request.
 
     Args:
-        access: whose it is.
-        method: of the request.
-        path: as it is sent.
-        query: as it is sent, without its question mark.
-        headers: those that are signed, by their names in small letters; with `x-amz-date`.
-        digest: of the body, SHA-256 in hexadecimal.
+        access: the credentials to sign with.
+        method: the HTTP method.
+        path: the path exactly as it is sent.
+        query: the query string as it is sent, without the question mark.
+        headers: the headers to sign, by lower-case name, including `x-amz-date`.
+        digest: the SHA-256 of the body, in hexadecimal.
     """
-    at = headers["x-amz-date"]
+    timestamp = headers["x-amz-date"]
     names = sorted(headers)
     signed = ";".join(names)
     lines = [f"{name}:{' '.join(headers[name].split())}" for name in names]
     parts = [method, _path(path, access.service), _query(query), *lines, "", signed, digest]
-    scope = f"{at[:8]}/{access.region}/{access.service}/aws4_request"
-    said = "\n".join([ALGORITHM, at, scope, sha256("\n".join(parts).encode()).hexdigest()])
+    scope = f"{timestamp[:8]}/{access.region}/{access.service}/aws4_request"
+    string_to_sign = "\n".join(
+        [ALGORITHM, timestamp, scope, sha256("\n".join(parts).encode()).hexdigest()]
+    )
     key = f"AWS4{access.secret}".encode()
     for part in scope.split("/"):
         key = hmac.digest(key, part.encode(), "sha256")
-    signature = hmac.digest(key, said.encode(), "sha256").hex()
-    who = f"{ALGORITHM} Credential={access.key_id}/{scope}"
-    return f"{who}, SignedHeaders={signed}, Signature={signature}"
+    signature = hmac.digest(key, string_to_sign.encode(), "sha256").hex()
+    credential = f"{ALGORITHM} Credential={access.key_id}/{scope}"
+    return f"{credential}, SignedHeaders={signed}, Signature={signature}"
 
 
 def _path(path: str, service: str) -> str:
-    """A path as it is signed: of S3 encoded once, and of all others once more than it is sent."""
+    """Return the canonical SigV4 path: encoded once for S3, and twice for other services."""
     if service == "s3":
         return quote(unquote(path), safe="/~") or "/"
-    whole = posixpath.normpath(path or "/").replace("//", "/")
-    if path.endswith("/") and whole != "/":
-        whole += "/"
-    return quote(whole, safe="/~")
+    normalized = posixpath.normpath(path or "/").replace("//", "/")
+    if path.endswith("/") and normalized != "/":
+        normalized += "/"
+    return quote(normalized, safe="/~")
 
 
 def _query(query: str) -> str:
     pairs = (pair.partition("=") for pair in query.split("&") if pair)
     encoded = [
-        (quote(unquote(name), safe="~"), quote(unquote(one), safe="~")) for name, _, one in pairs
+        (quote(unquote(name), safe="~"), quote(unquote(value), safe="~"))
+        for name, _, value in pairs
     ]
     return "&".join(f"{name}={value}" for name, value in sorted(encoded))

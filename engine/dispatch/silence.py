@@ -1,4 +1,4 @@
-"""Targets that may have left without a word, so that their connections lead to nobody any more."""
+"""Detects targets that may have disappeared without closing their connections."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ PLACES_MAX: Final = 10_000
 
 
 class Silence:
-    """Which targets said nothing while a run waited for its answer.
+    """Tracks targets that sent no responses at all while a run was waiting for one.
 
-    Over HTTP/2 many runs share a connection, and libcurl would go on to use it. A target that
-    answered others meanwhile is only slow.
+    With HTTP/2, many runs share a connection, and libcurl would keep using a dead one. A target
+    that responded to other runs in the meantime is only slow.
 
     Args:
-        clock: of the node.
-        kept_us: how long a connection may be idle before it is closed, microseconds.
+        clock: the node's clock.
+        kept_us: how long a connection may be idle before it is closed, in microseconds.
     """
 
     def __init__(self, clock: Clock, kept_us: int):
@@ -29,20 +29,20 @@ class Silence:
         self._until: dict[Place | None, Instant] = {}
 
     def heard(self, url: str) -> None:
-        """A target answered."""
+        """Record that the target at this URL has responded."""
         self._note(self._heard, url, 0)
 
     def waited(self, url: str, waited_us: int) -> None:
-        """A run had no answer for so long, in microseconds."""
+        """Record that a run waited `waited_us` microseconds for a target without a response."""
         if self._heard.get(place_of(url), 0) < self._clock.monotonic_us() - waited_us:
             self._note(self._until, url, self._kept_us)
 
     def has(self, url: str) -> bool:
-        """Whether the connections to a target are in doubt."""
+        """Return whether the existing connections to a target may be dead."""
         until_us = self._until.get(place_of(url), 0) if self._until else 0
         return self._clock.monotonic_us() < until_us
 
-    def _note(self, places: dict[Place | None, Instant], url: str, ahead_us: int) -> None:
-        if len(places) >= PLACES_MAX:
-            places.clear()
-        places[place_of(url)] = self._clock.monotonic_us() + ahead_us
+    def _note(self, times: dict[Place | None, Instant], url: str, ahead_us: int) -> None:
+        if len(times) >= PLACES_MAX:
+            times.clear()
+        times[place_of(url)] = self._clock.monotonic_us() + ahead_us

@@ -1,4 +1,7 @@
-"""Where messages come from that start jobs: a topic, a queue or a bucket, read by one consumer."""
+"""Interface for message sources that trigger jobs: topics, queues and buckets.
+
+Each source is read by a single consumer.
+"""
 
 from __future__ import annotations
 
@@ -20,27 +23,27 @@ from engine.model.connection import Connection
 from engine.model.event import EVENT_BYTES_MAX, OWN, STRUCTURED, Event, data_of, event_of
 
 AT_ONCE: Final = 1_000
-"""So many messages are read in one go, as many as an entry of the log takes."""
+"""Maximum number of messages read from a source at once, which is what one log entry holds."""
 PUSHED: Final = 200
-"""So many a server may send unasked; each may have a megabyte."""
+"""Maximum number of messages that a server may push in advance. Each can be a megabyte."""
 BYTES_AT_ONCE: Final = 4 << 20
 WAIT_S: Final = 1.0
-"""So long a source waits for a message; so often others have a turn."""
+"""Seconds that a source waits for a message before it lets other work run."""
 BEHIND_S: Final = 0.02
 BACK_US: Final = 7 * 86_400_000_000
-"""A source that is read for the first time begins so long ago at most."""
+"""How far back in time a source starts, at most, when it is read for the first time."""
 TYPE: Final = f"{OWN}message.received"
-"""The type of what is no CloudEvent."""
+"""Event type given to a message that is not a CloudEvent."""
 WEB: Final = ("http", "https")
 T = TypeVar("T")
 _NEEDED: Final = frozenset({"specversion", "id", "source", "type"})
 
 
 class Came(NamedTuple):
-    """A message as its server has it.
+    """A message as received from a source's server.
 
-    `place` is where it stands there: by that it is known when it comes again. `kind` is its media
-    type, if anybody said it.
+    `place` is its position on the server, which identifies it if it is redelivered. `kind` is its
+    media type, if one was given.
     """
 
     place: str
@@ -51,40 +54,43 @@ class Came(NamedTuple):
 
 
 def kept(body: bytes) -> bytes:
-    """A body, or so much of it as shows that no event can have it: many wait in memory."""
+    """Truncate a message body to one byte more than an event may have.
+
+    That is enough to show that it is too large, and saves memory while many messages are queued.
+    """
     return body[: EVENT_BYTES_MAX + 1]
 
 
 class Portion:
-    """How many messages to ask for: so many that they should not have more than `BYTES_AT_ONCE`."""
+    """Chooses how many messages to fetch so that a batch stays within `BYTES_AT_ONCE`."""
 
     def __init__(self) -> None:
         self.count = 20
 
     def learn(self, sizes: Iterable[int]) -> None:
-        """Go by the longest of those that came."""
+        """Adjust the batch size based on the largest of the messages just received."""
         fitting = BYTES_AT_ONCE // max((1, *sizes))
         self.count = max(1, min(AT_ONCE, 2 * self.count, fitting))
 
 
 async def arrived(queue: asyncio.Queue[T]) -> list[T]:
-    """What a server has sent by itself: the first within `WAIT_S`, and what comes right behind."""
+    """Wait up to `WAIT_S` for a pushed message, and return it with any that closely follow."""
     try:
         async with asyncio.timeout(WAIT_S):
-            found = [await queue.get()]
+            messages = [await queue.get()]
     except TimeoutError:
         return []
     await asyncio.sleep(BEHIND_S)
     while not queue.empty():
-        found.append(queue.get_nowait())
-    return found
+        messages.append(queue.get_nowait())
+    return messages
 
 
 class Wanted(NamedTuple):
-    """What is read, and as whom.
+    """The server and topic that a message source reads, and the consumer name that it uses.
 
-    `reader` is the name under which the server keeps how far it was read; the first time, that
-    begins with what came at `since_us`, where the server has kept it.
+    `reader` is the name under which the server stores the read position. The first read starts at
+    `since_us`, if the server still has the messages from then.
     """
 
     server: Connection
@@ -96,26 +102,29 @@ class Wanted(NamedTuple):
 
 
 class Source(Protocol):
-    """A connected reader; any exception ends it, and another one goes on where it stopped."""
+    """Connected reader of messages from a topic, queue or bucket.
+
+    Any exception ends the reader, and a new one continues from where it stopped.
+    """
 
     async def read(self) -> Sequence[Came]:
-        """What came next, none where nothing did within `WAIT_S`."""
+        """Return the next messages, or an empty sequence if none arrives within `WAIT_S`."""
 
     async def settle(self) -> None:
-        """Tell the server that all is kept that `read` gave."""
+        """Acknowledge to the server that all messages returned by `read` have been stored."""
 
     async def lag(self) -> int | None:
-        """How many messages wait to be read; None where the server does not say it."""
+        """Return the number of unread messages, or None if the server does not report it."""
 
     async def close(self) -> None:
-        """Leave the server."""
+        """Close the connection to the source's server."""
 
 
 Open = Callable[[Wanted], Awaitable[Source]]
-"""Connects to a source.
+"""Function that connects to a message source.
 
 Raises:
-    Exception: any: it cannot be reached, or lets nobody in, or there is no such topic.
+    Exception: any error if the server is unreachable, rejects the login or has no such topic.
 """
 
 sources: Final[Registry[Open]] = Registry(
@@ -123,50 +132,56 @@ sources: Final[Registry[Open]] = Registry(
 )
 
 
-def event_in(came: Came, protocol: str, topic: str, now: str) -> Event:
-    """The CloudEvent that a message is, or one whose data it is; always one that can be written.
+def event_in(message: Came, protocol: str, topic: str, now: str) -> Event:
+    """Convert a message to a CloudEvent that can always be stored.
+
+    A message that is not itself a CloudEvent becomes the data of a new event.
 
     >>> event_in(Came("orders/0/7", b'{"n": 1}'), "kafka", "orders", "")["data"]
     {'n': 1}
     """
-    place, source = came.place or new_request_id(), f"/{protocol}/{topic}"
+    position, source = message.place or new_request_id(), f"/{protocol}/{topic}"
     for read in (_written, _data, _text):
         with suppress(InvalidDocument, ValueError, TypeError, RecursionError):
-            said = read(came, BINDINGS.get(protocol, KAFKA))
-            return event_of(said, identity=place, now=came.time or now, source=source, type_=TYPE)
-    raise AssertionError("a text is data in any case")
+            attributes = read(message, BINDINGS.get(protocol, KAFKA))
+            return event_of(
+                attributes, identity=position, now=message.time or now, source=source, type_=TYPE
+            )
+    raise AssertionError("parsing a message as text cannot fail")
 
 
-def _written(came: Came, binding: Binding) -> dict[str, Any]:
-    """What a CloudEvent says in its headers, or as a whole.
+def _written(message: Came, binding: Binding) -> dict[str, Any]:
+    """Parse a CloudEvent from a message's headers (binary mode) or body (structured mode).
 
     Raises:
-        ValueError: it is none.
+        ValueError: the message is not a CloudEvent.
     """
-    if came.kind.partition(";")[0].strip().lower() == STRUCTURED:
-        said = orjson.loads(came.body)
+    if message.kind.partition(";")[0].strip().lower() == STRUCTURED:
+        attributes = orjson.loads(message.body)
     else:
-        # AMQP has two signs behind the prefix.
+        # AMQP allows either an underscore or a colon after the prefix.
         prefixes = tuple({binding.prefix, binding.prefix.replace("Events_", "Events:")})
-        said = {
+        attributes = {
             name[len(binding.prefix) :]: unquote(value) if binding.is_encoded else value
-            for name, value in came.headers.items()
+            for name, value in message.headers.items()
             if name.startswith(prefixes)
         }
-        if came.body:
-            said |= ({"datacontenttype": came.kind} if came.kind else {}) | _data(came, binding)
-    if not isinstance(said, dict) or not said.keys() >= _NEEDED:
-        raise ValueError("it is no CloudEvent")
-    return said
+        if message.body:
+            attributes |= ({"datacontenttype": message.kind} if message.kind else {}) | _data(
+                message, binding
+            )
+    if not isinstance(attributes, dict) or not attributes.keys() >= _NEEDED:
+        raise ValueError("the message is not a CloudEvent")
+    return attributes
 
 
-def _data(came: Came, _: Binding) -> dict[str, Any]:
-    kind = came.kind.partition(";")[0].strip().lower()
-    found = data_of(kind, came.body)
-    # What is not said to be anything may be a text.
-    return found if kind or "data" in found else _text(came, _)
+def _data(message: Came, _: Binding) -> dict[str, Any]:
+    kind = message.kind.partition(";")[0].strip().lower()
+    parsed = data_of(kind, message.body)
+    # A body without a media type may be plain text.
+    return parsed if kind or "data" in parsed else _text(message, _)
 
 
-def _text(came: Came, _: Binding) -> dict[str, Any]:
-    """What calls itself JSON, or an event, and is none."""
-    return data_of("text/plain", came.body)
+def _text(message: Came, _: Binding) -> dict[str, Any]:
+    """Treat a message as plain text, for when it wrongly claims to be JSON or an event."""
+    return data_of("text/plain", message.body)

@@ -11,12 +11,15 @@ from engine.model.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, text_output, u
 
 
 def with_output(result: AttemptResult, output: str) -> AttemptResult:
-    """The result with `output`, and with its response shortened for display."""
+    """Return the attempt result with its step output set and its response shortened."""
     return structs.replace(result, response=result.response[:STEP_RESPONSE_MAX], output=output)
 
 
 def replaced_output(result: AttemptResult, body: str) -> str:
-    """The output of a step after a plugin, which sees only the response, has replaced its body."""
+    """Return a step's output after a plugin has replaced the response body.
+
+    A plugin sees only the shortened response, so the output is unavailable if that was cut off.
+    """
     if len(result.response) >= STEP_RESPONSE_MAX:
         return unavailable(
             f"was rewritten by a plugin from its first {STEP_RESPONSE_MAX >> 10} KiB"
@@ -25,7 +28,7 @@ def replaced_output(result: AttemptResult, body: str) -> str:
 
 
 def http_output(body: bytes, notes: Notes, total_bytes: int) -> str:
-    """The output of an HTTP step whose response had `total_bytes`, of which `body` was stored."""
+    """Return an HTTP step's output. `body` is the stored part of `total_bytes` received."""
     if total_bytes > len(body):
         return TOO_LARGE
     if notes.coding and body:
@@ -39,7 +42,7 @@ def http_output(body: bytes, notes: Notes, total_bytes: int) -> str:
 
 
 def reply_output(reply: str | bytes) -> str:
-    """The output of a step whose target replied with text."""
+    """Return the output of a workflow step whose target replied with text."""
     data = reply.encode(errors="replace") if isinstance(reply, str) else reply
     if len(data) > OUTPUT_BYTES_MAX:
         return TOO_LARGE

@@ -54,7 +54,7 @@ class TextView:
         self._pieces = pieces
 
     def decodings(self, depth: int) -> Iterator[TextView]:
-        r"""This view, and those that result from decoding its escapes up to `depth` times.
+        r"""Yield this view and those that result from decoding its escapes up to `depth` times.
 
         >>> [view.text for view in TextView("a%5Cu00e9%2").decodings(3)]
         ['a%5Cu00e9%2', 'a\\u00e9', 'aé']
@@ -73,7 +73,7 @@ class TextView:
             yield from TextView(decoded, self, lambda: (before, after)).decodings(depth - 1)
 
     def compacted(self) -> TextView:
-        """This view without whitespace, and without `+`, which is a space in form encoding."""
+        """Return this view without whitespace and `+`, which is a space in form encoding."""
 
         def pieces() -> tuple[list[str], list[str]]:
             before = _WHITESPACE.split(text)
@@ -85,7 +85,7 @@ class TextView:
         return TextView("".join(text.replace("+", "").split()), self, pieces)
 
     def original_start(self, index: int) -> int:
-        """Where the character at `index` starts in the original text."""
+        """Return the index in the original text at which the character at `index` starts."""
         if self._parent is None:
             return index
         before, after = self._offsets
@@ -94,7 +94,7 @@ class TextView:
         return self._parent.original_start(before[piece] + within)
 
     def original_end(self, end: int) -> int:
-        """Where the character before `end` ends in the original text."""
+        """Return the index in the original text at which the character before `end` ends."""
         if self._parent is None or not end:
             return end
         before, after = self._offsets

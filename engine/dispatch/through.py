@@ -1,4 +1,4 @@
-"""A webhook by its connection: where it goes, and how it logs in there."""
+"""Applies a connection's base URL and credentials to a webhook."""
 
 from __future__ import annotations
 
@@ -14,19 +14,22 @@ SCHEMES: Final = ("http://", "https://")
 
 
 def through(webhook: Webhook, server: Connection) -> Webhook:
-    """The webhook with whole URLs in place of its paths.
+    """Return the webhook with its paths expanded to full URLs on the connection's server.
 
     Raises:
-        Unsendable: the connection leads to something else than a web server.
+        Unsendable: the connection does not point to an HTTP server.
     """
     if not server.url.startswith(SCHEMES):
         reason = (
-            f"the connection {webhook.connection} leads to {server.url}, which is no web server"
+            f"the connection {webhook.connection} points to {server.url}, which is not an "
+            "HTTP server"
         )
         raise Unsendable(reason, is_final=True)
     headers = webhook.headers
-    if server.auth == "aws" and webhook.auth is None:  # its signature stands there
-        headers = {name: one for name, one in headers.items() if name.lower() != "authorization"}
+    if server.auth == "aws" and webhook.auth is None:  # the AWS signature uses this header
+        headers = {
+            name: value for name, value in headers.items() if name.lower() != "authorization"
+        }
     return structs.replace(
         webhook,
         url=server.at(webhook.url),
@@ -36,7 +39,10 @@ def through(webhook: Webhook, server: Connection) -> Webhook:
 
 
 def auth_of(server: Connection) -> WebhookAuth | None:
-    """Credentials that are sent as they are; None where there are none, or they make a token."""
+    """Return the credentials of a connection that are sent unchanged in HTTP requests.
+
+    Return None if it has none, or if they are exchanged for a token.
+    """
     if server.auth == "bearer":
         return WebhookAuth(type="bearer", token=server.password)
     if server.auth == "header":

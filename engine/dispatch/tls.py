@@ -1,4 +1,4 @@
-"""TLS for clients that take a context: what is trusted, and what they show."""
+"""Builds client TLS contexts from trusted authorities and client certificates."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _context_lock = threading.Lock()
 
 
 def tls_context(server: Connection, ca_file: Path | None) -> ssl.SSLContext:
-    """The context for a server: it trusts the usual authorities, the node's own and the server's.
+    """Return a TLS context that trusts the system's, the node's and the connection's CAs.
 
     Raises:
         ValueError: the connection's certificate or key cannot be used.
@@ -31,12 +31,17 @@ def tls_context(server: Connection, ca_file: Path | None) -> ssl.SSLContext:
             try:
                 context.load_cert_chain(path_of(file), password="")
             except ssl.SSLError as error:
-                raise ValueError(f"its client certificate cannot be used: {error}") from None
+                raise ValueError(
+                    f"the connection's client certificate cannot be used: {error}"
+                ) from None
     return context
 
 
 def shared_context(server: Connection, ca_file: Path | None) -> ssl.SSLContext:
-    """Like `tls_context`, but cached, because loading the authorities is slow. Do not modify it."""
+    """Return a cached TLS context for a connection. Callers must not modify it.
+
+    Contexts are cached because loading the certificate authorities is slow.
+    """
     identity = Connection(
         "", ca=server.ca, certificate=server.certificate, private_key=server.private_key
     )
@@ -46,48 +51,51 @@ def shared_context(server: Connection, ca_file: Path | None) -> ssl.SSLContext:
 
 @lru_cache(maxsize=64)
 def _cached_context(identity: Connection, ca_file: Path | None, _pem: str) -> ssl.SSLContext:
-    """`_pem` is part of the cache key, so that a changed file takes effect."""
+    """Build a TLS context. `_pem` is in the cache key so a changed CA file takes effect."""
     return tls_context(identity, ca_file)
 
 
 def context_by_scheme(
     server: Connection, secured: str, ca_file: Path | None
 ) -> ssl.SSLContext | None:
-    """The context for a server whose URL begins with this scheme; None where it speaks no TLS.
+    """Return a TLS context if the server's URL has the `secured` scheme, otherwise None.
 
     Raises:
-        ValueError: its certificates cannot be used, or would be left out without a word.
+        ValueError: the connection's certificates are unusable, or would be silently ignored.
     """
     if server.scheme == secured:
         return tls_context(server, ca_file)
     if server.ca or server.certificate:
-        raise ValueError(f"it has certificates for TLS; write {secured}://")
+        raise ValueError(
+            f"the connection has TLS certificates but does not use TLS; use {secured}://"
+        )
     return None
 
 
 def authorities(server: Connection, ca_file: Path | None) -> str:
-    """The certificates of all whom a client of a server trusts, as PEM."""
+    """Return the certificates of all authorities trusted for a connection, as PEM."""
     return _trusted(ca_file).text() + server.ca
 
 
 def path_of(file: IO[str]) -> str:
-    """Where a file `in_memory` is, while it is open."""
+    """Return the path of a file created by `in_memory`, valid while the file is open."""
     return f"/proc/self/fd/{file.fileno()}"
 
 
 def in_memory(text: str) -> IO[str]:
-    """A file that only this process has, for libraries that want the path of one."""
+    """Return a private in-memory file with this text, for libraries that need a path."""
     file = os.fdopen(os.memfd_create("chronos-tls"), "w")
-    os.fchmod(file.fileno(), 0o600)  # libpq takes no key that others may read
+    os.fchmod(file.fileno(), 0o600)  # libpq rejects keys that others can read
     file.write(text)
     file.flush()
     return file
 
 
 class Trusted:
-    """The certificates of all authorities that a node trusts, with those of a file of its own.
+    """The certificate authorities that a node trusts, including those in its own CA file.
 
-    This is read again once it was changed; where it cannot be, what was read before goes on.
+    The file is reloaded when it changes. If it cannot be read, the previous certificates stay in
+    use.
     """
 
     def __init__(self, ca_file: Path | None):
@@ -96,11 +104,11 @@ class Trusted:
         self._text = ""
 
     def text(self) -> str:
-        """All as PEM; the same object while nothing has changed.
+        """Return all trusted certificates as PEM, as the same object while nothing changes.
 
         Raises:
-            OSError: the file cannot be read, and never was.
-            ValueError: it holds no certificate, and never did.
+            OSError: the CA file cannot be read and has never been loaded.
+            ValueError: the CA file contains no certificate and has never been loaded.
         """
         version = self._looked_at()
         if self._text and version == self._version:
@@ -110,19 +118,21 @@ class Trusted:
         except (OSError, ValueError) as error:
             if not self._text:
                 raise
-            log.warning("authorities cannot be read; those of before are trusted", error=str(error))
+            log.warning(
+                "cannot reload the CA file; keeping the previous certificates", error=str(error)
+            )
         self._version = version
         return self._text
 
     def _looked_at(self) -> object:
-        """Another value once the file was changed."""
+        """Return a value that changes whenever the CA file changes."""
         if self._ca_file is None:
             return None
         try:
-            found = self._ca_file.stat()
+            stat = self._ca_file.stat()
         except OSError:
             return None
-        return found.st_mtime_ns, found.st_ino, found.st_size
+        return stat.st_mtime_ns, stat.st_ino, stat.st_size
 
 
 _trusted = lru_cache(maxsize=4)(Trusted)

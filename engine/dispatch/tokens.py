@@ -1,4 +1,4 @@
-"""Tokens, each asked for once for all attempts that need it, and renewed before it is over."""
+"""Cache of access tokens that are shared between attempts and renewed before they expire."""
 
 from __future__ import annotations
 
@@ -20,24 +20,24 @@ from engine.model.reach import Reach
 THREADS_MAX: Final = 4
 KEPT_MAX: Final = 10_000
 AHEAD: Final = 0.2
-"""The last fifth of a token's life is for its renewal,"""
+"""Fraction of a token's lifetime, at its end, during which it is renewed."""
 AHEAD_S_MAX: Final = 300.0
-"""but no more than this."""
+"""Maximum time before a token's expiry at which renewal starts, in seconds."""
 AGAIN_US: Final = 10 * SECOND_US
-"""So long after a renewal that failed another one is tried."""
+"""Delay before a failed token renewal is retried."""
 
 Wanted = tuple[Connection, Reach | None]
-"""Whose token, and what whoever needs it may call to get it."""
+"""Cache key of a token: its connection, and the hosts that may be called to fetch it."""
 Ask = Callable[[Connection, Reach | None], Token]
-"""Gives a token, and waits for it; a `ChronosError` says why there is none."""
+"""Blocking function that fetches a token, or raises `ChronosError`."""
 Order = Callable[[Callable[[], None]], object]
-"""Has a call made in the thread of whoever uses the tokens."""
+"""Function that schedules a call in the thread that uses the token cache."""
 Found = Callable[[str, str], None]
-"""Takes a token, or none and why."""
+"""Callback that receives a token, or an empty string and an error message."""
 
 
 class _Kept(msgspec.Struct):
-    """A token; times are monotonic microseconds."""
+    """A cached access token. Times are monotonic microseconds."""
 
     text: str
     renew_us: int
@@ -45,75 +45,78 @@ class _Kept(msgspec.Struct):
 
 
 class Tokens:
-    """Used in one thread, to which `order` hands calls; who waits for answers has others."""
+    """Cache of access tokens, which are fetched by background threads.
 
-    def __init__(self, order: Order, clock: Clock, ask: Ask):
+    It is used from a single thread, in which `order` schedules calls.
+    """
+
+    def __init__(self, order: Order, clock: Clock, fetch: Ask):
         self._order = order
         self._clock = clock
-        self._ask = ask
+        self._ask = fetch
         self._known: dict[Wanted, _Kept] = {}
         self._asked: dict[Wanted, list[Found]] = {}
         self._questions: queue.SimpleQueue[Wanted | None] = queue.SimpleQueue()
         self._threads = 0
 
     def known(self, wanted: Wanted) -> str:
-        """The token that is there and good; empty where there is none."""
-        kept, now_us = self._known.get(wanted), self._clock.monotonic_us()
-        if kept is None or now_us >= kept.ends_us:
+        """Return the cached token if it is valid, or "". Start renewing it if that is due."""
+        cached, now_us = self._known.get(wanted), self._clock.monotonic_us()
+        if cached is None or now_us >= cached.ends_us:
             return ""
-        if now_us >= kept.renew_us and wanted not in self._asked:
+        if now_us >= cached.renew_us and wanted not in self._asked:
             self._question(wanted)
-        return kept.text
+        return cached.text
 
-    def find(self, wanted: Wanted, found: Found) -> None:
-        """Ask for a token and call `found` with it, together with all others who wait for it."""
-        if wanted not in self._asked:
-            self._question(wanted)
-        self._asked[wanted].append(found)
+    def find(self, key: Wanted, callback: Found) -> None:
+        """Fetch a token and pass it to the callback. Concurrent requests share one fetch."""
+        if key not in self._asked:
+            self._question(key)
+        self._asked[key].append(callback)
 
-    def refuse(self, wanted: Wanted, text: str) -> None:
-        """A server did not take a token: it is not used any more."""
-        kept = self._known.get(wanted)
-        if kept is not None and kept.text == text:  # else another came since
-            del self._known[wanted]
+    def refuse(self, key: Wanted, text: str) -> None:
+        """Remove a token from the cache because a server rejected it."""
+        cached = self._known.get(key)
+        if cached is not None and cached.text == text:  # otherwise it was already replaced
+            del self._known[key]
 
     def close(self) -> None:
-        """Let the threads end; what they find is not heard any more."""
+        """Stop the token threads, and ignore the results of fetches still in progress."""
         self._asked.clear()
         for _ in range(self._threads):
             self._questions.put(None)
 
-    def _question(self, wanted: Wanted) -> None:
-        self._asked[wanted] = []
+    def _question(self, key: Wanted) -> None:
+        self._asked[key] = []
         if self._threads < min(THREADS_MAX, len(self._asked)):
             self._threads += 1
-            # A daemon: a server that does not answer must not hold up the exit.
+            # A daemon thread, so that an unresponsive server cannot delay the exit.
             supervised_thread("tokens", self._run).start()
-        self._questions.put(wanted)
+        self._questions.put(key)
 
     def _run(self) -> None:
-        while (wanted := self._questions.get()) is not None:
-            token, fault = None, ""
+        while (key := self._questions.get()) is not None:
+            token, reason = None, ""
             try:
-                token = self._ask(*wanted)
+                token = self._ask(*key)
             except ChronosError as error:
-                fault = str(error)
+                reason = str(error)
             except Exception as error:
-                log_exception("a token was not got", error, credentials_of(wanted[0]))
-                fault = type(error).__name__
-            self._order(partial(self._answer, wanted, token, fault))
+                log_exception("token request failed", error, credentials_of(key[0]))
+                reason = type(error).__name__
+            self._order(partial(self._answer, key, token, reason))
 
-    def _answer(self, wanted: Wanted, token: Token | None, fault: str) -> None:
-        waiting, now_us = self._asked.pop(wanted, None), self._clock.monotonic_us()
-        if waiting is None:  # closed
+    def _answer(self, key: Wanted, token: Token | None, reason: str) -> None:
+        waiting, now_us = self._asked.pop(key, None), self._clock.monotonic_us()
+        if waiting is None:  # the cache was closed
             return
         if token is not None:
             if len(self._known) >= KEPT_MAX:
                 self._known.clear()
             ahead_s = min(AHEAD * token.lasts_s, AHEAD_S_MAX)
             ends_us = now_us + int(token.lasts_s * SECOND_US)
-            self._known[wanted] = _Kept(token.text, ends_us - int(ahead_s * SECOND_US), ends_us)
-        elif (kept := self._known.get(wanted)) is not None:
-            kept.renew_us = now_us + AGAIN_US
-        for found in waiting:
-            found(token.text if token else "", fault)
+            self._known[key] = _Kept(token.text, ends_us - int(ahead_s * SECOND_US), ends_us)
+        elif (cached := self._known.get(key)) is not None:
+            cached.renew_us = now_us + AGAIN_US
+        for callback in waiting:
+            callback(token.text if token else "", reason)

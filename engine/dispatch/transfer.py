@@ -1,6 +1,7 @@
-"""One HTTP attempt as a libcurl transfer: set a handle up, and read what came of it.
+"""Runs one HTTP attempt as a libcurl transfer: sets up the handle and reads the result.
 
-Redirects are not followed: a 3xx is an answer, and the job's success codes judge it.
+libcurl does not follow redirects. A 3xx is a response like any other, and is checked against the
+job's success codes.
 """
 
 from __future__ import annotations
@@ -33,20 +34,20 @@ _VERSIONS = {
 _PLAIN = {
     pycurl.E_COULDNT_CONNECT: "connection refused or not reachable",
     pycurl.E_COULDNT_RESOLVE_HOST: "the host name does not resolve",
-    pycurl.E_GOT_NOTHING: "the server closed without an answer",
+    pycurl.E_GOT_NOTHING: "the server disconnected without a response",
     pycurl.E_RECV_ERROR: "the connection broke while reading",
     pycurl.E_SEND_ERROR: "the connection broke while sending",
     pycurl.E_SSL_CONNECT_ERROR: "TLS could not be set up",
     pycurl.E_PEER_FAILED_VERIFICATION: "the server's certificate is not trusted",
-    pycurl.E_PARTIAL_FILE: "the connection broke before the whole answer came",
+    pycurl.E_PARTIAL_FILE: "the connection broke before the whole response arrived",
 }
 
 
 class Answer:
-    """Takes what a target sends; keeps the head and the first `kept_max` bytes of the body.
+    """Collects an HTTP response's headers and the first `kept_max` bytes of its body.
 
-    The response to a status poll is parsed, so all of it is kept. At `READ_BYTES_MAX` it ends the
-    transfer. `refusals` are as in `Ways`.
+    The response to a status poll is parsed, so all of it is kept. The transfer is aborted after
+    `READ_BYTES_MAX` bytes. `refusals` is filled in by `Ways`.
     """
 
     __slots__ = ("_body_max", "body", "cut", "head", "kept_max", "refusals", "total")
@@ -61,18 +62,18 @@ class Answer:
         self.refusals: list[str] = []
 
     def write(self, data: bytes) -> int:
-        """Take a piece of the body; a short count tells libcurl to stop."""
+        """Receive a chunk of the response body. Returning a short count makes libcurl stop."""
         self.total += len(data)
         if self.total > READ_BYTES_MAX:
             self.cut = True
             return 0
-        room = self._body_max - self.body.tell()
-        if room > 0:
-            self.body.write(data[:room])
+        remaining = self._body_max - self.body.tell()
+        if remaining > 0:
+            self.body.write(data[:remaining])
         return len(data)
 
     def headers(self) -> dict[str, str]:
-        """The headers of the final answer; interim ones (1xx) come before it and are left out."""
+        """Return the headers of the final HTTP response, ignoring interim (1xx) responses."""
         headers: dict[str, str] = {}
         for line in self.head:
             if line.startswith(b"HTTP/"):
@@ -95,17 +96,17 @@ def prepare(
     idle_us_max: int,
     fresh: bool,
 ) -> None:
-    """Set a reset curl handle up for the request.
+    """Configure a curl handle to send an attempt's HTTP request.
 
     Args:
-        handle: a fresh or reset curl handle.
-        request: what to send.
-        prepared: of the request's job.
-        answer: takes what comes back.
-        ways: of the node.
-        connect_us_max: how long connecting may take, microseconds.
-        idle_us_max: a connection idle for longer is not used again, microseconds.
-        fresh: whether it needs a connection of its own, since those that are there are in doubt.
+        handle: a new or reset curl handle.
+        request: the request to send.
+        prepared: the prepared HTTP request of the job.
+        answer: receives the response.
+        ways: the node's network settings.
+        connect_us_max: the connect timeout, in microseconds.
+        idle_us_max: connections that are idle for longer are not reused, in microseconds.
+        fresh: whether to open a new connection because the existing ones may be dead.
     """
     job = request.job
     webhook = job.spec.webhook
@@ -113,7 +114,7 @@ def prepare(
     handle.setopt(pycurl.TCP_NODELAY, 1)
     handle.setopt(pycurl.CONNECTTIMEOUT_MS, max(1, connect_us_max // 1000))
     if request.job.spec.guarantee is not Guarantee.AT_LEAST_ONCE:
-        # On a kept connection that closes without an answer, libcurl sends again by itself.
+        # If a reused connection closes without a response, libcurl resends the request by itself.
         handle.setopt(pycurl.FRESH_CONNECT, 1)
         handle.setopt(pycurl.FORBID_REUSE, 1)
     elif fresh:
@@ -130,8 +131,8 @@ def prepare(
         handle.setopt(pycurl.CUSTOMREQUEST, webhook.method)
     else:
         handle.setopt(pycurl.CUSTOMREQUEST, webhook.method)
-    own = identity(request).encode().split(b"\r\n")
-    handle.setopt(pycurl.HTTPHEADER, [*prepared.lines, *own, b"Expect:"])
+    identity_lines = identity(request).encode().split(b"\r\n")
+    handle.setopt(pycurl.HTTPHEADER, [*prepared.lines, *identity_lines, b"Expect:"])
 
 
 def conclude(
@@ -144,15 +145,15 @@ def conclude(
     started_us: Instant,
     fault: tuple[int, str] | None,
 ) -> AttemptResult:
-    """Judge a finished transfer.
+    """Return the attempt result for a finished libcurl transfer.
 
     Args:
         handle: the curl handle, not yet reset.
-        request: what was asked for.
-        prepared: of the request's job.
-        answer: what came back.
-        settings: of the node.
-        started_us: when the attempt began, wall time.
+        request: the request that was sent.
+        prepared: the prepared HTTP request of the job.
+        answer: the response that was received.
+        settings: the node's HTTP settings.
+        started_us: wall time at which the attempt started.
         fault: libcurl's error number and text, if the transfer failed.
     """
 
@@ -165,7 +166,7 @@ def conclude(
         connected_us=at_us(pycurl.CONNECT_TIME),
         secured_us=at_us(pycurl.APPCONNECT_TIME),
         sent_us=sent_us,
-        # The first byte of a quick answer is told as some microseconds before the request.
+        # For a fast response, libcurl can report the first byte just before the request.
         first_us=max(first_us, sent_us) if first_us else 0,
         total_us=at_us(pycurl.TOTAL_TIME),
     )
@@ -173,7 +174,7 @@ def conclude(
         fault = None
     reached = handle.getinfo(pycurl.REQUEST_SIZE) > 0
     is_barred = fault is not None and bool(answer.refusals) and all(answer.refusals)
-    said = None if fault is None else _fault(*fault, times.total_us, reached=reached)
+    failure = None if fault is None else _fault(*fault, times.total_us, reached=reached)
     headers = answer.headers()
     return attempt_result(
         request,
@@ -191,7 +192,7 @@ def conclude(
             notes_of(headers),
             answer.kept_max,
         ),
-        fault=(AttemptOutcome.FAILED, answer.refusals[-1]) if is_barred else said,
+        fault=(AttemptOutcome.FAILED, answer.refusals[-1]) if is_barred else failure,
         reached=reached,
         is_final=is_barred,
     )

@@ -1,11 +1,11 @@
-"""Attempts that wait for a place: in fair turns, within bounds a job and a target.
+"""Fair queue of attempts that wait for a slot, with limits per job and per target.
 
-A turn has some attempts of each namespace, as its weight says, and of each job within it; those of
-one turn go by their fire time. So a burst of one keeps the others waiting for a turn, not for all
-of it.
+Attempts are served in turns. Each turn has some attempts from every namespace, according to its
+weight, and from every job in it. Within a turn, attempts are ordered by fire time. A burst from one
+job therefore delays the others by one turn, not by the whole burst.
 
-The bounds are kept here and not by libcurl: what libcurl queues runs down its deadline unsent, and
-leaves later than the moment at which the lease was asked about.
+The limits are enforced here and not by libcurl. A request queued in libcurl uses up its timeout
+before it is sent, and is sent later than the check of the leader's lease.
 """
 
 from __future__ import annotations
@@ -22,18 +22,20 @@ from engine.dispatch.dispatcher import Request
 from engine.model.job import Job
 
 TURN: Final = 16
-"""So many attempts a namespace of weight 1 has in a turn."""
+"""Number of attempts that a namespace with weight 1 gets in one turn of the fair queue."""
 CROWD: Final = 4
-"""A target that is not alone may have as many times the places that are free: each further one that
-is slow takes less, and some are left for those that are not."""
+"""When several targets are active, each may use this many times the number of free slots.
+
+Each additional slow target therefore gets fewer slots, and some remain for fast targets.
+"""
 
 
 class Gate(Protocol):
-    """What says more of a target than how many attempts may be there."""
+    """Admission control for a target, beyond the queue's fixed concurrency limit."""
 
     @property
     def bound(self) -> int:
-        """So many may be there at once."""
+        """Maximum number of concurrent attempts at the target."""
         ...
 
     def defers(self, request: Request) -> bool:
@@ -41,16 +43,19 @@ class Gate(Protocol):
         ...
 
     def lets(self) -> bool:
-        """Whether one may leave now; else the target is offered again when it may."""
+        """Return whether an attempt may be sent now. If not, the target is offered again later."""
         ...
 
     def begun(self, identity: ExecutionId) -> None:
-        """Hear that one has left; what was taken may still have to wait for something else."""
+        """Record that an attempt was sent.
+
+        A dequeued attempt may still have to wait before that.
+        """
         ...
 
 
 class Target:
-    """How many attempts are at a target, less than its bound while it is free, and which wait."""
+    """The running count, concurrency limit and queued attempts of one target."""
 
     __slots__ = ("bound", "guard", "lag", "name", "running", "waiting")
 
@@ -60,14 +65,14 @@ class Target:
         self.guard = guard
         self.running = 0
         self.lag = 0
-        """By so many turns it is behind, since it took nobody for a while."""
+        """Number of turns by which the target is behind because it accepted no attempts."""
         self.waiting: list[Taken] = []
-        """A heap: the soonest comes first."""
+        """Heap of the target's queued attempts, with the earliest first."""
 
     def turn_at(self, now: int) -> int:
-        """The turn of the first that waits: none that has gone by.
+        """Return the turn of the target's first queued attempt, never earlier than `now`.
 
-        What waited for its target keeps its distances, and has no claim to go before all others.
+        Attempts that waited for their target keep their spacing, and do not overtake all others.
         """
         turn = self.waiting[0].turn
         self.lag = max(self.lag, now - turn) if turn < now else 0
@@ -75,23 +80,24 @@ class Target:
 
 
 class Flow:
-    """The attempts of one job that wait: how many, and how far their stretches go."""
+    """One job's share of the fair queue: its queued count and its virtual finish time."""
 
     __slots__ = ("end", "job_id", "neighbours", "waiting")
 
     def __init__(self, job_id: JobId, neighbours: dict[JobId, Flow]):
         self.job_id = job_id
         self.neighbours = neighbours
-        """Those of the same namespace, this one among them."""
+        """The flows of all jobs in the same namespace, including this one."""
         self.waiting = 0
         self.end = 0.0
 
 
 class Turns:
-    """Who goes in which turn: weighted fair queueing, by namespace and then by job.
+    """Assigns attempts to turns with weighted fair queueing, by namespace and then by job.
 
-    Each attempt takes a stretch of time, the longer the more jobs of its namespace wait and the
-    less its weight is. The stretches of a job follow each other, and the end of one says its turn.
+    Each attempt takes an interval of virtual time, which is longer if more jobs of its namespace
+    are waiting or its weight is lower. A job's intervals are consecutive, and the end of an
+    interval determines the attempt's turn.
     """
 
     def __init__(self, weight_of: Callable[[str], float]):
@@ -100,7 +106,7 @@ class Turns:
         self._now = 0.0
 
     def enter(self, job: Job) -> Flow:
-        """The flow of a job of which one attempt more waits, up to the end of its stretch."""
+        """Count another queued attempt of a job, and return its flow with the new finish time."""
         namespace = job.spec.namespace
         flows = self._flows.get(namespace)
         if flows is None:
@@ -116,11 +122,11 @@ class Turns:
 
     @property
     def turn(self) -> int:
-        """The latest that was had."""
+        """The latest turn that has been served."""
         return int(self._now) // TURN
 
     def leave(self, flow: Flow, turn: int = 0) -> None:
-        """One waits no more; the time is that of the latest turn that was had."""
+        """Remove one attempt from a flow, and advance virtual time to `turn` if that is later."""
         if turn * TURN > self._now:
             self._now = float(turn * TURN)
         flow.waiting -= 1
@@ -129,11 +135,11 @@ class Turns:
 
 
 class Taken(msgspec.Struct, order=True, gc=False):
-    """A request on its way, ordered by its turn, by fire time and then by arrival.
+    """A queued or running attempt, ordered by turn, then fire time, then arrival.
 
-    When it began, when the worker ends it if its protocol did not (monotonic microseconds), and
-    which secrets were sent with it, is the worker's to say. No collection of garbage need look at
-    it: it and its target hold each other only while it waits.
+    The dispatch worker sets its start time, the deadline at which the worker aborts it if its
+    protocol has not (monotonic microseconds), and the secrets that were sent with it. It needs no
+    garbage collection because it and its target refer to each other only while it is queued.
     """
 
     turn: int
@@ -148,7 +154,7 @@ class Taken(msgspec.Struct, order=True, gc=False):
 
 
 class _Job:
-    """How many attempts of a job run, and which wait for that, by their targets."""
+    """The number of running attempts of a job, and those waiting for a job slot, by target."""
 
     __slots__ = ("running", "waiting")
 
@@ -158,19 +164,20 @@ class _Job:
 
 
 class Waiting:
-    """What waits, and how many of what was taken still run; used by one thread.
+    """Queue of attempts that tracks how many are running. It is used by a single thread.
 
-    Each target has a queue, and only the first of a queue whose target is free is looked at: a turn
-    costs what can be begun and not what waits. What then meets a full job waits for that.
+    Each target has its own queue, and only the head of a queue whose target has a free slot is
+    examined. The cost therefore depends on how many attempts can start, not on how many are
+    waiting. An attempt whose job is at its limit then waits for a job slot.
 
     Args:
-        per_job_max: attempts of one job that run at once; 0 means no bound.
-        per_target_max: attempts at one target at once; 0 means no bound.
-        weight_of: the share of a namespace beside others.
-        places: how many attempts of all may run at once; 0 means no bound.
+        per_job_max: maximum concurrent attempts of one job; 0 means no limit.
+        per_target_max: maximum concurrent attempts at one target; 0 means no limit.
+        weight_of: returns a namespace's share relative to other namespaces.
+        places: maximum concurrent attempts in total; 0 means no limit.
 
     Attributes:
-        guard_of: gives the guard of a target, where it has one.
+        guard_of: returns the guard of a target, if it has one.
     """
 
     def __init__(
@@ -184,55 +191,59 @@ class Waiting:
         self._free = places or 1 << 40
         self.guard_of: Callable[[str], Gate | None] = lambda _: None
         self._crowding: list[Target] = []
-        """Those that wait until more places are free."""
+        """Targets that must wait until more slots are free."""
         self._per_job_max = per_job_max
         self._per_target_max = per_target_max if per_target_max > 0 else sys.maxsize
         self._order = 0
         self._turns = Turns(weight_of)
         self._live: dict[ExecutionId, Taken] = {}
-        # Both are known while anything runs or waits there, and jobs only where they have a bound.
+        # Entries exist while attempts run or wait. Jobs are tracked only if they have a limit.
         self._targets: dict[str, Target] = {}
         self._jobs: dict[str, _Job] = {}
         self._first: list[tuple[int, Taken]] = []
-        """The first of each queue whose target is free, by their turns; what is none any more is
-        passed over."""
+        """Heap of the queue heads of targets that have a free slot, ordered by turn.
+
+        Stale entries are skipped.
+        """
 
     def __len__(self) -> int:
         return len(self._live)
 
     @property
     def ready(self) -> bool:
-        """Whether `take` is worth asking."""
+        """Whether `take` might return an attempt."""
         return bool(self._first)
 
     def __contains__(self, execution_id: ExecutionId) -> bool:
         return execution_id in self._live
 
     def since_us(self) -> Instant | None:
-        """When the attempt began that waits longest; it looks at everything that waits."""
+        """Return the start time of the longest-waiting attempt. This scans the whole queue."""
         waiting = self._live.values()
-        return min((one.request.execution.attempt_started_us for one in waiting), default=None)
+        return min(
+            (attempt.request.execution.attempt_started_us for attempt in waiting), default=None
+        )
 
     def add(self, request: Request, target: str) -> None:
-        """Let a request to `target` wait; an earlier attempt of its execution waits no longer."""
+        """Queue a request for `target`, replacing any queued attempt of the same run."""
         execution = request.execution
         if execution.id in self._live:
             self.drop(execution.id)
         self._order += 1
         flow = self._turns.enter(request.job)
-        turn, at = int(flow.end) // TURN, execution.scheduled_us
-        one = Taken(turn, at, self._order, request, self._target(target), flow)
-        self._live[execution.id] = one
-        self._queue(one)
+        turn, scheduled_us = int(flow.end) // TURN, execution.scheduled_us
+        attempt = Taken(turn, scheduled_us, self._order, request, self._target(target), flow)
+        self._live[execution.id] = attempt
+        self._queue(attempt)
 
     def drop(self, execution_id: ExecutionId) -> None:
-        """Forget one execution; its item is passed over when it turns up."""
-        one = self._live.pop(execution_id, None)
-        if one is not None:
-            self._turns.leave(one.flow)
+        """Remove a run from the queue. Its heap entry is skipped when it reaches the top."""
+        attempt = self._live.pop(execution_id, None)
+        if attempt is not None:
+            self._turns.leave(attempt.flow)
 
     def clear(self) -> None:
-        """Forget all that waits; what runs still counts."""
+        """Remove all queued attempts. Running attempts still count towards the limits."""
         for execution_id in tuple(self._live):
             self.drop(execution_id)
         self._first.clear()
@@ -241,54 +252,54 @@ class Waiting:
             target.waiting.clear()
         for job in self._jobs.values():
             job.waiting.clear()
-        self._targets = {name: one for name, one in self._targets.items() if one.running}
-        self._jobs = {job_id: one for job_id, one in self._jobs.items() if one.running}
+        self._targets = {name: target for name, target in self._targets.items() if target.running}
+        self._jobs = {job_id: job for job_id, job in self._jobs.items() if job.running}
 
     def take(self) -> Taken | None:
-        """The next request that the bounds allow; it runs until `done`."""
+        """Dequeue the next attempt that the limits allow. It holds its slot until `done`."""
         while self._first:
-            turn, one = heappop(self._first)
-            target = one.target
+            turn, attempt = heappop(self._first)
+            target = attempt.target
             queue = target.waiting
-            if not queue or queue[0] is not one or target.running >= target.bound:
+            if not queue or queue[0] is not attempt or target.running >= target.bound:
                 continue
             if target.running > CROWD * self._free and len(self._targets) > 1:
                 self._crowding.append(target)
                 continue
-            execution = one.request.execution
-            waits = self._live.get(execution.id) is one
+            execution = attempt.request.execution
+            waits = self._live.get(execution.id) is attempt
             if waits and target.guard is not None:
-                if target.guard.defers(one.request):
+                if target.guard.defers(attempt.request):
                     self.drop(execution.id)
                     waits = False
                 elif not target.guard.lets():
                     continue
             heappop(queue)
-            runs = waits and (self._per_job_max <= 0 or self._enters_job(one))
+            runs = waits and (self._per_job_max <= 0 or self._enters_job(attempt))
             if runs:
                 del self._live[execution.id]
-                self._turns.leave(one.flow, turn)
+                self._turns.leave(attempt.flow, turn)
                 target.running += 1
                 self._free -= 1
             if target.running < target.bound:
                 self._offer(target)
             if self._per_job_max > 0 and (runs or not waits):
-                self._call_back(execution.job_id)  # there may be place for the next one
+                self._call_back(execution.job_id)  # the job may have a slot for its next attempt
             if runs:
-                return one
+                return attempt
         return None
 
     def done(self, taken: Taken) -> None:
-        """What was taken has ended."""
+        """Release the slots of an attempt that has finished."""
         target = taken.target
         was_full = target.running >= target.bound
         target.running -= 1
         self._free += 1
         if self._crowding:
             crowding, self._crowding = self._crowding, []
-            for one in crowding:
-                if one.waiting:
-                    self._line_up(one)
+            for crowded in crowding:
+                if crowded.waiting:
+                    self._line_up(crowded)
         if was_full or not target.running:
             self._offer(target)
         if self._per_job_max > 0:
@@ -303,23 +314,23 @@ class Waiting:
             target = self._targets[name] = Target(name, self._per_target_max, guard)
         return target
 
-    # ---- for those who guard targets ------------------------------------------------------------
+    # ---- for target guards -----------------------------------------------------------------------
 
     def targets(self) -> list[str]:
-        """The targets at which something runs or waits."""
+        """Return the names of the targets that have running or queued attempts."""
         return list(self._targets)
 
     def has(self, name: str) -> bool:
-        """Whether something runs or waits at a target."""
+        """Return whether a target has running or queued attempts."""
         return name in self._targets
 
     def count(self, name: str) -> int:
-        """About how many attempts wait for a target."""
+        """Return the approximate number of attempts that are queued for a target."""
         target = self._targets.get(name)
         return len(target.waiting) if target else 0
 
     def guard(self, name: str, guard: Gate | None) -> None:
-        """Have a target guarded from now on, or no more."""
+        """Set the guard of a target, or remove it if `guard` is None."""
         target = self._targets.get(name)
         if target is not None:
             target.guard = guard
@@ -328,7 +339,7 @@ class Waiting:
             self.offer(name)
 
     def offer(self, name: str) -> None:
-        """Have the first that waits for a target looked at again."""
+        """Make the first queued attempt of a target eligible for `take` again."""
         target = self._targets.get(name)
         if target is not None and target.waiting and target.running < target.bound:
             self._line_up(target)
@@ -336,12 +347,14 @@ class Waiting:
     def leave(
         self, name: str, most: int, matches: Callable[[Request], bool] = lambda _: True
     ) -> list[Request]:
-        """Remove and return the matching attempts that wait for a target, but the first `most`."""
+        """Remove and return a target's matching queued attempts, except the first `most`."""
         target = self._targets.get(name)
         if target is None or len(target.waiting) <= most:
             return []
         live = self._live.get
-        queue = sorted(one for one in target.waiting if live(one.request.execution.id) is one)
+        queue = sorted(
+            attempt for attempt in target.waiting if live(attempt.request.execution.id) is attempt
+        )
         removed = [taken.request for taken in queue if matches(taken.request)][most:]
         for request in removed:
             self.drop(request.execution.id)
@@ -349,45 +362,45 @@ class Waiting:
         self._offer(target)
         return removed
 
-    def _queue(self, one: Taken) -> None:
-        target = one.target
-        heappush(target.waiting, one)
-        if target.waiting[0] is one and target.running < target.bound:
+    def _queue(self, attempt: Taken) -> None:
+        target = attempt.target
+        heappush(target.waiting, attempt)
+        if target.waiting[0] is attempt and target.running < target.bound:
             self._line_up(target)
 
     def _line_up(self, target: Target) -> None:
         heappush(self._first, (target.turn_at(self._turns.turn), target.waiting[0]))
 
     def _offer(self, target: Target) -> None:
-        """Have the first for a free target looked at; forget a target where nothing is left."""
+        """Make a free target's first attempt eligible, or delete the target if it is idle."""
         if target.waiting:
             self._line_up(target)
         elif not target.running:
             del self._targets[target.name]
 
-    def _enters_job(self, one: Taken) -> bool:
-        """Take a place of its job; where there is none, it waits for one."""
-        job_id = one.request.execution.job_id
+    def _enters_job(self, attempt: Taken) -> bool:
+        """Acquire a job slot for an attempt, or queue it for one and return False."""
+        job_id = attempt.request.execution.job_id
         job = self._jobs.get(job_id)
         if job is None:
             job = self._jobs[job_id] = _Job()
         if job.running < self._per_job_max:
             job.running += 1
             return True
-        heappush(job.waiting.setdefault(one.target.name, []), one)
+        heappush(job.waiting.setdefault(attempt.target.name, []), attempt)
         return False
 
     def _call_back(self, job_id: str) -> None:
-        """If a job has a place, let the first that waits for it try again at each target."""
+        """If a job has a free slot, requeue its first waiting attempt at each target."""
         job = self._jobs.get(job_id)
         if job is None or job.running >= self._per_job_max:
             return
         for name, waiting in tuple(job.waiting.items()):
             while waiting:
-                one = heappop(waiting)
-                if self._live.get(one.request.execution.id) is one:
-                    one.target = self._target(name)  # the one of then may have been forgotten
-                    self._queue(one)
+                attempt = heappop(waiting)
+                if self._live.get(attempt.request.execution.id) is attempt:
+                    attempt.target = self._target(name)  # its old entry may have been deleted
+                    self._queue(attempt)
                     break
             if not waiting:
                 del job.waiting[name]

@@ -1,8 +1,8 @@
-"""Finds running attempts that nobody on the leader holds, and has them declared lost.
+"""Finds running attempts that no component on the leader tracks, and marks them as lost.
 
-An attempt is leased to the dispatcher of the leader that began it. Between nodes the epoch ends the
-lease; this ends it on a node that lives. Whatever a fault of ours or of a protocol loses is found
-here, so that no execution stays "running" and no job with `forbid` is blocked by one.
+An attempt is leased to the dispatcher of the leader that started it. When leadership moves, the
+epoch ends the lease; the watchdog ends it on a node that stays leader. It catches attempts dropped
+by a bug in Chronos or in a protocol, so that no run stays "running" and blocks a job with `forbid`.
 """
 
 from __future__ import annotations
@@ -25,18 +25,18 @@ from engine.state.messages.executions import LoseAttempts, Lost
 log = structlog.get_logger(__name__)
 
 LOOK_S = 5.0
-"""An attempt on its way from one hand to the next is in neither for less than this."""
+"""Seconds between checks for orphaned attempts. A handover between components takes less."""
 
 BATCH_MAX = 1000
 
 
 class Watchdog:
-    """Looks while this node leads.
+    """Leader task that periodically checks for orphaned attempts.
 
     Args:
-        node: this node's id, the actor of its proposals.
-        level: up to which level all nodes understand the log; an older one stops at what it
-            does not know.
+        node: this node's id, which is the actor of its proposals.
+        level: returns the log format level that all nodes support. An older node stops at a command
+            that it does not know.
     """
 
     def __init__(
@@ -51,17 +51,17 @@ class Watchdog:
         self._turns = 0
 
     async def run(self, epoch: int) -> None:
-        """Look again and again under `epoch`, until cancelled."""
+        """Check for orphaned attempts periodically under `epoch`, until cancelled."""
         self._suspects.clear()
         while True:
             await asyncio.sleep(LOOK_S)
             await self.look(epoch)
 
     async def look(self, epoch: int) -> None:
-        """Declare lost what was unheld at the look before and still is.
+        """Mark attempts as lost if they were orphaned at both the previous check and this one.
 
-        A thread that has not moved since may have anything in its hands; if it never moves again,
-        this node ends.
+        The check is skipped if the dispatch thread has made no progress, because it may hold any
+        attempt. If it never makes progress again, this node exits.
         """
         turns, self._turns = self._turns, self._worker.turns
         if turns == self._turns:
@@ -75,18 +75,18 @@ class Watchdog:
             epoch=epoch, attempts=tuple(Lost(*attempt) for attempt in lost[:BATCH_MAX])
         )
         if self._level() < command.LEVEL:
-            log.error("nobody holds some attempts; upgrade all nodes", count=len(lost))
+            log.error("orphaned attempts cannot be recovered; upgrade all nodes", count=len(lost))
             return
-        log.error("attempts that nobody holds are declared lost", count=len(lost), first=lost[0])
+        log.error("marking orphaned attempts as lost", count=len(lost), first=lost[0])
         try:
-            answer, rejected = await propose_batch(self._store, command, actor=self._node)
+            response, rejected = await propose_batch(self._store, command, actor=self._node)
         except ChronosError as error:
-            log.warning("lost attempts not answered, looked at again", error=str(error))
+            log.warning("no response when marking attempts as lost; will retry", error=str(error))
         else:
             for attempt, cause in rejected:
                 report_item_failure("run", attempt.execution_id, cause)
-            if not accepted(answer):
-                log.warning("lost attempts refused", answer=answer)
+            if not accepted(response):
+                log.warning("marking attempts as lost was refused", answer=response)
 
     def _unheld(self, epoch: int) -> set[Attempt]:
         running = {
@@ -95,4 +95,4 @@ class Watchdog:
             if execution.status is Status.RUNNING and execution.epoch == epoch
         }
         ended = self._outbox.attempts()
-        return {one for one in running - ended if not self._worker.holds(one)}
+        return {attempt for attempt in running - ended if not self._worker.holds(attempt)}

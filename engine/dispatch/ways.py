@@ -1,4 +1,4 @@
-"""How libcurl gets to a host: proxies, authorities, certificates, and what a namespace may call."""
+"""Network settings for libcurl: proxies, CAs, client certificates and allowed hosts."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ from engine.model.reach import Reach
 
 ANSWER_MAX: Final = 256 * 1024
 CALL_S: Final = 30
-"""So long a token may take."""
+"""Timeout for a token request, in seconds."""
 PEM: Final = "PEM"
 
 
 class Authorities:
-    """The certificates that a node trusts, in a file that only this process has.
+    """The node's trusted CA certificates, in a file that is private to this process.
 
-    Libcurl wants a file, and reads it once a day: changed ones get a new name.
+    libcurl needs a file and caches it for a day, so changed certificates get a new path.
     """
 
     def __init__(self, trusted: Trusted):
@@ -39,12 +39,12 @@ class Authorities:
         self._files: list[IO[str]] = []
 
     def path(self) -> str:
-        """The path of the file as it is now."""
+        """Return the path of a file that contains the current CA certificates."""
         text = self._trusted.text()
         if text is not self._text:
             with self._lock:
                 if text is not self._text:
-                    # The one before may be read yet by who connects.
+                    # Keep the previous file, which a connecting transfer may still read.
                     for old in self._files[:-1]:
                         old.close()
                     self._files = [*self._files[-1:], in_memory(text)]
@@ -52,14 +52,14 @@ class Authorities:
         return path_of(self._files[-1])
 
     def close(self) -> None:
-        """Give the files back."""
+        """Close the CA certificate files."""
         for file in self._files:
             file.close()
         self._files, self._text = [], ""
 
 
 class Ways:
-    """See the module; may be used in any thread."""
+    """Applies the node's proxy, TLS and allowed-host settings to curl handles. Thread-safe."""
 
     def __init__(self, settings: HttpSettings, clock: Clock):
         self._settings = settings
@@ -76,20 +76,21 @@ class Ways:
         reach: Reach | None,
         refusals: list[str],
     ) -> None:
-        """Have a curl handle take the way to a URL.
+        """Configure a curl handle with a URL and the network settings for reaching it.
 
         Args:
-            handle: fresh or reset.
-            url: in ASCII.
-            server: the connection that it belongs to.
-            reach: what may be called; None where that is anything.
-            refusals: gets for each address the reason why it was not called; empty where it was.
+            handle: a new or reset curl handle.
+            url: the URL, in ASCII.
+            server: the connection that the URL belongs to.
+            reach: the hosts that may be called, or None if unrestricted.
+            refusals: receives one entry for each address tried: why it was blocked, or "" if it was
+                allowed.
         """
         handle.setopt(pycurl.URL, url)
         handle.setopt(pycurl.PROTOCOLS, pycurl.PROTO_HTTP | pycurl.PROTO_HTTPS)
         handle.setopt(pycurl.NOSIGNAL, 1)
         secured = url[:6].lower() == "https:"
-        # Set even where there is none: libcurl would look into the environment by itself.
+        # Set it even if it is empty, or libcurl would use the proxy from the environment.
         proxy = self.proxies.https if secured else self.proxies.http
         handle.setopt(pycurl.PROXY, proxy)
         handle.setopt(pycurl.NOPROXY, self.proxies.direct)
@@ -102,33 +103,36 @@ class Ways:
             self._identify(handle, server)
 
     def _identify(self, handle: Any, server: Connection | None) -> None:
-        """Show a client's certificate, and trust the server's own authorities."""
+        """Configure a curl handle with the client certificate and the connection's own CAs."""
         if server is not None and server.ca:
-            more = self._trusted.text() + server.ca
-            handle.setopt(pycurl.CAINFO_BLOB, more.encode())
+            pem = self._trusted.text() + server.ca
+            handle.setopt(pycurl.CAINFO_BLOB, pem.encode())
         if server is not None and server.certificate:
             handle.setopt(pycurl.SSLCERTTYPE, PEM)
             handle.setopt(pycurl.SSLCERT_BLOB, server.certificate.encode())
             handle.setopt(pycurl.SSLKEYTYPE, PEM)
             handle.setopt(pycurl.SSLKEY_BLOB, server.private_key.encode())
         elif self._settings.cert_file is not None:
-            # Read at each new connection, and so anew once they are changed.
+            # libcurl reads these files for each new connection, so changes take effect.
             handle.setopt(pycurl.SSLCERT, str(self._settings.cert_file))
             handle.setopt(pycurl.SSLKEY, str(self._settings.key_file or self._settings.cert_file))
 
     def token(self, server: Connection, reach: Reach | None) -> Token:
-        """Get a token that a server takes, and wait for it.
+        """Fetch an access token for a connection, blocking until it arrives.
 
         Raises:
-            ChronosError: there is none.
+            ChronosError: no token could be obtained.
         """
-        own = Own(self._settings.google_identity, self._settings.azure_identity)
+        cloud_identity = Own(self._settings.google_identity, self._settings.azure_identity)
         return token_of(
-            server, own, lambda call: self._call(call, server, reach), self._clock.now_us()
+            server,
+            cloud_identity,
+            lambda call: self._call(call, server, reach),
+            self._clock.now_us(),
         )
 
     def _call(self, call: Call, server: Connection, reach: Reach | None) -> tuple[int, bytes]:
-        """Request a token; as `request`."""
+        """Send a token request, and return the response's status and body."""
         body = None if call.form is None else urlencode(call.form).encode()
         headers = {**call.headers, "Accept": "application/json"}
         return self.request(call.url, headers, body, reach, CALL_S, server)
@@ -166,7 +170,7 @@ class Ways:
             return int(handle.getinfo(pycurl.RESPONSE_CODE)), bytes(response)
 
     def connect(self, url: str, server: Connection, reach: Reach | None, timeout_s: float) -> None:
-        """Connect to a URL and disconnect without a request; raises as `request` does."""
+        """Test that a URL accepts connections, without a request. Raises as `request` does."""
         with self._handle(url, server, reach, timeout_s) as handle:
             handle.setopt(pycurl.CONNECT_ONLY, 1)
             handle.perform()
@@ -175,7 +179,7 @@ class Ways:
     def _handle(
         self, url: str, server: Connection | None, reach: Reach | None, timeout_s: float
     ) -> Iterator[Any]:
-        """A curl handle for one blocking call, whose errors become a `ChronosError`."""
+        """Provide a curl handle for one blocking call, converting its errors to `ChronosError`."""
         if reach is not None and (reason := reach.refusal_of(url)):
             raise HostRefused(reason)
         handle, refusals = pycurl.Curl(), list[str]()
@@ -191,26 +195,26 @@ class Ways:
             handle.close()
 
     def close(self) -> None:
-        """Give everything back."""
+        """Close the CA certificate files that were created for libcurl."""
         self._authorities.close()
 
 
 class _Opened(socket.socket):
-    """A socket for libcurl, which takes a copy of its descriptor: this one is closed at once."""
+    """Socket that closes when it is dropped, because libcurl duplicates its descriptor."""
 
     def __del__(self) -> None:
         self.close()
 
 
 def _guard(handle: Any, url: str, reach: Reach, refusals: list[str], direct: str) -> None:
-    """Have libcurl connect only to addresses that may be called.
+    """Make a curl handle connect only to addresses that are allowed.
 
-    What goes through a proxy is judged by its name alone: the proxy looks it up. Who goes which
-    way is said here, so that nothing is taken for proxied which is not.
+    A proxied request is checked by host name only, because the proxy resolves the name. Whether to
+    use the proxy is decided here, so that a direct connection is never mistaken for a proxied one.
     """
-    place = place_of(url)
-    assert place is not None, "whoever sends it has asked for its name"
-    host, port = place
+    endpoint = place_of(url)
+    assert endpoint is not None, "the sender has already checked the URL's host"
+    host, port = endpoint
     if not is_direct(host, direct):
         handle.setopt(pycurl.NOPROXY, "")
         return
@@ -220,12 +224,12 @@ def _guard(handle: Any, url: str, reach: Reach, refusals: list[str], direct: str
         refusals.append(reach.refusal(host, port, address))
         return bool(refusals[-1])
 
-    def opened(_purpose: int, where: Any) -> Any:
-        family, kind, protocol, address = where
+    def opened(_purpose: int, socket_address: Any) -> Any:
+        family, kind, protocol, address = socket_address
         return pycurl.SOCKET_BAD if is_refused(address[0]) else _Opened(family, kind, protocol)
 
     def before(address: str, *_: object) -> int:
-        """Also on a connection that is used again, which somebody else may have opened."""
+        """Check the address before each request, even on a connection that another job opened."""
         return int(pycurl.PREREQFUNC_ABORT if is_refused(address) else pycurl.PREREQFUNC_OK)
 
     handle.setopt(pycurl.OPENSOCKETFUNCTION, opened)

@@ -1,9 +1,8 @@
-"""Runs attempts within bounds, on a thread of its own, by whichever protocol a job names.
+"""Dispatch worker, which runs attempts on its own thread using each job's protocol.
 
-Requests come from the tick thread and results leave in groups; what other threads say arrives as
-orders of the reactor. A request that may not be sent because the leader's lease is in doubt waits:
-either the lease is renewed, or leadership is lost and `forget` drops what waits, for the next
-leader tries it again.
+Requests come from the tick thread, and results are reported in batches. Other threads queue their
+calls on the reactor. While the leader's lease is uncertain, requests wait. Either the lease is
+renewed, or leadership is lost and `forget` drops them so that the next leader retries them.
 """
 
 from __future__ import annotations
@@ -48,36 +47,41 @@ log = structlog.get_logger(__name__)
 IDLE_S = 1.0
 LEASE_S = 0.02
 STARTS_A_TURN = 64
-"""So many attempts are begun before sockets are looked at again."""
+"""Maximum number of attempts started before the sockets are polled again."""
 FIRST_STARTS = 8
-"""So many in the first turn of a burst, and twice as many in each that follows: the first request
-leaves before connections were opened for many others."""
+"""Number of attempts started in the first loop turn of a burst. It doubles with each turn.
+
+This lets the first request go out before connections are opened for many others.
+"""
 EXPECTED_A_TURN = 20
-"""So many jobs are made ready at a time, while nothing waits to be sent."""
+"""Number of upcoming jobs prepared per loop turn, while no attempt is waiting to be sent."""
 
 REPORTS_A_TURN = 500
-"""So many are made before sockets are looked at again."""
+"""Maximum number of results built before the sockets are polled again."""
 
 LOOK_US = 1_000_000
 OVERRUN_US = 5_000_000
-"""So long past its job's time-out an attempt is its protocol's to end; then it is the worker's."""
+"""Time past a job's timeout after which the worker aborts an attempt itself."""
 
 ABORT_S = 5.0
 
 
 class Worker:
-    """See the module; every public method may be called from any thread.
+    """Sends attempts to their targets on a dedicated thread, within concurrency limits.
+
+    Every public method may be called from any thread.
 
     Args:
-        limits: bounds; what exceeds them waits, in fair turns.
-        clock: wall time of attempts.
-        may_send: whether this node's leadership is certain right now; asked before each send.
-        on_results: takes what ended in one turn of the loop, in the worker's thread.
-        own: protocols of this node that need more than the registry gives them.
-        resolver: gives what jobs only name, such as secrets.
-        weight_of: the share of a namespace beside others, where there is no room for all.
-        between: changes what is sent, and judges answers.
-        on_held: is notified of each attempt that an experiment holds, in the worker's thread.
+        limits: concurrency limits. Attempts that exceed them wait in a fair queue.
+        clock: provides the wall time for attempts.
+        may_send: returns whether this node is certain to be the leader. It is called before each
+            send.
+        on_results: receives the results of one loop turn, in the worker's thread.
+        own: dispatcher factories for protocols that need more than the registry provides.
+        resolver: resolves what jobs refer to by name, such as secrets.
+        weight_of: returns a namespace's relative share when slots are scarce.
+        between: hooks that modify requests and evaluate responses.
+        on_held: notified of each attempt that a chaos experiment holds, in the worker's thread.
     """
 
     def __init__(
@@ -107,11 +111,10 @@ class Worker:
         )
         self._between = between or Nothing()
         self._awaiting: dict[ExecutionId, Request] = {}
-        """Attempts that are prepared, or whose secrets are on their way; they take no place of
-        others."""
+        """Attempts that are being prepared or are waiting for secrets. They hold no slot."""
         self._running: dict[Attempt, Taken] = {}
         self._judged: set[Attempt] = set()
-        """Attempts that their protocols have reported, and others still look at."""
+        """Finished attempts whose response is still being checked by the dispatch hooks."""
         self._starts = FIRST_STARTS
         self._look_us = 0
         self._since_us: Instant | None = None
@@ -125,42 +128,45 @@ class Worker:
         self._aborting = threading.Event()
         self._thread = supervised_thread("dispatch", self._run, is_stopped=self._stopping.is_set)
         self.turns = 0
-        """Grows at least once in `IDLE_S` while the thread is well."""
+        """Loop counter that increases at least once per `IDLE_S` while the thread is healthy."""
 
     @property
     def in_flight(self) -> int:
-        """Attempts that are at their targets."""
+        """Number of attempts that have been sent and have not finished."""
         return len(self._running)
 
     @property
     def unreported(self) -> int:
-        """Attempts that have ended, and whose results nobody was given."""
+        """Number of finished attempts whose results have not been handed over yet."""
         return len(self._reports)
 
     @property
     def queued(self) -> int:
-        """Attempts that wait for a place, for the lease or for a secret."""
+        """Number of attempts that are waiting for a slot, the leader's lease or a secret."""
         return len(self._waiting) + len(self._awaiting)
 
     @property
     def is_behind(self) -> bool:
-        """Whether attempts wait for a place or the lease; those that wait for a vault do not."""
+        """Whether attempts are waiting for a slot or the lease.
+
+        Waiting for a vault does not count.
+        """
         return len(self._waiting) > 0
 
     @property
     def is_sending(self) -> bool:
-        """Whether attempts wait that can be sent now, or may be among what was just handed over."""
+        """Whether attempts can be sent now, or may be among the calls that were just queued."""
         return self._reactor.has_orders or (self._waiting.ready and self._room() > 0)
 
     @property
     def waiting_since_us(self) -> Instant | None:
-        """When the attempt began that waits longest, as of the last second."""
+        """Start time of the longest-waiting attempt, updated once per second."""
         return self._since_us
 
     def holds(self, attempt: Attempt) -> bool:
-        """Whether an attempt waits here, is under way, or may be among what was just handed over.
+        """Return whether the worker has an attempt, or may have it in a call just queued.
 
-        One that has ended is the business of whoever took the results.
+        Once its result has been handed over, the receiver is responsible for the attempt.
         """
         return (
             attempt in self._running
@@ -172,14 +178,14 @@ class Worker:
         )
 
     def start(self) -> None:
-        """Begin to work."""
+        """Start the dispatch thread."""
         self._thread.start()
 
     def stop(self, grace_us: int) -> None:
-        """Send nothing new, give what is under way `grace_us` microseconds, then abort it.
+        """Stop sending, wait `grace_us` microseconds for running attempts, then abort them.
 
-        What is aborted or was waiting is not reported: its next leader tries it again. Calls
-        after this one do nothing.
+        Aborted and queued attempts are not reported, because the next leader retries them. Later
+        calls have no effect.
         """
         self._stopping.set()
         self._reactor.wake()
@@ -189,36 +195,36 @@ class Worker:
             self._reactor.wake()
             self._thread.join(ABORT_S)
         if self._thread.is_alive():
-            log.error("the dispatch thread hangs; it is left behind")
+            log.error("dispatch thread did not stop; abandoning it")
         else:
             self._reactor.close()
 
     def submit(self, requests: Sequence[Request]) -> None:
-        """Take attempts to make; never blocks."""
+        """Queue attempts to be sent. This never blocks."""
         self._reactor.order(lambda: self._take(requests))
 
     def fail(self, request: Request, error: Exception) -> None:
-        """Fail an attempt whose request could not be built; never blocks."""
+        """Fail an attempt whose request could not be built. This never blocks."""
         self._reactor.order(lambda: self._fail(request, error))
 
     def expect(self, jobs: Sequence[Job]) -> None:
-        """Hear of jobs that are about to fire; never blocks."""
+        """Prepare for jobs that are about to fire. This never blocks."""
         self._reactor.order(lambda: self._expected.extend(jobs))
 
     def cancel(self, execution_id: ExecutionId) -> None:
-        """Abort or forget an attempt; nothing is reported of it."""
+        """Abort or dequeue a run's attempt without reporting a result for it."""
         self._reactor.order(lambda: self._cancel(execution_id))
 
     def disturb(self, faults: Sequence[Fault]) -> None:
-        """Inject these faults and no others. They expire unless this is called again."""
+        """Replace the set of injected faults. They expire unless this is called again."""
         self._reactor.order(lambda: self._disturber.obey(faults))
 
     def has_affected(self, experiment: str, begun_us: Instant) -> bool:
-        """Whether the fault of the trial that began at `begun_us` has affected an attempt."""
+        """Return whether the chaos trial that began at `begun_us` has affected an attempt."""
         return self._disturber.affected.get(experiment) == begun_us
 
     def forget(self) -> None:
-        """Drop what waits: leadership is lost. What was sent already is still reported."""
+        """Drop queued attempts after losing leadership. Sent attempts are still reported."""
         self._reactor.order(self._expected.clear)
         self._reactor.order(self._waiting.clear)
         self._reactor.order(self._awaiting.clear)
@@ -243,22 +249,27 @@ class Worker:
         self.turns += 1
         self._reactor.obey()
         refused = self._look()
-        held = self._begin(refused)
+        awaits_lease = self._begin(refused)
         if self._expected and not self._waiting.ready:
             self._make_ready()
-        self._reactor.wait(0.0 if refused else self._wait_s(held))
+        self._reactor.wait(0.0 if refused else self._wait_s(awaits_lease))
         self._collect()
-        is_time = self._reports.are_due(self._reactor.woke_us) or not self._can_begin(held)
+        is_time = self._reports.are_due(self._reactor.woke_us) or not self._can_begin(awaits_lease)
         self._reports.hand_over(refused, REPORTS_A_TURN if is_time else 0)
 
-    def _wait_s(self, held: bool) -> float:
-        """How long nothing will need us; -1 would be for ever, so there is a bound."""
-        if self._reactor.has_orders or self._expected or self._reports or self._can_begin(held):
+    def _wait_s(self, awaits_lease: bool) -> float:
+        """Return how many seconds the loop may sleep. It is always finite; -1 would be forever."""
+        if (
+            self._reactor.has_orders
+            or self._expected
+            or self._reports
+            or self._can_begin(awaits_lease)
+        ):
             return 0.0
-        return LEASE_S if held else IDLE_S
+        return LEASE_S if awaits_lease else IDLE_S
 
-    def _can_begin(self, held: bool) -> bool:
-        return self._waiting.ready and not held and self._room() > 0
+    def _can_begin(self, awaits_lease: bool) -> bool:
+        return self._waiting.ready and not awaits_lease and self._room() > 0
 
     def _room(self) -> int:
         return self._limits.in_flight_max - len(self._running)
@@ -282,7 +293,7 @@ class Worker:
         self._on_results([self._reports.unsendable(request, error)])
 
     def _prepare(self, request: Request) -> None:
-        """Let an attempt wait for what stands between it and its target."""
+        """Hold an attempt while the dispatch hooks prepare its request."""
         self._awaiting[request.execution.id] = request
 
         def told(ready: Request | Unsendable) -> None:
@@ -304,12 +315,12 @@ class Worker:
     def _make_ready(self) -> None:
         for _ in range(min(EXPECTED_A_TURN, len(self._expected))):
             job = self._expected.popleft()
-            if job.spec.secrets or job.spec.webhook.connection:  # known when it is sent
+            if job.spec.secrets or job.spec.webhook.connection:  # only resolved at send time
                 continue
             try:
                 self._dispatcher(job.spec.protocol).expect(job)
-            except Exception as error:  # nothing is lost by it; its attempt will tell
-                log.warning("a job was not made ready", job=job.id, error=str(error))
+            except Exception as error:  # harmless; the attempt will report the error
+                log.warning("preparing a job in advance failed", job=job.id, error=str(error))
 
     def _dispatcher(self, protocol: str) -> Dispatcher:
         dispatcher = self._dispatchers.get(protocol)
@@ -320,7 +331,7 @@ class Worker:
         return dispatcher
 
     def _begin(self, refused: list[AttemptResult]) -> bool:
-        """Start what the bounds allow; True if something waits for the lease."""
+        """Start the attempts that the limits allow. Return True if any waits for the lease."""
         if self._stopping.is_set():
             self._waiting.clear()
         monotonic_us = self._clock.monotonic_us()
@@ -348,12 +359,12 @@ class Worker:
             except Exception as error:
                 log_protocol_failure(request, error, taken.secrets)
                 self._abort(taken)
-                reason = f"its protocol failed while sending: {type(error).__name__}: {error}"
+                reason = f"the protocol failed while sending: {type(error).__name__}: {error}"
                 refused.append(self._reports.failed(taken, reason))
             else:
                 if is_sent and (guard := taken.target.guard) is not None:
                     guard.begun(request.execution.id)
-                # Exact enough for whole seconds past its time-out.
+                # Precise enough, because the deadline is several seconds past the timeout.
                 taken.started_us = started_us
                 taken.until_us = monotonic_us + spec.timeout_us + OVERRUN_US
                 self._running[request.execution.id, request.execution.attempt] = taken
@@ -361,7 +372,7 @@ class Worker:
         return False
 
     def _await(self, request: Request, awaited: Awaited) -> None:
-        """Let an attempt wait for a secret, and then for a place again."""
+        """Hold an attempt until its secret arrives, then queue it for a slot again."""
         self._awaiting[request.execution.id] = request
 
         def told(fault: str) -> None:
@@ -372,7 +383,7 @@ class Worker:
 
     def _go_on(self, request: Request, ready: Request | Unsendable) -> None:
         if self._awaiting.get(request.execution.id) is not request:
-            return  # cancelled, or another leader's
+            return  # cancelled, or leadership was lost
         if isinstance(ready, Unsendable):
             self._on_results([self._reports.unsendable(request, ready)])
         else:
@@ -380,13 +391,13 @@ class Worker:
         del self._awaiting[request.execution.id]
 
     def _collect(self) -> None:
-        """Free the places of what has ended."""
+        """Collect finished attempts from all protocols and release their slots."""
         for protocol, dispatcher in self._dispatchers.items():
             try:
                 ended = dispatcher.collect()
             except Exception:
                 log.exception(
-                    "a protocol failed; what it holds ends by its time-out", name=protocol
+                    "protocol failed to collect results; its attempts will time out", name=protocol
                 )
                 continue
             self._take_ended(ended, protocol)
@@ -399,46 +410,46 @@ class Worker:
         *,
         is_judged: bool = False,
     ) -> None:
-        for one in ended:
-            attempt = one.execution_id, one.attempt
+        for finished in ended:
+            attempt = finished.execution_id, finished.attempt
             taken = self._running.get(attempt)
             if taken is None:
-                log.error("a protocol reported what it does not hold", name=protocol)
+                log.error("protocol reported an unknown attempt", name=protocol)
                 continue
-            result = one
+            result = finished
             try:
-                if protocol and self._disturber.delays(taken.request, one):
-                    self.guards.note(taken, result_of(one))  # what the target really did
+                if protocol and self._disturber.delays(taken.request, finished):
+                    self.guards.note(taken, result_of(finished))  # record the target's real result
                     continue
                 if not is_judged and self._between.judges(taken.request):
-                    self._judge(taken, result_of(one))
+                    self._judge(taken, result_of(finished))
                     continue
             except Exception as error:
                 report_item_failure("job", taken.request.job.id, error)
                 self._judged.discard(attempt)
-                reason = f"its response could not be checked: {describe_error(error)}"
+                reason = f"the response could not be checked: {describe_error(error)}"
                 result = self._reports.failed(taken, reason)
             self._reports.add(taken, result, self._reactor.woke_us)
             del self._running[attempt]
             self._waiting.done(taken)
 
     def _judge(self, taken: Taken, result: AttemptResult) -> None:
-        """Keep an attempt until others have seen its answer, which has no secrets for them."""
+        """Hold an attempt until the dispatch hooks have checked its redacted response."""
         attempt = result.execution_id, result.attempt
 
         def judged(result: AttemptResult) -> None:
-            if self._running.get(attempt) is taken:  # else it was cancelled, or took too long
+            if self._running.get(attempt) is taken:  # otherwise it was cancelled or timed out
                 self._judged.remove(attempt)
                 self._take_ended([result], is_judged=True)
 
         self._judged.add(attempt)
-        seen = redact_result(result, taken.secrets)
+        redacted = redact_result(result, taken.secrets)
         self._between.judge(
-            taken.request, seen, lambda said: self._reactor.order(lambda: judged(said))
+            taken.request, redacted, lambda checked: self._reactor.order(lambda: judged(checked))
         )
 
     def _look(self) -> list[AttemptResult]:
-        """Now and then: end what its protocol should have ended, and see how long the queue is."""
+        """Periodically abort attempts that overran their timeout, and update the queue's age."""
         now = self._clock.monotonic_us()
         if now < self._look_us:
             return []
@@ -449,7 +460,7 @@ class Worker:
         results = []
         for taken in [self._running.pop(key) for key in overdue]:
             self._abort(taken)
-            reason = "its protocol did not end it within the job's time-out"
+            reason = "the protocol did not end the attempt within the job's timeout"
             ended = self._reports.failed(taken, reason, AttemptOutcome.TIMEOUT)
             results.append(structs.replace(ended, started_us=taken.started_us))
         return results
@@ -461,7 +472,7 @@ class Worker:
             self._abort(self._running.pop(attempt))
 
     def _abort(self, taken: Taken) -> None:
-        """Let its protocol go of an attempt, and free its place whatever that comes to."""
+        """Make an attempt's protocol abort it, and release its slot even if that fails."""
         attempt = taken.request.execution.id, taken.request.execution.attempt
         try:
             if attempt in self._judged:

@@ -1,4 +1,4 @@
-"""NATS, by its own client."""
+"""Dispatcher that publishes messages to NATS, using the official client library."""
 
 from __future__ import annotations
 
@@ -23,18 +23,18 @@ from engine.model.targets.nats import Nats as Options
 from engine.model.targets.server import hosts_of
 
 FOREVER: Final = 86_400
-"""How long an answer may take is the job's to say, and is seen to by the carrier."""
+"""Flush timeout in seconds, effectively unlimited. `Carrier` enforces the job's own timeout."""
 LOOK_S: Final = 0.1
-"""So often a client looks whether it has its server."""
+"""Interval in seconds at which a NATS client checks that it is still connected."""
 NOBODY: Final = "503"
-"""The status of an answer by the server itself: nobody listens there."""
+"""Status that the NATS server returns when a request's subject has no subscribers."""
 _DENIED: Final = re.compile(
     r'permissions violation for (publish|subscription) to "([^"]*)"', re.IGNORECASE
 )
 
 
 class _Stored(msgspec.Struct):
-    """What a stream answers; `error` where it did not store the message."""
+    """JetStream's response to a publish. `error` is set if the message was not stored."""
 
     stream: str = ""
     seq: int = 0
@@ -46,10 +46,10 @@ _stored = msgspec.json.Decoder(_Stored).decode
 
 
 class NatsClient:
-    """A client that does not reconnect: an attempt that met a broken connection shall say so.
+    """NATS client that never reconnects, so that an attempt reports a broken connection.
 
-    Answers come to an inbox of its own. The library's requests would wait on when the server is
-    gone, or says that nobody may publish there.
+    Responses arrive in the client's own inbox. The library's request method is not used because it
+    keeps waiting after the server disconnects or denies permission to publish.
     """
 
     def __init__(self) -> None:
@@ -57,22 +57,22 @@ class NatsClient:
         self._inbox = ""
         self._count = 0
         self._asked: dict[str, tuple[str, asyncio.Future[Msg]]] = {}
-        """Who waits for an answer, by the end of the inbox: the subject, and what it becomes."""
+        """Subject and future of each pending request, by the last token of its reply subject."""
         self._denied: dict[str, str] = {}
-        """What the server said of subjects that it does not let us publish to.
+        """The server's error message for each subject that this client may not publish to.
 
-        The library gives its words in small letters, and so the subjects.
+        The library lowercases error messages, so the subjects are lower case too.
         """
         self._deaf = ""
-        """What it said if it does not let us hear answers."""
+        """The server's error message if this client may not subscribe to responses."""
         self._lost: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._faults: list[Exception] = []
 
     async def connect(self, **how: Any) -> None:
-        """Log in at one of the servers.
+        """Connect and log in to one of the NATS servers.
 
         Raises:
-            Exception: what the last of them said, or the system of the way there.
+            Exception: the error from the last server tried, or the network error in reaching it.
         """
         try:
             await self._client.connect(
@@ -84,10 +84,10 @@ class NatsClient:
                 **how,
             )
         except BaseException as error:
-            await self._client.close()  # which it leaves to us
+            await self._client.close()  # the library does not close it after a failure
             if not isinstance(error, Error):
                 raise
-            # That there is none says nothing; what the last of them said does.
+            # "No servers available" is not informative, so raise the last server's error instead.
             if not isinstance(error, NoServersError) or not self._faults:
                 raise ConnectionError(_words(error)) from None
             raise self._faults[-1] from None
@@ -97,55 +97,60 @@ class NatsClient:
 
     @property
     def is_open(self) -> bool:
-        """Whether it has its server."""
+        """Whether the client is connected to its NATS server."""
         return self._client.is_connected
 
     async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
-        """Publish, and wait for what the job wants to count."""
+        """Publish a message and wait for the confirmation that the job's delivery mode needs."""
         data = options.body.encode()
         try:
             if options.delivery == "core":
                 return await self._publish(options.subject, data, headers)
             if options.delivery == "request":
-                answer = await self._ask(options.subject, data, headers)
-                if _is_nobody(answer):
-                    raise Refusal(f"nobody answers requests on {options.subject}")
-                return Reply(answer.data, detail={"headers": dict(answer.headers or {})})
-            # One id for all attempts: a stream stores what it has seen lately once.
+                response = await self._ask(options.subject, data, headers)
+                if _is_nobody(response):
+                    raise Refusal(f"no subscriber responds to requests on {options.subject}")
+                return Reply(response.data, detail={"headers": dict(response.headers or {})})
+            # All attempts share one id, so a stream stores a recently seen message only once.
             headers["Nats-Msg-Id"] = request.execution.id
-            answer = await self._ask(options.subject, data, headers)
+            response = await self._ask(options.subject, data, headers)
         except MaxPayloadError:
-            raise Refusal("the message is longer than the server takes", is_final=True) from None
+            raise Refusal(
+                "the message exceeds the server's maximum payload size", is_final=True
+            ) from None
         except ConnectionClosedError:
-            raise NotSent("the server is gone") from None
-        if _is_nobody(answer):
-            reason = f"no stream takes the subject {options.subject}; add one, or deliver by core"
+            raise NotSent("the connection to the server was lost") from None
+        if _is_nobody(response):
+            reason = (
+                f"no stream stores the subject {options.subject}; create one, or set delivery "
+                "to core"
+            )
             raise Refusal(reason)
         try:
-            stored = _stored(answer.data)
+            stored = _stored(response.data)
         except msgspec.DecodeError:
-            reason = "who answered is no stream; deliver by request"
-            raise Refusal(reason, Reply(answer.data), is_doubtful=True) from None
+            reason = "the response did not come from a stream; set delivery to request"
+            raise Refusal(reason, Reply(response.data), is_doubtful=True) from None
         if stored.error is not None:
-            raise Refusal(f"the stream refused it: {stored.error.get('description')}")
+            raise Refusal(f"the stream refused the message: {stored.error.get('description')}")
         detail = {"stream": stored.stream, "sequence": stored.seq, "duplicate": stored.duplicate}
         return Reply(detail=detail)
 
     def streams(self) -> JetStreamContext:
-        """The library's own way to its streams."""
+        """Return the NATS library's JetStream context for this connection."""
         return self._client.jetstream()
 
     async def flush(self) -> None:
-        """Wait until the server has all that was written."""
+        """Wait until the NATS server has received everything that was sent."""
         await self._client.flush()
 
     async def close(self) -> None:
-        """Leave the server."""
+        """Close the connection to the NATS server."""
         self._watching.cancel()
         await self._client.close()
 
     async def _publish(self, subject: str, data: bytes, headers: dict[str, str]) -> Reply:
-        """Publish, and wait until the server has it."""
+        """Publish a message and wait until the NATS server has received it."""
         self._denied.pop(subject.lower(), None)
         await self._client.publish(subject, data, headers=headers)
         flushed = asyncio.ensure_future(self._client.flush(FOREVER))
@@ -161,95 +166,97 @@ class NatsClient:
         return NOTHING
 
     async def _ask(self, subject: str, data: bytes, headers: dict[str, str]) -> Msg:
-        """Publish, and wait for the answer."""
+        """Publish a request message and wait for its response."""
         if self._deaf:
             raise Refusal(self._deaf)
         if self._lost.done():
             raise ConnectionClosedError
         self._count += 1
         token = str(self._count)
-        answer: asyncio.Future[Msg] = self._lost.get_loop().create_future()
-        self._asked[token] = subject, answer
+        response: asyncio.Future[Msg] = self._lost.get_loop().create_future()
+        self._asked[token] = subject, response
         try:
             reply = f"{self._inbox}.{token}"
             await self._client.publish(subject, data, reply=reply, headers=headers)
-            return await answer
+            return await response
         finally:
             del self._asked[token]
 
-    # ---- what the server says -------------------------------------------------------------------
+    # ---- server callbacks ------------------------------------------------------------------------
 
     async def _take(self, message: Msg) -> None:
-        _, answer = self._asked.get(message.subject.rpartition(".")[2], ("", None))
-        if answer is not None and not answer.done():
-            answer.set_result(message)
+        _, response = self._asked.get(message.subject.rpartition(".")[2], ("", None))
+        if response is not None and not response.done():
+            response.set_result(message)
 
-    async def _hear(self, fault: Exception) -> None:
-        """The library would log it with a traceback."""
-        self._faults.append(fault)
+    async def _hear(self, error: Exception) -> None:
+        """Record an error from the NATS library, which would otherwise log a traceback."""
+        self._faults.append(error)
         del self._faults[:-1]
-        denied = _DENIED.search(str(fault))
+        denied = _DENIED.search(str(error))
         if denied is None:
             return
         if denied[1].lower() == "publish":
-            self._denied[denied[2]] = _words(fault)
-            self._fail(Refusal(_words(fault)), denied[2])
+            self._denied[denied[2]] = _words(error)
+            self._fail(Refusal(_words(error)), denied[2])
         else:
-            self._deaf = _words(fault)
-            self._fail(Refusal(self._deaf, is_doubtful=True))  # these were published
+            self._deaf = _words(error)
+            self._fail(Refusal(self._deaf, is_doubtful=True))  # the messages were already published
 
     async def _watch(self) -> None:
-        """End who waits once the server is gone.
+        """Fail all pending requests when the connection to the NATS server is lost.
 
-        The library's own call of that does not come if it had something left to write.
+        The library does not call its own disconnect callback if it still has unsent data.
         """
-        while self._client.is_connected:  # noqa: ASYNC110  # it has no event for that
+        while self._client.is_connected:  # noqa: ASYNC110  # the library has no event for this
             await asyncio.sleep(LOOK_S)
-        fault = ConnectionError(": ".join(["the server is gone", *map(_words, self._faults)]))
-        self._fail(fault)
+        error = ConnectionError(
+            ": ".join(["the connection to the server was lost", *map(_words, self._faults)])
+        )
+        self._fail(error)
         if not self._lost.done():
-            self._lost.set_exception(fault)
-            self._lost.exception()  # perhaps nobody waits for it
+            self._lost.set_exception(error)
+            self._lost.exception()  # mark it as retrieved; there may be no waiter
 
-    def _fail(self, fault: Exception, subject: str = "") -> None:
-        """Tell those who wait for an answer; of one subject only, where it is named."""
-        for about, answer in self._asked.values():
-            if not answer.done() and subject in ("", about.lower()):
-                answer.set_exception(fault)
-
-
-def _is_nobody(answer: Msg) -> bool:
-    return not answer.data and (answer.headers or {}).get("Status") == NOBODY
+    def _fail(self, error: Exception, subject: str = "") -> None:
+        """Fail the pending requests, or only those for `subject` if it is given."""
+        for about, response in self._asked.values():
+            if not response.done() and subject in ("", about.lower()):
+                response.set_exception(error)
 
 
-def _words(fault: Exception) -> str:
-    return str(fault).removeprefix("nats: ").strip("'")
+def _is_nobody(response: Msg) -> bool:
+    return not response.data and (response.headers or {}).get("Status") == NOBODY
+
+
+def _words(error: Exception) -> str:
+    return str(error).removeprefix("nats: ").strip("'")
 
 
 async def client_of(server: Connection, limits: WorkerLimits) -> NatsClient:
-    """A client that is logged in: by a password, or by a token where there is no user.
+    """Connect to NATS and log in with a password, or with a token if there is no user.
 
     Raises:
-        Exception: any: it cannot be reached, or lets nobody in.
+        Exception: any error if the server is unreachable or rejects the login.
     """
-    how: dict[str, Any] = {"user": server.username, "password": server.password}
+    arguments: dict[str, Any] = {"user": server.username, "password": server.password}
     if server.password and not server.username:
-        how = {"token": server.password}
+        arguments = {"token": server.password}
     if Options.is_encrypted(server):
-        how["tls"] = tls_context(server, limits.ca_file)
+        arguments["tls"] = tls_context(server, limits.ca_file)
     client = NatsClient()
     await client.connect(
-        servers=[f"{server.scheme}://{place}" for place in hosts_of(server)],
+        servers=[f"{server.scheme}://{address}" for address in hosts_of(server)],
         connect_timeout=max(1, limits.connect_us_max // 1_000_000),
-        **{name: value for name, value in how.items() if value},
+        **{name: value for name, value in arguments.items() if value},
     )
     return client
 
 
 @dispatchers.register("nats")
 class NatsDispatcher(Carrier[Options]):
-    """See `Carrier`."""
+    """Dispatcher for jobs that publish a message to NATS."""
 
     async def connect(self, server: Connection) -> NatsClient:
-        """As `client_of` does."""
+        """Open an authenticated connection to the NATS server."""
         return await client_of(server, self.limits)

@@ -1,4 +1,7 @@
-"""RabbitMQ, by aiormq: what its server has confirmed is delivered."""
+"""Dispatcher that publishes messages to RabbitMQ, using aiormq.
+
+A message counts as delivered once the server has confirmed it.
+"""
 
 from __future__ import annotations
 
@@ -21,40 +24,40 @@ from engine.model.targets.rabbitmq import RabbitMq as Options
 from engine.model.targets.server import hosts_of
 
 CHANNELS_MAX: Final = 500
-"""So many exchanges are kept ready; servers allow some 2,000 channels a connection."""
+"""Maximum number of open channels, one per exchange. Servers allow about 2,000 per connection."""
 PERSISTENT, TRANSIENT = 2, 1
 
-# An attempt reports what the library meets, and what that writes down of messages may be secret.
+# Attempts already report the library's errors, and its logs may contain secret message content.
 logging.getLogger("aiormq").setLevel(logging.CRITICAL)
 
-# A server may also end a connection that is to be opened, as for an unknown virtual host. What the
-# library does not know as an answer it reports without the server's words.
+# A server may respond to Connection.Open by closing the connection, for example for an unknown
+# virtual host. Unless that is a valid response, the library drops the server's error text.
 aiormq.spec.Connection.Open.valid_responses.append(aiormq.spec.Connection.Close.name)
 
 
 class RabbitClient:
-    """A connection, with a channel for each exchange.
+    """Connection to RabbitMQ with a separate channel for each exchange.
 
-    Where an exchange is missing or forbidden, the server closes the channel, and all that is under
-    way there is lost: no other exchange shall suffer from it.
+    If an exchange is missing or forbidden, the server closes the channel and all messages in flight
+    on it are lost. Separate channels keep that from affecting other exchanges.
     """
 
     def __init__(self, connection: aiormq.Connection):
         self._connection = connection
         self._channels: dict[str, asyncio.Task[Channel]] = {}
-        """By exchange, the last used at the end."""
+        """Channels by exchange name, with the most recently used last."""
 
     @property
     def is_open(self) -> bool:
-        """Whether it has its server."""
+        """Whether the client is connected to its RabbitMQ server."""
         return self._connection.is_opened
 
     async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
-        """Publish, and wait until the server says that it has taken the message."""
-        content_type, others = with_content_type(headers)
+        """Publish a message and wait until the RabbitMQ server confirms it."""
+        content_type, other_headers = with_content_type(headers)
         properties = aiormq.spec.Basic.Properties(
             content_type=content_type,
-            headers=dict(others),
+            headers=dict(other_headers),
             message_id=request.execution.id,
             app_id="chronos",
             delivery_mode=PERSISTENT if options.persistent else TRANSIENT,
@@ -74,21 +77,21 @@ class RabbitClient:
         except aiormq.PublishError:
             raise Refusal(_unroutable(options)) from None
         except aiormq.DeliveryError:
-            # Other queues of the exchange may have taken it.
-            reason = "a queue did not take the message; it may be full"
+            # Other queues bound to the exchange may have accepted the message.
+            reason = "a queue rejected the message; it may be full"
             raise Refusal(reason, is_doubtful=bool(options.exchange)) from None
         except (aiormq.ChannelAccessRefused, aiormq.ChannelPreconditionFailed) as no:
-            raise Refusal(f"the server refused it: {no}", is_final=True) from None
+            raise Refusal(f"the server refused the message: {no}", is_final=True) from None
         except aiormq.ChannelNotFoundEntity as no:
-            raise Refusal(f"the server refused it: {no}") from None
+            raise Refusal(f"the server refused the message: {no}") from None
         except asyncio.CancelledError:
             task = asyncio.current_task()
             if task is None or task.cancelling():
                 raise
-            # So the library says, too, that it has lost its server.
+            # The library also raises CancelledError when it loses the connection.
             raise ConnectionResetError("the connection was lost") from None
-        except RuntimeError:  # as the library says that it had been closed
-            raise NotSent("the connection was lost before") from None
+        except RuntimeError:  # the library raises this if the connection is already closed
+            raise NotSent("the connection was lost before sending") from None
         return NOTHING
 
     async def _channel(self, exchange: str) -> Channel:
@@ -101,13 +104,13 @@ class RabbitClient:
         return await asyncio.shield(opening)
 
     async def opened(self) -> Channel:
-        """A channel of its own."""
+        """Open a new channel on the RabbitMQ connection."""
         channel = await self._connection.channel()
         assert isinstance(channel, Channel)
         return channel
 
     async def _close_one(self) -> None:
-        """Close the channel that was not used for longest, if it has nothing under way."""
+        """Close the least recently used channel that has no unconfirmed messages."""
         for exchange, opening in self._channels.items():
             if opening.done() and not (_is_usable(opening) and opening.result().confirmations):
                 del self._channels[exchange]
@@ -116,7 +119,7 @@ class RabbitClient:
                 return
 
     async def close(self) -> None:
-        """Leave the server."""
+        """Close the connection to the RabbitMQ server."""
         await self._connection.close()
 
 
@@ -127,7 +130,7 @@ def _is_usable(opening: asyncio.Task[Channel]) -> bool:
 
 
 def _unroutable(options: Options) -> str:
-    remedy = "create it, or write mandatory: false"
+    remedy = "create it, or set mandatory: false"
     if not options.exchange:
         return f"there is no queue {options.routing_key}; {remedy}"
     key = f"the routing key {options.routing_key}" if options.routing_key else "no routing key"
@@ -135,29 +138,30 @@ def _unroutable(options: Options) -> str:
 
 
 def _reason(error: aiormq.AMQPError) -> Exception:
-    """Why a server was not reached: what the system says, or what the server itself wrote."""
+    """Return the cause of a failed connection: the OS error or the server's message."""
     if isinstance(error.__cause__, OSError):
         return error.__cause__
-    if isinstance(error, aiormq.exceptions.ConnectionClosed):  # with a number before the words
+    # its arguments are a code and then the message
+    if isinstance(error, aiormq.exceptions.ConnectionClosed):
         return ConnectionRefusedError(error.args[-1])
     return error
 
 
 async def client_of(server: Connection, limits: WorkerLimits) -> RabbitClient:
-    """A client that is logged in: by a password, or by a certificate where there is no user.
+    """Connect to RabbitMQ with a password, or with a certificate if there is no user.
 
     Raises:
-        Exception: any: it cannot be reached, or lets nobody in.
+        Exception: any error if the server is unreachable or rejects the login.
     """
     context = context_by_scheme(server, Options.SECURED, limits.ca_file)
     login = ":".join(quote(text, safe="") for text in (server.username, server.password))
-    how = "external" if server.certificate and not server.username else "plain"
+    mechanism = "external" if server.certificate and not server.username else "plain"
 
     async def reach(host: str, port: int) -> RabbitClient:
-        url = f"{server.scheme}://{login}@{Place(host, port)}?name=chronos&auth={how}"
+        url = f"{server.scheme}://{login}@{Place(host, port)}?name=chronos&auth={mechanism}"
         connection = aiormq.Connection(url, context=context)
         connection.vhost = server.path or "/"
-        connection.READER_CLOSE_TIMEOUT = 1  # of a server that no longer answers
+        connection.READER_CLOSE_TIMEOUT = 1  # limits the wait for an unresponsive server
         try:
             await connection.connect()
         except aiormq.AMQPError as error:
@@ -169,8 +173,8 @@ async def client_of(server: Connection, limits: WorkerLimits) -> RabbitClient:
 
 @dispatchers.register("rabbitmq")
 class RabbitDispatcher(Carrier[Options]):
-    """See `Carrier`."""
+    """Dispatcher for jobs that publish a message to RabbitMQ."""
 
     async def connect(self, server: Connection) -> RabbitClient:
-        """As `client_of` does."""
+        """Open an authenticated connection to the RabbitMQ server."""
         return await client_of(server, self.limits)

@@ -1,6 +1,7 @@
-"""Redis, by its own client, of which one connection carries many commands at once.
+"""Dispatcher that sends messages to Redis, pipelining commands over one connection.
 
-Its pool would open a connection for each that is under way, and send again what may have arrived.
+The library's connection pool is not used: it would open a connection for each command in flight,
+and resend commands that may already have arrived.
 """
 
 from __future__ import annotations
@@ -24,11 +25,11 @@ from engine.model.targets.redis import Redis as Options
 from engine.model.targets.redis import database_of
 from engine.model.targets.server import hosts_of
 
-LOST: Final = "the connection was lost before"
+LOST: Final = "the connection was lost before sending"
 
 
 class Secured(SSLConnection):
-    """A connection by a context that is ours."""
+    """Redis TLS connection that uses an SSL context supplied by Chronos."""
 
     def __init__(self, context: ssl.SSLContext, **how: Any):
         super().__init__(**how)
@@ -36,16 +37,16 @@ class Secured(SSLConnection):
 
 
 class RedisClient:
-    """A connection that is logged in."""
+    """Authenticated Redis connection that pipelines commands."""
 
     def __init__(self, connection: Plain):
         self._connection = connection
         self._loop = asyncio.get_running_loop()
         self._waiting: list[tuple[asyncio.Future[Any], list[bytes]]] = []
-        """Commands that are not written yet."""
+        """Commands that have not been written to the socket yet."""
         self._wakes = asyncio.Event()
         self._asked: deque[asyncio.Future[Any]] = deque()
-        """What waits for an answer, in the order of the commands."""
+        """Futures of the commands that are waiting for a response, in the order sent."""
         self._is_open = True
         self._tasks = [
             spawn_connection_task("broker-reader", self._read, self._end, (RedisError,)),
@@ -54,52 +55,54 @@ class RedisClient:
 
     @property
     def is_open(self) -> bool:
-        """Whether it has its server."""
+        """Whether the client is connected to its Redis server."""
         return self._is_open
 
     async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
-        """Add or publish, and wait for the server's answer."""
-        answer = await self.ask(*_command(options, headers))
-        if isinstance(answer, ResponseError):
-            is_final = isinstance(answer, NoPermissionError) or answer.status_code == "WRONGTYPE"
-            raise Refusal(f"the server refused it: {answer}", is_final=is_final)
-        if isinstance(answer, Exception):
-            raise answer
+        """Send a message to a Redis stream, list or channel, and wait for the response."""
+        response = await self.ask(*_command(options, headers))
+        if isinstance(response, ResponseError):
+            is_final = (
+                isinstance(response, NoPermissionError) or response.status_code == "WRONGTYPE"
+            )
+            raise Refusal(f"the server refused the message: {response}", is_final=is_final)
+        if isinstance(response, Exception):
+            raise response
         if options.delivery == "stream":
-            return Reply(detail={"entry": answer.decode()})
-        said = "length" if options.delivery == "list" else "listeners"
-        return Reply(detail={said: answer})
+            return Reply(detail={"entry": response.decode()})
+        detail_key = "length" if options.delivery == "list" else "listeners"
+        return Reply(detail={detail_key: response})
 
     async def ask(self, *command: str | int) -> Any:
-        """What the server says; an error is returned, too."""
+        """Send a Redis command and return its response. Errors are returned, not raised."""
         if not self.is_open:
             raise NotSent(LOST)
-        answer = self._loop.create_future()
-        self._waiting.append((answer, self._connection.pack_command(*command)))
+        response = self._loop.create_future()
+        self._waiting.append((response, self._connection.pack_command(*command)))
         self._wakes.set()
-        return await answer
+        return await response
 
     async def _write(self) -> None:
-        """Write all that waits at once; no attempt whose time is over cuts off a command."""
+        """Write queued commands in batches, so that a timeout never truncates a command."""
         while True:
             await self._wakes.wait()
-            if not self._is_open:  # the library would reconnect
+            if not self._is_open:  # otherwise the library would reconnect
                 return
             self._wakes.clear()
-            waiting = [one for one in self._waiting if not one[0].done()]
+            waiting = [entry for entry in self._waiting if not entry[0].done()]
             self._waiting.clear()
-            self._asked.extend(answer for answer, _ in waiting)
+            self._asked.extend(future for future, _ in waiting)
             pieces = chain.from_iterable(command for _, command in waiting)
             await self._connection.send_packed_command(pieces, check_health=False)
 
     async def _read(self) -> None:
         while self._is_open:
-            said: Any
+            response: Any
             try:
-                said = await self._connection.read_response()
+                response = await self._connection.read_response()
             except ResponseError as no:
-                said = no
-            _tell(self._asked.popleft(), said)
+                response = no
+            _tell(self._asked.popleft(), response)
 
     async def _end(self, error: Exception) -> None:
         self._fail_commands(error)
@@ -108,22 +111,22 @@ class RedisClient:
     def _fail_commands(self, error: Exception) -> None:
         self._is_open = False
         self._wakes.set()
-        for answer in self._asked:
-            _tell(answer, error)
-        for answer, _ in self._waiting:
-            _tell(answer, NotSent(LOST))
+        for future in self._asked:
+            _tell(future, error)
+        for future, _ in self._waiting:
+            _tell(future, NotSent(LOST))
 
     async def close(self) -> None:
-        """Leave the server."""
+        """Close the connection to the Redis server."""
         for task in self._tasks:
             task.cancel()
         self._fail_commands(ConnectionResetError("the connection was lost"))
         await self._connection.disconnect()
 
 
-def _tell(answer: asyncio.Future[Any], said: Any) -> None:
-    if not answer.done():  # else its attempt is over
-        answer.set_result(said)
+def _tell(future: asyncio.Future[Any], response: Any) -> None:
+    if not future.done():  # otherwise its attempt has already ended
+        future.set_result(response)
 
 
 def _command(options: Options, headers: dict[str, str]) -> tuple[str | int, ...]:
@@ -137,25 +140,27 @@ def _command(options: Options, headers: dict[str, str]) -> tuple[str | int, ...]
 
 
 async def client_of(server: Connection, limits: WorkerLimits) -> RedisClient:
-    """A client that is logged in, and has chosen the database.
+    """Connect to Redis, log in and select the database.
 
     Raises:
-        Exception: any: it cannot be reached, or lets nobody in.
+        Exception: any error if the server is unreachable or rejects the login.
     """
     context = context_by_scheme(server, Options.SECURED, limits.ca_file)
-    how: dict[str, Any] = {
+    arguments: dict[str, Any] = {
         "db": database_of(server),
         "username": server.username or None,
         "password": server.password or None,
         "client_name": "chronos",
-        "protocol": 2,  # which all servers and proxies speak
-        "socket_timeout": None,  # the job says how long
+        "protocol": 2,  # supported by all servers and proxies
+        "socket_timeout": None,  # the job's timeout applies instead
         "socket_connect_timeout": limits.connect_us_max / 1e6,
     }
 
     async def reach(host: str, port: int) -> RedisClient:
-        place: dict[str, Any] = {"host": host, "port": port}
-        connection = Secured(context, **place, **how) if context else Plain(**place, **how)
+        address: dict[str, Any] = {"host": host, "port": port}
+        connection = (
+            Secured(context, **address, **arguments) if context else Plain(**address, **arguments)
+        )
         await connection.connect()
         return RedisClient(connection)
 
@@ -164,8 +169,8 @@ async def client_of(server: Connection, limits: WorkerLimits) -> RedisClient:
 
 @dispatchers.register("redis")
 class RedisDispatcher(Carrier[Options]):
-    """See `Carrier`."""
+    """Dispatcher for jobs that send a message to Redis."""
 
     async def connect(self, server: Connection) -> RedisClient:
-        """As `client_of` does."""
+        """Open an authenticated connection to the Redis server."""
         return await client_of(server, self.limits)

@@ -1,1 +1,1 @@
-"""One module a protocol whose servers' messages start jobs; see `engine/dispatch/source.py`."""
+"""Message sources that trigger jobs, with one `Source` implementation per protocol."""

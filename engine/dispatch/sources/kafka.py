@@ -1,4 +1,7 @@
-"""Kafka: all partitions of a topic, read by the leader alone, behind the committed offsets."""
+"""Message source that reads all partitions of a Kafka topic from the committed offsets.
+
+Only the leader reads.
+"""
 
 from __future__ import annotations
 
@@ -15,11 +18,11 @@ from engine.dispatch.protocols.kafka import settings_of, words
 from engine.dispatch.source import WAIT_S, Came, Portion, Wanted, sources
 
 PRODUCERS: Final = frozenset({"enable.idempotence", "partitioner", "linger.ms", "batch.size"})
-"""Settings that a consumer has no use for."""
+"""Kafka settings that apply only to producers."""
 ANSWER_S: Final = 5.0
-"""So long a broker may take; the node, which may be stopping, waits for the call to end."""
+"""Timeout for Kafka broker calls, in seconds. A node that is stopping waits for the call."""
 LOOKS: Final = 60
-"""After so many reads it looks whether the topic has got further partitions."""
+"""Number of reads between checks for new partitions of the Kafka topic."""
 TRIES, TRY_S = 10, 0.3
 AWAY: Final = (
     KafkaError.NOT_COORDINATOR,
@@ -30,41 +33,42 @@ T = TypeVar("T")
 
 
 class KafkaSource:
-    """A consumer that is in no group's rotation: a new leader need not wait for the last to leave.
+    """Kafka consumer that assigns its partitions itself instead of joining a group.
 
-    The library blocks, so one thread has all calls, and in their order.
+    A new leader therefore does not have to wait for the previous one to leave the group. The
+    library blocks, so all calls run in order on one thread.
     """
 
-    def __init__(self, wanted: Wanted):
-        self._wanted = wanted
+    def __init__(self, config: Wanted):
+        self._wanted = config
         self._thread = ThreadPoolExecutor(1, "kafka-source")
         self._consumer: Consumer
         self._next: dict[int, int] = {}
-        """By partition, the offset behind what was read."""
+        """Next offset to read, by partition."""
         self._reads = 0
         self._portion = Portion()
         self._is_gone = False
         self._reason = ""
-        """What the library has heard last of brokers that it cannot reach."""
+        """The library's latest error message about unreachable brokers."""
 
     async def connect(self) -> None:
-        """Find the partitions, and where to go on in each."""
+        """Look up the topic's partitions and the offset to continue from in each."""
         await self._call(self._connect)
 
     async def read(self) -> Sequence[Came]:
-        """As in `Source`."""
+        """Return the next batch of messages from the Kafka topic."""
         return await self._call(self._read)
 
     async def settle(self) -> None:
-        """Commit."""
+        """Commit the offsets of the Kafka messages that have been read."""
         await self._call(self._commit)
 
     async def lag(self) -> int:
-        """As in `Source`."""
+        """Return the number of unread messages in the Kafka topic."""
         return await self._call(self._lag)
 
     async def close(self) -> None:
-        """As in `Source`; the thread ends once the library has let it go."""
+        """Close the Kafka consumer. Its thread ends when the library call returns."""
         self._thread.submit(self._close)
         self._thread.shutdown(wait=False)
 
@@ -74,69 +78,69 @@ class KafkaSource:
         except KafkaException as error:
             raise ConnectionError(self._reason or error.args[0].str()) from None
 
-    # ---- in the thread --------------------------------------------------------------------------
+    # ---- in the consumer thread ------------------------------------------------------------------
 
     def _connect(self) -> None:
-        wanted = self._wanted
-        limits = wanted.limits
-        known = settings_of(wanted.server, limits.connect_us_max, limits.ca_file)
-        how: dict[str, Any] = {
-            "group.id": wanted.reader,
+        config = self._wanted
+        limits = config.limits
+        settings = settings_of(config.server, limits.connect_us_max, limits.ca_file)
+        consumer_settings: dict[str, Any] = {
+            "group.id": config.reader,
             "error_cb": self._hear,
             "enable.auto.commit": False,
             "enable.auto.offset.store": False,
-            "auto.offset.reset": "earliest",  # where what is next was deleted by its age
+            "auto.offset.reset": "earliest",  # if retention has deleted the next message
             "socket.timeout.ms": int(2_000 * ANSWER_S),
-            "enable.partition.eof": True,  # marks of transactions have offsets, too
+            "enable.partition.eof": True,  # transaction markers have offsets too
         }
-        plain = {name: value for name, value in known.items() if name not in PRODUCERS}
-        self._consumer = Consumer(plain | how)
-        places = [TopicPartition(wanted.topic, number) for number in self._partitions()]
-        committed = self._committed(places)
+        plain = {name: value for name, value in settings.items() if name not in PRODUCERS}
+        self._consumer = Consumer(plain | consumer_settings)
+        partitions = [TopicPartition(config.topic, number) for number in self._partitions()]
+        committed = self._committed(partitions)
         fresh = [
-            TopicPartition(one.topic, one.partition, wanted.since_us // 1_000)
-            for one in committed
-            if one.offset < 0
+            TopicPartition(position.topic, position.partition, config.since_us // 1_000)
+            for position in committed
+            if position.offset < 0
         ]
-        starts = {one.partition: one for one in committed}
-        for one in self._consumer.offsets_for_times(fresh, ANSWER_S) if fresh else ():
-            if one.offset < 0:  # nothing came since
-                one.offset = self._consumer.get_watermark_offsets(one, ANSWER_S)[1]
-            starts[one.partition] = one
-        self._next = {number: one.offset for number, one in starts.items()}
+        starts = {position.partition: position for position in committed}
+        for position in self._consumer.offsets_for_times(fresh, ANSWER_S) if fresh else ():
+            if position.offset < 0:  # no messages since then
+                position.offset = self._consumer.get_watermark_offsets(position, ANSWER_S)[1]
+            starts[position.partition] = position
+        self._next = {number: position.offset for number, position in starts.items()}
         if fresh:
-            self._commit()  # or a leader that follows would begin with what comes then
+            self._commit()  # otherwise the next leader would start from a later time
         self._consumer.assign(self._places())
-        self._is_gone = False  # one of them was found meanwhile
+        self._is_gone = False  # a broker has been reached in the meantime
 
-    def _committed(self, places: list[TopicPartition]) -> list[TopicPartition]:
-        """How far the group is; for a moment no broker may keep that of a new one."""
+    def _committed(self, partitions: list[TopicPartition]) -> list[TopicPartition]:
+        """Return the group's committed offsets, retrying while a new group has no coordinator."""
         for _ in range(TRIES):
             try:
-                return self._consumer.committed(places, ANSWER_S)
+                return self._consumer.committed(partitions, ANSWER_S)
             except KafkaException as error:
                 if error.args[0].code() not in AWAY:
                     raise
                 time.sleep(TRY_S)
-        return self._consumer.committed(places, ANSWER_S)
+        return self._consumer.committed(partitions, ANSWER_S)
 
     def _partitions(self) -> list[int]:
         try:
-            known = self._consumer.list_topics(self._wanted.topic, ANSWER_S)
+            metadata = self._consumer.list_topics(self._wanted.topic, ANSWER_S)
         except KafkaException:
-            self._consumer.poll(0)  # has it tell what it has heard: that is why
+            self._consumer.poll(0)  # triggers the error callback, which records the cause
             raise
-        found = known.topics[self._wanted.topic]
-        if found.error is not None:
-            raise ConnectionError(f"{self._wanted.topic}: {found.error.str()}")
-        return sorted(found.partitions)
+        topic = metadata.topics[self._wanted.topic]
+        if topic.error is not None:
+            raise ConnectionError(f"{self._wanted.topic}: {topic.error.str()}")
+        return sorted(topic.partitions)
 
     def _read(self) -> list[Came]:
         self._reads += 1
         if not self._reads % LOOKS and self._partitions() != sorted(self._next):
-            raise ConnectionError("the topic has other partitions now")
-        found = []
-        # It would wait for the last of them as long as for the first.
+            raise ConnectionError("the topic's partitions have changed")
+        batch = []
+        # Wait for one message only: `consume` would wait the full timeout to fill a batch.
         messages = self._consumer.consume(1, WAIT_S)
         messages += self._consumer.consume(self._portion.count, 0) if messages else []
         self._portion.learn(map(len, messages))
@@ -145,18 +149,18 @@ class KafkaSource:
             assert partition is not None
             assert offset is not None
             if error is None:
-                found.append(_came(message, partition, offset))
+                batch.append(_came(message, partition, offset))
                 self._next[partition] = offset + 1
             elif error.code() == KafkaError._PARTITION_EOF:
                 self._next[partition] = max(offset, self._next[partition])
             else:
                 raise KafkaException(error)
-        if self._is_gone and not found:
-            raise ConnectionError(self._reason or "no broker answers")
-        return found
+        if self._is_gone and not batch:
+            raise ConnectionError(self._reason or "no broker is responding")
+        return batch
 
     def _hear(self, error: KafkaError) -> None:
-        """That brokers are gone no call says: the library waits for them."""
+        """Record a Kafka error. No call fails when brokers are down; the library just waits."""
         if error.code() == KafkaError._ALL_BROKERS_DOWN or error.fatal():
             self._is_gone = True
         else:
@@ -171,10 +175,11 @@ class KafkaSource:
 
     def _lag(self) -> int:
         ends = (
-            self._consumer.get_watermark_offsets(one, ANSWER_S, cached=True)[1] - one.offset
-            for one in self._places()
+            self._consumer.get_watermark_offsets(position, ANSWER_S, cached=True)[1]
+            - position.offset
+            for position in self._places()
         )
-        return sum(max(0, one) for one in ends)
+        return sum(max(0, lag) for lag in ends)
 
     def _close(self) -> None:
         if hasattr(self, "_consumer"):
@@ -182,19 +187,19 @@ class KafkaSource:
 
 
 def _came(message: Message, partition: int, offset: int) -> Came:
-    said: Mapping[str, Any] = dict(message.headers() or ())
-    headers = {name: (value or b"").decode(errors="replace") for name, value in said.items()}
+    raw_headers: Mapping[str, Any] = dict(message.headers() or ())
+    headers = {name: (value or b"").decode(errors="replace") for name, value in raw_headers.items()}
     kind = next((text for name, text in headers.items() if name.lower() == "content-type"), "")
     _, written_ms = message.timestamp()
-    # With its time: a topic that is made anew begins with the same offsets.
-    place = f"{message.topic()}/{partition}/{offset}@{written_ms}"
+    # Include the timestamp, because a recreated topic reuses the same offsets.
+    position = f"{message.topic()}/{partition}/{offset}@{written_ms}"
     time = rfc3339(written_ms * 1_000) if written_ms > 0 else None
-    return Came(place, message.value() or b"", headers, kind, time)
+    return Came(position, message.value() or b"", headers, kind, time)
 
 
 @sources.register("kafka")
 async def open_kafka(wanted: Wanted) -> KafkaSource:
-    """As `Open` says."""
+    """Connect to Kafka and return a message source for the topic."""
     source = KafkaSource(wanted)
     try:
         await source.connect()

@@ -1,4 +1,4 @@
-"""MQTT 5: the messages of a topic, by a session that the server keeps while nobody reads."""
+"""Message source that reads an MQTT 5 topic through a persistent session."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ from engine.model.targets.mqtt import Mqtt as Options
 from engine.model.targets.server import hosts_of
 
 KEPT_S: Final = 30 * 86_400
-"""So long the server keeps messages for a reader that is away."""
+"""Seconds for which the MQTT server keeps messages for a disconnected reader."""
 
 
 class _Read(NamedTuple):
-    """A message, and by what it is acknowledged."""
+    """An MQTT message with the id and QoS level needed to acknowledge it."""
 
     mid: int
     qos: int
@@ -33,14 +33,14 @@ class _Read(NamedTuple):
 
 
 class MqttSource:
-    """The library's client, in a thread of its own; messages have no place by which to know them.
+    """MQTT subscriber whose client library runs in its own thread.
 
-    Retained messages from before the subscription are left out: they say how things are, and not
-    that something happened.
+    MQTT messages have no position that would identify a redelivery. Retained messages from before
+    the subscription are skipped, because they describe state rather than events.
     """
 
-    def __init__(self, wanted: Wanted, context: ssl.SSLContext | None):
-        self._topic = wanted.topic
+    def __init__(self, config: Wanted, context: ssl.SSLContext | None):
+        self._topic = config.topic
         self._loop = asyncio.get_running_loop()
         self._came: asyncio.Queue[_Read] = asyncio.Queue()
         self._ready: asyncio.Future[None] = self._loop.create_future()
@@ -48,13 +48,13 @@ class MqttSource:
         self._read: list[_Read] = []
         self._client = client = Client(
             CallbackAPIVersion.VERSION2,
-            wanted.reader,
+            config.reader,
             protocol=MQTTProtocolVersion.MQTTv5,
             reconnect_on_failure=False,
             manual_ack=True,
         )
-        if wanted.server.username or wanted.server.password:
-            client.username_pw_set(wanted.server.username, wanted.server.password or None)
+        if config.server.username or config.server.password:
+            client.username_pw_set(config.server.username, config.server.password or None)
         if context is not None:
             client.tls_set_context(context)
         client.on_connect = self._connected
@@ -63,7 +63,7 @@ class MqttSource:
         client.on_message = self._take
 
     async def connect(self, host: str, port: int) -> None:
-        """Log in, and subscribe."""
+        """Log in to the MQTT server and subscribe to the topic."""
         about = Properties(PacketTypes.CONNECT)
         about.SessionExpiryInterval = KEPT_S
         about.ReceiveMaximum = PUSHED
@@ -74,53 +74,53 @@ class MqttSource:
         await self._ready
 
     async def read(self) -> Sequence[Came]:
-        """As in `Source`."""
+        """Return the next batch of messages from the MQTT topic."""
         self._read = await arrived(self._came)
         if self._fault is not None and not self._read:
             raise self._fault
-        return [one.came for one in self._read]
+        return [delivery.came for delivery in self._read]
 
     async def settle(self) -> None:
-        """Acknowledge all, in their order."""
-        for one in self._read:
-            self._client.ack(one.mid, one.qos)
+        """Acknowledge the MQTT messages that have been read, in order."""
+        for delivery in self._read:
+            self._client.ack(delivery.mid, delivery.qos)
 
     async def lag(self) -> None:
-        """No server says it."""
+        """Return None, because MQTT servers do not report the number of unread messages."""
 
     async def close(self) -> None:
-        """As in `Source`."""
+        """Disconnect from the MQTT server and stop the client's thread."""
         self._client.disconnect()
         await asyncio.to_thread(self._client.loop_stop)
 
-    # ---- in the library's thread ----------------------------------------------------------------
+    # ---- in the library's thread -----------------------------------------------------------------
 
     def _connected(
-        self, client: Client, _data: Any, _flags: Any, reason: ReasonCode, _said: Any
+        self, client: Client, _data: Any, _flags: Any, reason: ReasonCode, _properties: Any
     ) -> None:
         if reason.is_failure:
-            self._tell(ConnectionRefusedError(f"the server said no: {reason}"))
+            self._tell(ConnectionRefusedError(f"the server refused the connection: {reason}"))
             return
-        # 2: nothing that was retained.
+        # retainHandling=2 skips retained messages.
         client.subscribe(self._topic, options=SubscribeOptions(qos=1, retainHandling=2))
 
     def _subscribed(
-        self, _client: Client, _data: Any, _id: int, reasons: list[ReasonCode], _said: Any
+        self, _client: Client, _data: Any, _id: int, reasons: list[ReasonCode], _properties: Any
     ) -> None:
-        refused = next((one for one in reasons if one.is_failure), None)
-        why = f"it may not subscribe to {self._topic}: {refused}"
-        self._tell(ConnectionRefusedError(why) if refused else None)
+        refused = next((reason for reason in reasons if reason.is_failure), None)
+        message = f"the server refused the subscription to {self._topic}: {refused}"
+        self._tell(ConnectionRefusedError(message) if refused else None)
 
     def _lost(
-        self, _client: Client, _data: Any, _flags: Any, reason: ReasonCode, _said: Any
+        self, _client: Client, _data: Any, _flags: Any, reason: ReasonCode, _properties: Any
     ) -> None:
         self._tell(ConnectionResetError(f"the connection was lost: {reason}"))
 
     def _take(self, _client: Client, _data: Any, message: MQTTMessage) -> None:
         self._loop.call_soon_threadsafe(self._came.put_nowait, _read(message))
 
-    def _tell(self, fault: Exception | None) -> None:
-        self._loop.call_soon_threadsafe(self._note, fault)
+    def _tell(self, error: Exception | None) -> None:
+        self._loop.call_soon_threadsafe(self._note, error)
 
     def _note(self, fault: Exception | None) -> None:
         self._fault = self._fault or fault
@@ -134,13 +134,13 @@ class MqttSource:
 def _read(message: MQTTMessage) -> _Read:
     about = message.properties
     headers = dict(getattr(about, "UserProperty", ()))
-    came = Came("", kept(bytes(message.payload)), headers, getattr(about, "ContentType", ""))
-    return _Read(message.mid, message.qos, came)
+    received = Came("", kept(bytes(message.payload)), headers, getattr(about, "ContentType", ""))
+    return _Read(message.mid, message.qos, received)
 
 
 @sources.register("mqtt")
 async def open_mqtt(wanted: Wanted) -> MqttSource:
-    """As `Open` says."""
+    """Connect to the MQTT server and return a message source for the topic."""
     context = context_by_scheme(wanted.server, Options.SECURED, wanted.limits.ca_file)
 
     async def reach(host: str, port: int) -> MqttSource:

@@ -1,4 +1,4 @@
-"""Redis: the entries of a stream, by a group of one consumer."""
+"""Message source that reads a Redis stream through a group with a single consumer."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from engine.dispatch.protocols.redis import RedisClient, client_of
 from engine.dispatch.source import WAIT_S, Came, Portion, Wanted, sources
 
 CONSUMER: Final = "chronos"
-"""Of all leaders: what one had and did not acknowledge, the next one reads first."""
+"""Consumer name shared by all leaders, so a new leader first reads unacknowledged entries."""
 BODY: Final = "body"
 
 
 class RedisSource:
-    """See the module."""
+    """Reads the entries of a Redis stream as messages."""
 
     def __init__(self, client: RedisClient, topic: str, group: str):
         self._client = client
@@ -27,73 +27,73 @@ class RedisSource:
         self._read: list[str] = []
         self._portion = Portion()
         self._is_behind = True
-        """Whether there may be entries that were read and not acknowledged."""
+        """Whether there may be entries that were delivered earlier but not acknowledged."""
 
     async def read(self) -> Sequence[Came]:
-        """As in `Source`."""
+        """Return the next batch of entries from the Redis stream."""
         group = "GROUP", self._group, CONSUMER, "COUNT", self._portion.count
         block = () if self._is_behind else ("BLOCK", int(WAIT_S * 1_000))
         after = "0" if self._is_behind else ">"
-        found = await self.ask("XREADGROUP", *group, *block, "STREAMS", self._topic, after)
-        entries = found[0][1] if found else []
+        response = await self.ask("XREADGROUP", *group, *block, "STREAMS", self._topic, after)
+        entries = response[0][1] if response else []
         self._is_behind = self._is_behind and bool(entries)
         self._portion.learn(sum(map(len, fields or ())) for _, fields in entries)
-        # Of one that was deleted meanwhile, only the id is left.
-        if gone := [place.decode() for place, fields in entries if not fields]:
-            await self.ask("XACK", self._topic, self._group, *gone)
-        found = [_came(place.decode(), fields) for place, fields in entries if fields]
-        self._read = [one.place for one in found]
-        return found
+        # An entry that was deleted in the meantime has only its id.
+        if deleted := [entry_id.decode() for entry_id, fields in entries if not fields]:
+            await self.ask("XACK", self._topic, self._group, *deleted)
+        response = [_came(entry_id.decode(), fields) for entry_id, fields in entries if fields]
+        self._read = [message.place for message in response]
+        return response
 
     async def settle(self) -> None:
-        """Acknowledge all."""
+        """Acknowledge the Redis stream entries that have been read."""
         await self.ask("XACK", self._topic, self._group, *self._read)
 
     async def lag(self) -> int | None:
-        """As in `Source`; servers before 7.0 do not say it."""
-        for one in await self.ask("XINFO", "GROUPS", self._topic):
-            about = dict(zip(one[::2], one[1::2], strict=True))
+        """Return the number of unprocessed stream entries, or None before Redis 7.0."""
+        for group_info in await self.ask("XINFO", "GROUPS", self._topic):
+            about = dict(zip(group_info[::2], group_info[1::2], strict=True))
             if about[b"name"].decode() == self._group and about.get(b"lag") is not None:
                 return int(about[b"lag"]) + int(about[b"pending"])
         return None
 
     async def close(self) -> None:
-        """As in `Source`."""
+        """Close the connection to the Redis server."""
         await self._client.close()
 
     async def ask(self, *command: str | int) -> Any:
-        """What the server answers, if that is no error."""
-        answer = await self._client.ask(*command)
-        if isinstance(answer, Exception):
-            raise answer
-        return answer
+        """Send a Redis command and return its response, raising it if it is an error."""
+        response = await self._client.ask(*command)
+        if isinstance(response, Exception):
+            raise response
+        return response
 
 
-def _came(place: str, fields: Sequence[bytes]) -> Came:
-    """An entry; one without a body is its fields."""
-    texts = (one.decode(errors="replace") for one in fields)
-    said: Mapping[str, str] = dict(zip(texts, texts, strict=True))
-    time = rfc3339(int(place.partition("-")[0]) * 1_000)
-    if BODY not in said:
-        return Came(place, orjson.dumps(said), {}, "application/json", time)
+def _came(entry_id: str, fields: Sequence[bytes]) -> Came:
+    """Convert a Redis stream entry to a message. Without `body`, its fields are the body."""
+    texts = (field.decode(errors="replace") for field in fields)
+    values: Mapping[str, str] = dict(zip(texts, texts, strict=True))
+    time = rfc3339(int(entry_id.partition("-")[0]) * 1_000)
+    if BODY not in values:
+        return Came(entry_id, orjson.dumps(values), {}, "application/json", time)
     body = next(
         value for name, value in zip(fields[::2], fields[1::2], strict=True) if name == b"body"
     )
-    headers = {name: value for name, value in said.items() if name != BODY}
+    headers = {name: value for name, value in values.items() if name != BODY}
     kind = next((text for name, text in headers.items() if name.lower() == "content-type"), "")
-    return Came(place, body, headers, kind, time)
+    return Came(entry_id, body, headers, kind, time)
 
 
 @sources.register("redis")
 async def open_redis(wanted: Wanted) -> RedisSource:
-    """As `Open` says; the first time, the group is made."""
+    """Connect to Redis and return a message source, creating its group on first use."""
     client = await client_of(wanted.server, wanted.limits)
     source = RedisSource(client, wanted.topic, wanted.reader)
     try:
         start = f"{wanted.since_us // 1_000}-0"
         await source.ask("XGROUP", "CREATE", wanted.topic, wanted.reader, start, "MKSTREAM")
     except ResponseError as error:
-        if not str(error).startswith("BUSYGROUP"):  # it is there
+        if not str(error).startswith("BUSYGROUP"):  # the group already exists
             await source.close()
             raise
     except BaseException:

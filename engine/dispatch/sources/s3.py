@@ -1,4 +1,4 @@
-"""S3: objects that appear in a bucket, found by listing it again and again."""
+"""Message source that detects new objects in an S3 bucket by listing it periodically."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from engine.model.event import OWN, STRUCTURED
 
 LOOK_US: Final = 10_000_000
 SHARE: Final = 10
-"""A long list is asked for less often: that takes one part in so many of the time."""
+"""The pause between bucket listings is at least this many times as long as the last listing."""
 PAGE: Final = 500
 TYPE: Final = f"{OWN}file.appeared"
 _WILD: Final = re.compile(r"[*?\[]")
@@ -39,15 +39,16 @@ class _Object(NamedTuple):
 
 
 class S3Source:
-    """A bucket keeps no place for a reader, so objects are known by what they are.
+    """Reports new S3 objects as messages, identified by key, size, time and ETag.
 
-    A new leader finds all of the last days again, and the log knows which of them were taken.
+    A bucket stores no read position. A new leader therefore finds all objects of the last few days
+    again, and the Raft log records which of them were already handled.
     """
 
-    def __init__(self, wanted: Wanted):
-        server, limits = wanted.server, wanted.limits
-        self._wanted = wanted
-        self._bucket, _, self._pattern = wanted.topic.partition("/")
+    def __init__(self, config: Wanted):
+        server, limits = config.server, config.limits
+        self._wanted = config
+        self._bucket, _, self._pattern = config.topic.partition("/")
         self._calls = Calls(
             server.url, server.ca, Route.of_node(limits), limits.connect_us_max / 1e6
         )
@@ -56,98 +57,100 @@ class S3Source:
         self._next_us = 0
 
     async def look(self) -> None:
-        """Find what is new; the time until the next look follows from how long it took."""
+        """List the bucket to find new objects. A slow listing delays the next one."""
         begun_us = self._wanted.clock.monotonic_us()
         since_us = max(self._wanted.since_us, self._wanted.clock.now_us() - BACK_US)
-        since_us -= since_us % SECOND_US  # buckets may know no less
-        found = {one async for one in self._listed() if one.modified_us >= since_us}
-        self._seen &= found
-        self._fresh = sorted(found - self._seen, key=lambda one: (one.modified_us, one.key))
+        since_us -= since_us % SECOND_US  # buckets may only store whole seconds
+        objects = {entry async for entry in self._listed() if entry.modified_us >= since_us}
+        self._seen &= objects
+        self._fresh = sorted(objects - self._seen, key=lambda entry: (entry.modified_us, entry.key))
         now_us = self._wanted.clock.monotonic_us()
         self._next_us = now_us + max(LOOK_US, SHARE * (now_us - begun_us))
 
     async def read(self) -> Sequence[Came]:
-        """As in `Source`."""
+        """Return the next batch of new S3 objects as messages."""
         if not self._fresh:
             if self._wanted.clock.monotonic_us() < self._next_us:
                 await asyncio.sleep(WAIT_S)
                 return ()
             await self.look()
-        return [self._came(one) for one in islice(self._fresh, AT_ONCE)]
+        return [self._came(entry) for entry in islice(self._fresh, AT_ONCE)]
 
     async def settle(self) -> None:
-        """Remember them."""
+        """Mark the S3 objects that have been read as seen."""
         self._seen.update(self._fresh[:AT_ONCE])
         del self._fresh[:AT_ONCE]
 
     async def lag(self) -> int:
-        """As in `Source`."""
+        """Return the number of new S3 objects that have not been processed yet."""
         return len(self._fresh)
 
     async def close(self) -> None:
-        """As in `Source`."""
+        """Close the HTTP client for the S3 server."""
         await self._calls.close()
 
     async def _listed(self) -> AsyncIterator[_Object]:
-        """The objects whose keys fit."""
+        """Yield the S3 objects whose keys match the source's prefix or pattern."""
         prefix = _WILD.split(self._pattern, maxsplit=1)[0]
-        asked = {"encoding-type": "url", "list-type": "2", "max-keys": str(PAGE), "prefix": prefix}
+        query = {"encoding-type": "url", "list-type": "2", "max-keys": str(PAGE), "prefix": prefix}
         while True:
-            page = await self._page(asked)
-            for one in _objects(page):
-                if one.key.startswith(self._pattern) or fnmatchcase(one.key, self._pattern):
-                    yield one
-            more = page.findtext("{*}NextContinuationToken")
-            if not more:
+            page = await self._page(query)
+            for entry in _objects(page):
+                if entry.key.startswith(self._pattern) or fnmatchcase(entry.key, self._pattern):
+                    yield entry
+            token = page.findtext("{*}NextContinuationToken")
+            if not token:
                 return
-            asked["continuation-token"] = more
+            query["continuation-token"] = token
 
-    async def _page(self, asked: dict[str, str]) -> ElementTree.Element:
+    async def _page(self, query: dict[str, str]) -> ElementTree.Element:
         server, now_us = self._wanted.server, self._wanted.clock.now_us()
-        url = f"{server.at('/' + quote(self._bucket))}?{urlencode(asked, quote_via=quote)}"
+        url = f"{server.at('/' + quote(self._bucket))}?{urlencode(query, quote_via=quote)}"
         headers = aws_headers(server, "GET", url, {}, b"", now_us)
-        answer = await self._calls.call("GET", url, headers=headers)
+        response = await self._calls.call("GET", url, headers=headers)
         try:
-            # Expat reads nothing from elsewhere, and refuses what would grow without end.
-            page = ElementTree.fromstring(answer.content)  # noqa: S314  # as it says
+            # Expat loads no external entities and rejects unbounded entity expansion.
+            page = ElementTree.fromstring(response.content)  # noqa: S314  # see above
         except ElementTree.ParseError:
-            raise ConnectionError(f"who answered is no S3: HTTP {answer.status}") from None
-        if not answer.is_good:
-            raise ConnectionError(page.findtext("{*}Message") or f"HTTP {answer.status}")
+            raise ConnectionError(
+                f"the response did not come from an S3 server: HTTP {response.status}"
+            ) from None
+        if not response.is_good:
+            raise ConnectionError(page.findtext("{*}Message") or f"HTTP {response.status}")
         return page
 
-    def _came(self, one: _Object) -> Came:
-        place = sha256(repr(one).encode()).hexdigest()
-        modified = rfc3339(one.modified_us)
+    def _came(self, entry: _Object) -> Came:
+        event_id = sha256(repr(entry).encode()).hexdigest()
+        modified = rfc3339(entry.modified_us)
         event = {
             "specversion": "1.0",
-            "id": place,
+            "id": event_id,
             "source": f"/s3/{self._bucket}",
             "type": TYPE,
             "time": modified,
             "data": {
                 "bucket": self._bucket,
-                "key": one.key,
-                "name": one.key.rpartition("/")[2],
-                "size": one.size,
+                "key": entry.key,
+                "name": entry.key.rpartition("/")[2],
+                "size": entry.size,
                 "modified": modified,
             },
         }
-        return Came(place, orjson.dumps(event), kind=STRUCTURED)
+        return Came(event_id, orjson.dumps(event), kind=STRUCTURED)
 
 
 def _objects(page: ElementTree.Element) -> Iterator[_Object]:
-    for one in page.iterfind("{*}Contents"):
-        key = unquote_plus(one.findtext("{*}Key") or "")
-        if not key.endswith("/"):  # as programs mark folders
-            modified = datetime.fromisoformat(one.findtext("{*}LastModified") or "")
-            size, tag = int(one.findtext("{*}Size") or 0), one.findtext("{*}ETag") or ""
+    for element in page.iterfind("{*}Contents"):
+        key = unquote_plus(element.findtext("{*}Key") or "")
+        if not key.endswith("/"):  # skip folder markers
+            modified = datetime.fromisoformat(element.findtext("{*}LastModified") or "")
+            size, tag = int(element.findtext("{*}Size") or 0), element.findtext("{*}ETag") or ""
             yield _Object(key, size, from_datetime(modified), tag)
 
 
 @sources.register("s3")
 async def open_s3(wanted: Wanted) -> S3Source:
-    """As `Open` says; the first look shows whether the bucket may be listed."""
+    """Return a message source for an S3 bucket, after checking that it can be listed."""
     if wanted.server.auth != "aws":
         raise ConnectionError("a bucket needs a connection with auth: aws")
     source = S3Source(wanted)

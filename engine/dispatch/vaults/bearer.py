@@ -1,4 +1,4 @@
-"""Tokens by which clouds know who asks: got by credentials, and again before they are over."""
+"""Bearer tokens for cloud vaults, obtained with credentials and renewed before expiry."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from engine.dispatch.vaults.provider import Tools
 from engine.model.connection import Connection
 
 USED: Final = 0.8
-"""So much of its life a token is used."""
+"""Fraction of a token's lifetime after which it is renewed."""
 
 
 class Bearer:
-    """The token of one login; lives on one event loop."""
+    """Cached bearer token for one vault login. It must be used from a single event loop."""
 
     def __init__(self, tools: Tools):
         self._tools = tools
@@ -26,10 +26,10 @@ class Bearer:
         self._ends_us = 0
 
     async def headers(self, server: Connection) -> dict[str, str]:
-        """What shows a server who asks.
+        """Return the Authorization header for a vault, fetching a new token if needed.
 
         Raises:
-            NoSecret: there is no token.
+            NoSecret: no token could be obtained.
         """
         async with self._lock:
             if self._tools.clock.monotonic_us() >= self._ends_us:
@@ -37,7 +37,7 @@ class Bearer:
             return {"Authorization": f"Bearer {self._text}"}
 
     def forget(self) -> None:
-        """A server did not take it."""
+        """Discard the bearer token because a server rejected it."""
         self._ends_us = 0
 
     async def _get(self, server: Connection) -> None:
@@ -45,9 +45,9 @@ class Bearer:
 
         def send(call: Call) -> tuple[int, bytes]:
             method = "GET" if call.form is None else "POST"
-            asked = self._tools.calls.call(method, call.url, headers=call.headers, form=call.form)
-            answer = asyncio.run_coroutine_threadsafe(asked, loop).result()
-            return answer.status, answer.content
+            request = self._tools.calls.call(method, call.url, headers=call.headers, form=call.form)
+            response = asyncio.run_coroutine_threadsafe(request, loop).result()
+            return response.status, response.content
 
         begun_us = clock.monotonic_us()
         try:

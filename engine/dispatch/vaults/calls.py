@@ -1,4 +1,4 @@
-"""Calls of stores: HTTP that waits for nobody but itself, within bounds."""
+"""Asynchronous HTTP client for secret stores, with limits on time and response size."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ SHOWN: Final = 200
 
 
 class NoSecret(ChronosError):
-    """There is none to be had; the message says why."""
+    """A secret cannot be obtained from its vault. The message gives the reason."""
 
 
 class Silent(NoSecret):
-    """The store does not answer, or cannot now: what it said last may go on to serve."""
+    """The vault is unreachable or temporarily failing, so a cached value may still be used."""
 
 
 class Answer(NamedTuple):
-    """What a store answered."""
+    """HTTP response from a secret store."""
 
     status: int
     content: bytes
@@ -37,39 +37,42 @@ class Answer(NamedTuple):
 
     @property
     def is_good(self) -> bool:
-        """Whether it did what was asked."""
+        """Whether the HTTP status indicates success."""
         return 200 <= self.status < 300
 
     @property
     def body(self) -> dict[str, Any]:
-        """The object of JSON that it holds; empty where it holds none."""
+        """The response body as a JSON object, or an empty dictionary if it is not one."""
         try:
-            said = msgspec.json.decode(self.content)
+            document = msgspec.json.decode(self.content)
         except msgspec.DecodeError:
             return {}
-        return said if isinstance(said, dict) else {}
+        return document if isinstance(document, dict) else {}
 
     @property
     def reason(self) -> str:
-        """What it says is wrong, in the forms that stores have for it; no secret is in them."""
-        said = self.body
-        error = said.get("error")
-        found = error.get("message") if isinstance(error, dict) else None
-        errors = said.get("errors")
+        """The error message in the response, read from the fields that secret stores use.
+
+        Those fields contain no secrets.
+        """
+        body = self.body
+        error = body.get("error")
+        message = error.get("message") if isinstance(error, dict) else None
+        errors = body.get("errors")
         if isinstance(errors, list):
-            found = "; ".join(str(one).strip() for one in errors)
-        found = found or said.get("message") or said.get("Message") or ""
-        return " ".join(str(found).split())[:SHOWN]
+            message = "; ".join(str(entry).strip() for entry in errors)
+        message = message or body.get("message") or body.get("Message") or ""
+        return " ".join(str(message).split())[:SHOWN]
 
 
 class Calls:
-    """Of one store; lives on one event loop.
+    """HTTP client for one secret store. It must be used from a single event loop.
 
     Args:
-        url: of the store.
-        ca: authorities that are trusted besides, as PEM.
-        route: the node's proxies and authorities.
-        most_s: so long each step of a call may take.
+        url: the store's URL.
+        ca: additional certificate authorities to trust, as PEM.
+        route: the node's proxies and certificate authorities.
+        most_s: the timeout for each phase of a request, in seconds.
     """
 
     def __init__(self, url: str, ca: str, route: Route, most_s: float):
@@ -89,28 +92,28 @@ class Calls:
         content: bytes = b"",
         form: Mapping[str, str] | None = None,
     ) -> Answer:
-        """Ask, and give the whole answer; redirects are one.
+        """Send an HTTP request and return the whole response, without following redirects.
 
         Raises:
-            Silent: none came, or one that may be another soon.
+            Silent: there was no response, or it was a temporary error.
         """
-        host, answer = urlsplit(url).netloc, bytearray()
-        how: dict[str, Any] = {"data": dict(form)} if form is not None else {"content": content}
+        host, body = urlsplit(url).netloc, bytearray()
+        payload: dict[str, Any] = {"data": dict(form)} if form is not None else {"content": content}
         try:
-            async with self._client.stream(method, url, headers=dict(headers), **how) as got:
-                async for part in got.aiter_bytes():
-                    answer += part
-                    if len(answer) > ANSWER_MAX:
-                        raise Silent(f"the answer of {host} is longer than {ANSWER_MAX} bytes")
+            async with self._client.stream(method, url, headers=dict(headers), **payload) as stream:
+                async for part in stream.aiter_bytes():
+                    body += part
+                    if len(body) > ANSWER_MAX:
+                        raise Silent(f"the response from {host} is longer than {ANSWER_MAX} bytes")
         except httpx.HTTPError as error:
-            said = str(error) or type(error).__name__
-            raise Silent(f"no answer from {host}: {said}") from None
-        found = Answer(got.status_code, bytes(answer), got.headers)
-        if found.status == 429 or found.status >= 500:
-            why = f": {found.reason}" if found.reason else ""
-            raise Silent(f"{host} answered HTTP {found.status}{why}")
-        return found
+            cause = str(error) or type(error).__name__
+            raise Silent(f"no answer from {host}: {cause}") from None
+        response = Answer(stream.status_code, bytes(body), stream.headers)
+        if response.status == 429 or response.status >= 500:
+            detail = f": {response.reason}" if response.reason else ""
+            raise Silent(f"{host} answered HTTP {response.status}{detail}")
+        return response
 
     async def close(self) -> None:
-        """Give its connections back."""
+        """Close the HTTP connections to the secret store."""
         await self._client.aclose()

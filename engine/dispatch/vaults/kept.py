@@ -1,4 +1,4 @@
-"""What is known of one path of a vault: whether it is current, serves for want of news, or is over.
+"""Cache entry for one vault path, which is fresh, stale but usable, or expired.
 
 All times are monotonic microseconds.
 """
@@ -15,27 +15,28 @@ from engine.model.references import Vaulted
 from engine.model.vault import Vault
 
 AGAIN_US: Final = 5 * SECOND_US
-"""So long after a failure a vault is left alone,"""
+"""Delay after a failed vault request before the vault is queried again."""
 OUT_US: Final = 60 * SECOND_US
-"""and so long nobody waits for its answer who has a value of before."""
+"""Time after a failed vault request during which a stale value is used without waiting."""
 AHEAD: Final = 0.8
-"""Once so much of its time is over, a value is asked for again while it goes on to serve."""
+"""Fraction of a secret's fresh time after which it is refreshed while still being used."""
 LENT: Final = 0.8
-"""So much of its life a lent secret is sent: what is sent with it needs it for a while yet."""
+"""Fraction of a lease during which its secret is sent. Requests need it for a while longer."""
 OVERLAP_US: Final = 3600 * SECOND_US
-"""So long after a change the value before it may be tried."""
+"""Time after a secret changes during which its previous value may still be tried."""
 VALUE_BYTES_MAX: Final = 64 * 1024
 
 
 class Kept:
-    """See the module; whoever uses it sees to it that nobody else does.
+    """Cached value of one vault path. It is not thread-safe, so callers must hold a lock.
 
     Attributes:
-        vault: as it was defined when it was needed last.
-        found: the value that is sent.
-        is_asked: whether the vault is being asked.
-        is_doubted: whether a target refused the value: nobody gets it before it is confirmed.
-        waiting: who is told how the question ends.
+        vault: the vault's definition when the secret was last needed.
+        found: the value that is currently sent.
+        is_asked: whether a request to the vault is in progress.
+        is_doubted: whether a target rejected the value, so it is withheld until it is fetched
+            again.
+        waiting: callbacks to notify when the request to the vault finishes.
     """
 
     def __init__(self, vault: Vault):
@@ -51,16 +52,16 @@ class Kept:
         self._failed_us = 0
 
     def wants_asking(self, now_us: int) -> bool:
-        """Whether the vault is to be asked now."""
+        """Return whether the secret should be fetched from the vault now."""
         if self.is_asked or (self._fault and now_us - self._failed_us < AGAIN_US):
             return False
         return self.is_doubted or not self._is_within(now_us, int(self._good_us() * AHEAD))
 
     def usable(self, now_us: int) -> Found | None:
-        """What may be sent at once; None where an answer is to be waited for.
+        """Return the secret if it can be sent now, or None if the caller must wait for a fetch.
 
         Raises:
-            NoSecret: the vault was asked just now, and there is none.
+            NoSecret: a recent request to the vault failed, and there is no usable value.
         """
         if not self.is_doubted and self._is_within(now_us, self._good_us()):
             return self.found
@@ -72,11 +73,11 @@ class Kept:
         return None
 
     def verdict(self, now_us: int) -> str:
-        """Why there is nothing to send after the vault was asked; empty where there is."""
+        """Return why no secret is available after a fetch, or "" if one is."""
         return "" if self._fault is None or self._serves(now_us) else str(self._fault)
 
     def hear(self, found: Found | None, fault: NoSecret | None, now_us: int) -> None:
-        """Note what the vault said."""
+        """Record the result of a request to the vault."""
         self.is_asked = False
         self._fault, self._failed_us = fault, now_us
         if found is not None:
@@ -86,16 +87,16 @@ class Kept:
         elif not isinstance(fault, Silent):
             self.found = self._before = None
 
-    def doubt(self, place: Vaulted, value: str, now_us: int) -> bool:
-        """Hear that a target refused a value; whether another try may have another one.
+    def doubt(self, reference: Vaulted, value: str, now_us: int) -> bool:
+        """Record that a target rejected a value, and return whether a retry may get another.
 
-        One that is not of just now is asked for again. One that is may be too new for the target:
-        then the one before it takes its place, until the vault is asked again.
+        An older value is fetched again. A value that was just fetched may be too new for the
+        target, so the previous value replaces it until the next fetch.
         """
         if self.found is None:
             return False
-        if self.found.fields.get(place.field, self.found.text) != value or self.is_doubted:
-            return True  # another came since, or will
+        if self.found.fields.get(reference.field, self.found.text) != value or self.is_doubted:
+            return True  # a newer value has arrived or is being fetched
         if now_us - self._since_us > AGAIN_US:
             self.is_doubted = True
             return True
@@ -105,38 +106,40 @@ class Kept:
         return True
 
     def is_over(self, now_us: int) -> bool:
-        """Whether it serves nobody any more."""
+        """Return whether the cached secret can no longer be used and may be evicted."""
         return not self.is_asked and not self._serves(now_us)
 
     def _good_us(self) -> int:
-        """So long the value counts as current."""
+        """Return how long the cached secret counts as fresh, in microseconds."""
         if self.found is None:
             return 0
         return int(min(self.vault.refresh_us, self.found.lasts_s * LENT * SECOND_US))
 
     def _serves(self, now_us: int) -> bool:
-        """Whether the value may be sent though nobody confirms it."""
+        """Return whether the cached secret may still be sent while the vault is unreachable."""
         return self._is_within(now_us, self._good_us() + self.vault.keep_us)
 
     def _is_within(self, now_us: int, time_us: int) -> bool:
         return self.found is not None and now_us - self._since_us < time_us
 
 
-def value_of(found: Found, place: Vaulted) -> str:
-    """The part of what was found that a job names.
+def value_of(secret: Found, reference: Vaulted) -> str:
+    """Return the field of a fetched secret that a job refers to, or its whole text.
 
     Raises:
-        NoSecret: there is no such field, or nobody could send it.
+        NoSecret: the field does not exist, or its value cannot be sent.
     """
-    value = found.fields.get(place.field) if place.field else found.text
+    value = secret.fields.get(reference.field) if reference.field else secret.text
     if value is None:
-        raise NoSecret(f"the vault {place.vault}: {place.path} has no field {place.field}")
+        raise NoSecret(
+            f"the vault {reference.vault}: {reference.path} has no field {reference.field}"
+        )
     try:
         size = len(value.encode())
     except UnicodeEncodeError:
-        reason = f"{place.path}#{place.field} {NOT_TEXT}"
-        raise NoSecret(f"the vault {place.vault}: {reason}") from None
+        reason = f"{reference.path}#{reference.field} {NOT_TEXT}"
+        raise NoSecret(f"the vault {reference.vault}: {reason}") from None
     if not value or "\x00" in value or size > VALUE_BYTES_MAX:
-        reason = f"is empty, longer than {VALUE_BYTES_MAX} bytes, or holds a NUL character"
-        raise NoSecret(f"the vault {place.vault}: {place.path}#{place.field} {reason}")
+        reason = f"is empty, is longer than {VALUE_BYTES_MAX} bytes, or contains a NUL character"
+        raise NoSecret(f"the vault {reference.vault}: {reference.path}#{reference.field} {reason}")
     return value

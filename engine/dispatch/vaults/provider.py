@@ -1,7 +1,7 @@
-"""Who keeps secrets elsewhere, and the contract of whoever asks them.
+"""Interface for providers that read secrets from external vaults.
 
-A provider is one module in `providers/` that registers a `Provider`. Who needs a secret when, how
-long it is good and what happens in an outage is the business of `Vaults`.
+Each provider registers a `Provider` class. `Vaults` decides when secrets are fetched, how long they
+are cached, and what happens during an outage.
 """
 
 from __future__ import annotations
@@ -28,9 +28,10 @@ NOT_TEXT: Final = "is not UTF-8 text; store binary data in an encoding such as b
 
 
 class Found(NamedTuple):
-    """What a store has at a path: the whole text, and its fields where it has any.
+    """A secret read from a vault: its whole text, and its fields if it has any.
 
-    `lasts_s` bounds how long it is good; by its `lease` it can be renewed.
+    `lasts_s` limits how long it is valid, in seconds. `lease` is the id with which it can be
+    renewed.
     """
 
     text: str
@@ -40,9 +41,9 @@ class Found(NamedTuple):
 
 
 class Tools(NamedTuple):
-    """What a provider needs besides its access.
+    """Services that a vault provider needs in addition to its access settings.
 
-    `password` reads the one of its access anew; `own` is how a node shows who it is itself.
+    `password` re-reads the password of those settings. `own` is the node's own cloud identity.
     """
 
     calls: Calls
@@ -52,7 +53,7 @@ class Tools(NamedTuple):
 
 
 class Provider(ABC):
-    """Reads secrets of one store; lives on one event loop, and is asked by many at once."""
+    """Reads secrets from one vault. It runs on one event loop and gets concurrent calls."""
 
     def __init__(self, access: Access, tools: Tools):
         self.access = access
@@ -60,23 +61,23 @@ class Provider(ABC):
 
     @abstractmethod
     async def read(self, path: str) -> Found:
-        """What is at a path now.
+        """Return the current secret at a path in the vault.
 
         Raises:
-            Silent: nobody can tell now.
-            NoSecret: there is nothing, or it is refused.
+            Silent: the vault is temporarily unavailable.
+            NoSecret: the secret does not exist, or access is denied.
         """
 
     @abstractmethod
     async def check(self) -> None:
-        """See whether the store answers and knows who asks; raises what `read` does."""
+        """Check that the vault responds and accepts the login. Raises the errors of `read`."""
 
     async def renew(self, path: str, found: Found) -> Found:
-        """What was found, for longer, or what is there now; raises what `read` does."""
+        """Extend a secret's lease, or read its current value. Raises the errors of `read`."""
         return await self.read(path)
 
-    async def keep_up(self) -> None:  # noqa: B027  # most logins end by themselves
-        """Called now and then: have a login that would end go on."""
+    async def keep_up(self) -> None:  # noqa: B027  # most logins can simply expire
+        """Renew the vault login before it expires. This is called periodically."""
 
 
 MakeProvider = Callable[[Access, Tools], Provider]
@@ -84,21 +85,21 @@ MakeProvider = Callable[[Access, Tools], Provider]
 providers: Registry[MakeProvider] = Registry(
     "kind of vault", package="engine.dispatch.vaults.providers", group="chronos.vaults"
 )
-"""Every provider by the name that a vault gives it."""
+"""Registry of vault providers, by the name used in a vault's definition."""
 
 
 def refusal(answer: Answer, what: str) -> NoSecret:
-    """Why an answer that is no success has no secret; `what` was asked for."""
-    why = f": {answer.reason}" if answer.reason else ""
+    """Return the error for an unsuccessful vault response. `what` names what was requested."""
+    detail = f": {answer.reason}" if answer.reason else ""
     if answer.status == 404:
-        return NoSecret(f"there is no {what}{why}")
+        return NoSecret(f"there is no {what}{detail}")
     if answer.status in REFUSED:
-        return NoSecret(f"{what} is refused{why}")
-    return NoSecret(f"{what} is not to be had: HTTP {answer.status}{why}")
+        return NoSecret(f"{what} is refused{detail}")
+    return NoSecret(f"{what} cannot be read: HTTP {answer.status}{detail}")
 
 
 def found_in(text: str) -> Found:
-    """A text, and its fields where it is an object of JSON.
+    """Return a secret with this text, and with its fields if the text is a JSON object.
 
     >>> found_in('{"user": "ann", "port": 1}').fields
     {'user': 'ann', 'port': '1'}
@@ -111,10 +112,10 @@ def found_in(text: str) -> Found:
 
 
 def found_in_base64(data: str, path: str) -> Found:
-    """Like `found_in`, for the base64-encoded secret at `path`.
+    """Decode the base64-encoded secret at `path` and parse it as `found_in` does.
 
     Raises:
-        NoSecret: it is not UTF-8 text.
+        NoSecret: the secret is not UTF-8 text.
     """
     try:
         return found_in(b64decode(data).decode())
@@ -123,13 +124,15 @@ def found_in_base64(data: str, path: str) -> Found:
 
 
 def fields_of(value: Mapping[str, Any]) -> dict[str, str]:
-    """The fields of an object, each as a text."""
+    """Return the fields of a JSON object with every value converted to a string."""
     return {
-        name: one if isinstance(one, str) else json.dumps(one, ensure_ascii=False)
-        for name, one in value.items()
+        name: field_value
+        if isinstance(field_value, str)
+        else json.dumps(field_value, ensure_ascii=False)
+        for name, field_value in value.items()
     }
 
 
 def object_of(fields: Mapping[str, str]) -> str:
-    """Fields as one text."""
+    """Serialize a secret's fields as a JSON object."""
     return json.dumps(fields, ensure_ascii=False)

@@ -1,7 +1,7 @@
-"""Secrets of vaults: each asked for once for all who need it, and again before it is too old.
+"""In-memory cache of vault secrets, which are fetched once and refreshed before expiry.
 
-They are in memory only. Where a vault does not answer, the last value serves for as long as its
-owner allows; what a vault refuses or no longer has serves nobody.
+If a vault is unreachable, the last value is used for as long as the vault's settings allow. A
+secret that the vault denies or no longer has is not used again.
 """
 
 from __future__ import annotations
@@ -32,13 +32,16 @@ from engine.model.vault import Access, Vault
 log = structlog.get_logger(__name__)
 
 ASK_S: Final = 10.0
-"""So long a vault has to answer."""
+"""Timeout for a request to a vault, in seconds."""
 CHECK_S: Final = 4.0
-"""The same where a person waits for it."""
+"""Timeout in seconds for a vault check, which is shorter because a user is waiting."""
 SWEEP_S: Final = 30.0
 THREADS_MAX: Final = 200
-"""So many may look up a name, or log in to a cloud: a vault whose name nobody answers for holds one
-for each of its paths, and the other vaults still need some."""
+"""Maximum number of threads for DNS lookups and cloud logins.
+
+A vault whose DNS lookup hangs blocks one thread for each of its paths, and other vaults still need
+some.
+"""
 CLOSE_S: Final = 2.0
 
 Key = tuple[Access, str]
@@ -46,7 +49,7 @@ T = TypeVar("T")
 
 
 class _Open(NamedTuple):
-    """A provider, the vault that it belongs to, and its connections."""
+    """An open vault provider, with its vault's name and its HTTP client."""
 
     vault: str
     provider: Provider
@@ -54,13 +57,16 @@ class _Open(NamedTuple):
 
 
 class Vaults:
-    """See the module; `open`, `expect` and `doubt` may be called in any thread and never block.
+    """Fetches and caches the secrets of all vaults on this node.
+
+    `open`, `expect` and `doubt` may be called from any thread and never block.
 
     Args:
-        find: gives a vault by its name; a `ChronosError` says why there is none.
-        open_local: gives `env:NAME` and `file:/path` of this node, by which vaults let it in.
-        clock: of this node.
-        settings: the node's proxies, authorities and cloud identities.
+        find: returns a vault by name, or raises `ChronosError`.
+        open_local: reads this node's `env:NAME` and `file:/path` secrets, which are used to log in
+            to vaults.
+        clock: this node's clock.
+        settings: the node's proxies, certificate authorities and cloud identities.
     """
 
     def __init__(
@@ -81,59 +87,59 @@ class Vaults:
         self._kept: dict[Key, Kept] = {}
         self._loop: asyncio.AbstractEventLoop | None = None
         self._thread: threading.Thread | None = None
-        # In the loop's thread.
+        # Used only in the event loop's thread.
         self._open: dict[Access, _Open] = {}
         self._tasks: set[asyncio.Task[None]] = set()
 
     def open(self, name: str) -> Secret:
-        """A secret as a job's spec has it: `vault/path#field`.
+        """Return a vault secret by the name used in a job's spec: `vault/path#field`.
 
         Raises:
-            Awaited: it is being asked for.
-            ChronosError: there is none, or the vault says no.
+            Awaited: the secret is still being fetched.
+            ChronosError: the secret does not exist, or the vault denies access.
         """
-        place = in_vault(name)
-        assert place is not None, name
-        vault, now_us = self._find(place.vault), self._clock.monotonic_us()
-        key = vault.access, place.path
+        reference = in_vault(name)
+        assert reference is not None, name
+        vault, now_us = self._find(reference.vault), self._clock.monotonic_us()
+        key = vault.access, reference.path
         with self._lock:
-            kept = self._kept.get(key)
-            if kept is None:
-                kept = self._kept[key] = Kept(vault)
-            kept.vault = vault
-            if kept.wants_asking(now_us):
-                self._ask(key, kept)
-            found = kept.usable(now_us)
-        if found is None:
-            raise Awaited(name, partial(self._wait, kept))
-        return Secret(value_of(found, place), vault.hosts, vault.namespaces)
+            cached = self._kept.get(key)
+            if cached is None:
+                cached = self._kept[key] = Kept(vault)
+            cached.vault = vault
+            if cached.wants_asking(now_us):
+                self._ask(key, cached)
+            secret = cached.usable(now_us)
+        if secret is None:
+            raise Awaited(name, partial(self._wait, cached))
+        return Secret(value_of(secret, reference), vault.hosts, vault.namespaces)
 
     def expect(self, names: Iterable[str]) -> None:
-        """Ask for what will be needed soon, where it is not known."""
+        """Prefetch vault secrets that will be needed soon and are not cached."""
         for name in names:
             if in_vault(name):
                 try:
                     self.open(name)
                 except (Awaited, ChronosError):
-                    continue  # who needs it will hear of it
+                    continue  # the attempt that needs it will get the error
 
     def doubt(self, sent: Mapping[str, str]) -> bool:
-        """Hear that a target let nobody in with these values; whether there may be others."""
+        """Record that a target rejected these secrets, and return whether a retry may differ."""
         doubted = False
         for name, value in sent.items():
-            if (place := in_vault(name)) is None:
+            if (reference := in_vault(name)) is None:
                 continue
             try:
-                key = self._find(place.vault).access, place.path
+                key = self._find(reference.vault).access, reference.path
             except ChronosError:
                 continue
             with self._lock:
-                if (kept := self._kept.get(key)) is not None:
-                    doubted |= kept.doubt(place, value, self._clock.monotonic_us())
+                if (cached := self._kept.get(key)) is not None:
+                    doubted |= cached.doubt(reference, value, self._clock.monotonic_us())
         return doubted
 
     async def check(self, name: str) -> str:
-        """Why a vault is of no use to this node; empty where it answers and lets it in.
+        """Return why this node cannot use a vault, or "" if it responds and accepts the login.
 
         Raises:
             ChronosError: there is no such vault.
@@ -141,11 +147,11 @@ class Vaults:
         vault = self._find(name)
         with self._lock:
             loop = self._running()
-        asked = asyncio.run_coroutine_threadsafe(self._checked(vault), loop)
-        return await asyncio.wrap_future(asked)
+        future = asyncio.run_coroutine_threadsafe(self._checked(vault), loop)
+        return await asyncio.wrap_future(future)
 
     def close(self) -> None:
-        """Forget everything."""
+        """Discard all cached secrets and stop the vault thread."""
         with self._lock:
             loop, self._loop = self._loop, None
             self._kept.clear()
@@ -154,30 +160,30 @@ class Vaults:
         asyncio.run_coroutine_threadsafe(self._end(), loop)
         self._thread.join(CLOSE_S)
 
-    def _wait(self, kept: Kept, told: Callable[[str], None]) -> None:
-        """Call `told` once what is being asked for has come, or has not."""
+    def _wait(self, cached: Kept, callback: Callable[[str], None]) -> None:
+        """Invoke the callback when the current fetch of a secret has succeeded or failed."""
         with self._lock:
-            if kept.is_asked:
-                kept.waiting.append(told)
+            if cached.is_asked:
+                cached.waiting.append(callback)
                 return
-            fault = kept.verdict(self._clock.monotonic_us())
-        told(fault)
+            reason = cached.verdict(self._clock.monotonic_us())
+        callback(reason)
 
-    def _ask(self, key: Key, kept: Kept) -> None:
-        """Have the loop ask; under the lock."""
-        kept.is_asked = True
+    def _ask(self, key: Key, cached: Kept) -> None:
+        """Start fetching a secret on the event loop. The caller must hold the lock."""
+        cached.is_asked = True
         loop = self._running()
-        loop.call_soon_threadsafe(lambda: self._start(self._fetch(key, kept)))
+        loop.call_soon_threadsafe(lambda: self._start(self._fetch(key, cached)))
 
     def _running(self) -> asyncio.AbstractEventLoop:
-        """The loop, which is there once somebody needs it; under the lock."""
+        """Return the vault event loop, starting it on first use. The caller must hold the lock."""
         if self._loop is None:
             self._loop = loop = asyncio.new_event_loop()
             self._thread = critical_thread("vaults", partial(self._run, loop))
             self._thread.start()
         return self._loop
 
-    # ---- in the loop's thread -----------------------------------------------------------------
+    # ---- in the event loop's thread --------------------------------------------------------------
 
     def _run(self, loop: asyncio.AbstractEventLoop) -> None:
         asyncio.set_event_loop(loop)
@@ -191,23 +197,23 @@ class Vaults:
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
-    async def _fetch(self, key: Key, kept: Kept) -> None:
-        (access, path), vault = key, kept.vault.name
-        found, fault = await self._asked(vault, access, ASK_S, partial(self._read, path, kept))
+    async def _fetch(self, key: Key, cached: Kept) -> None:
+        (access, path), vault = key, cached.vault.name
+        secret, error = await self._asked(vault, access, ASK_S, partial(self._read, path, cached))
         with self._lock:
             now_us = self._clock.monotonic_us()
-            kept.hear(found, fault, now_us)
-            waiting, kept.waiting = kept.waiting, []
-            said = kept.verdict(now_us)
-        if fault is not None:
-            log.warning("a vault gave no secret", vault=vault, path=path, reason=str(fault))
-        for told in waiting:
-            told(said)
+            cached.hear(secret, error, now_us)
+            waiting, cached.waiting = cached.waiting, []
+            reason = cached.verdict(now_us)
+        if error is not None:
+            log.warning("vault secret fetch failed", vault=vault, path=path, reason=str(error))
+        for callback in waiting:
+            callback(reason)
 
     @staticmethod
-    async def _read(path: str, kept: Kept, provider: Provider) -> Found:
-        last = kept.found
-        if last is not None and last.lease and not kept.is_doubted:
+    async def _read(path: str, cached: Kept, provider: Provider) -> Found:
+        last = cached.found
+        if last is not None and last.lease and not cached.is_doubted:
             return await provider.renew(path, last)
         return await provider.read(path)
 
@@ -215,13 +221,13 @@ class Vaults:
         async def look(provider: Provider) -> None:
             await provider.check()
 
-        _, fault = await self._asked(vault.name, vault.access, CHECK_S, look)
-        return str(fault or "").removeprefix(f"the vault {vault.name}: ")
+        _, error = await self._asked(vault.name, vault.access, CHECK_S, look)
+        return str(error or "").removeprefix(f"the vault {vault.name}: ")
 
     async def _asked(
         self, vault: str, access: Access, most_s: float, ask: Callable[[Provider], Awaitable[T]]
     ) -> tuple[T | None, NoSecret | None]:
-        """What a provider says within a time, or why it says nothing."""
+        """Call a vault provider with a timeout, and return its result or its error."""
         kind: type[NoSecret] = NoSecret
         try:
             async with asyncio.timeout(most_s):
@@ -230,17 +236,17 @@ class Vaults:
             kind, reason = Silent, f"no answer within {most_s:.0f} s"
         except ChronosError as error:
             kind, reason = Silent if isinstance(error, Silent) else NoSecret, str(error)
-        except Exception as error:  # what it says may hold a secret
-            reason = f"its answer is none that we know ({type(error).__name__})"
+        except Exception as error:  # its message may contain a secret
+            reason = f"unexpected response ({type(error).__name__})"
         return None, kind(f"the vault {vault}: {redact(reason, (access.password,))}")
 
     def _provider(self, vault: str, access: Access) -> Provider:
-        if (known := self._open.get(access)) is not None:
-            return known.provider
+        if (opened := self._open.get(access)) is not None:
+            return opened.provider
 
         def password() -> str:
-            found = REFERENCE.fullmatch(access.password)
-            return self._open_local(found[4]) if found and found[4] else access.password
+            match = REFERENCE.fullmatch(access.password)
+            return self._open_local(match[4]) if match and match[4] else access.password
 
         calls = Calls(access.url, access.ca, self._route, ASK_S)
         tools = Tools(calls, self._clock, password, self._own)
@@ -249,22 +255,22 @@ class Vaults:
         return provider
 
     async def _look_after(self) -> None:
-        """Forget what serves nobody, and have logins go on."""
+        """Periodically evict expired secrets and renew vault logins."""
         while True:
             await asyncio.sleep(SWEEP_S)
             now_us = self._clock.monotonic_us()
             with self._lock:
-                for key in [key for key, kept in self._kept.items() if kept.is_over(now_us)]:
+                for key in [key for key, cached in self._kept.items() if cached.is_over(now_us)]:
                     del self._kept[key]
-            # All at once: one that is silent must not let the logins of others end.
-            await asyncio.gather(*[self._keep_up(*one) for one in self._open.items()])
+            # Renew concurrently, so that an unresponsive vault cannot let other logins expire.
+            await asyncio.gather(*[self._keep_up(*entry) for entry in self._open.items()])
 
-    async def _keep_up(self, access: Access, known: _Open) -> None:
-        if self._is_there(known.vault, access):
-            await self._asked(known.vault, access, ASK_S, lambda provider: provider.keep_up())
+    async def _keep_up(self, access: Access, opened: _Open) -> None:
+        if self._is_there(opened.vault, access):
+            await self._asked(opened.vault, access, ASK_S, lambda provider: provider.keep_up())
         else:
             del self._open[access]
-            await known.calls.close()
+            await opened.calls.close()
 
     def _is_there(self, vault: str, access: Access) -> bool:
         try:
@@ -276,6 +282,6 @@ class Vaults:
         for task in tuple(self._tasks):
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
-        for one in self._open.values():
-            await one.calls.close()
+        for opened in self._open.values():
+            await opened.calls.close()
         asyncio.get_running_loop().stop()

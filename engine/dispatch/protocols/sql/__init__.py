@@ -1,4 +1,4 @@
-"""SQL on PostgreSQL, MySQL and MariaDB: one statement on a connection of its own."""
+"""Dispatcher that runs one SQL statement on PostgreSQL, MySQL or MariaDB."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ from engine.model.targets.sql import tls_mode
 
 @dispatchers.register("sql")
 class SqlDispatcher(Carrier[Options]):
-    """See `Carrier`.
+    """Dispatcher for SQL jobs, which opens a new connection for each attempt.
 
-    No attempt finds what another left in its session: a role, a temporary table, a setting.
+    No attempt sees session state left by another, such as a role, temporary table or setting.
     """
 
     SHARES: ClassVar[bool] = False
 
     async def connect(self, server: Connection) -> Client[Options]:
-        """A session, by the scheme of the address."""
+        """Open a PostgreSQL or MySQL session, depending on the scheme of the server's URL."""
         mode = tls_mode(server)
         if server.scheme.startswith("postgres"):
             return await postgresql.connect(server, mode, self.limits)

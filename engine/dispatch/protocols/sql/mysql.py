@@ -1,4 +1,7 @@
-"""MySQL and MariaDB, by asyncmy: prepared statements, whose values never become SQL."""
+"""SQL client for MySQL and MariaDB, based on asyncmy.
+
+It uses prepared statements, so parameter values are never interpolated into SQL.
+"""
 
 from __future__ import annotations
 
@@ -27,17 +30,17 @@ from engine.model.targets.server import hosts_of
 from engine.model.targets.sql import Sql as Options
 
 ROWS_MAX: Final = 1_000
-"""The server sends no more of a SELECT, as the client reads all that comes into memory."""
+"""Maximum rows that the server returns for a SELECT. The client reads them all into memory."""
 OUTPUT_ROWS_MAX: Final = 10_000
-"""The most rows that a workflow step passes on."""
+"""Maximum number of rows that a workflow step passes to later steps."""
 
 
 async def connect(server: Connection, mode: str, limits: WorkerLimits) -> MysqlClient:
-    """A session, with the first of its hosts that can be reached."""
+    """Open a MySQL session on the first reachable host of the connection."""
     context = _context(server, mode, limits)
 
     async def session(host: str, port: int, way: ssl.SSLContext | None) -> MysqlClient:
-        again = partial(
+        connect_session = partial(
             open_session,
             host=host,
             port=port,
@@ -50,7 +53,7 @@ async def connect(server: Connection, mode: str, limits: WorkerLimits) -> MysqlC
             connect_timeout=max(1, limits.connect_us_max // 1_000_000),
             program_name="chronos",
         )
-        return MysqlClient(await again(), again, limits.response_bytes_max)
+        return MysqlClient(await connect_session(), connect_session, limits.response_bytes_max)
 
     async def reach(host: str, port: int) -> MysqlClient:
         try:
@@ -74,20 +77,20 @@ def _context(server: Connection, mode: str, limits: WorkerLimits) -> ssl.SSLCont
 
 
 class MysqlClient:
-    """A session for one statement."""
+    """MySQL or MariaDB session that runs a single statement."""
 
     is_open = True
 
-    def __init__(self, session: Any, again: Callable[[], Awaitable[Any]], kept_max: int):
+    def __init__(self, session: Any, connect_session: Callable[[], Awaitable[Any]], kept_max: int):
         self._session = session
-        self._again = again
+        self._again = connect_session
         self._kept_max = kept_max
         self._is_running = False
 
     async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
-        """Run the statement; the server ends it when the job's time is over, where it can."""
+        """Run the job's statement. Where supported, the server aborts it at the job's timeout."""
         run = request.execution
-        known: dict[str, Any] = {
+        values: dict[str, Any] = {
             **options.parameters,
             "execution_id": run.id,
             "job_id": run.job_id,
@@ -95,13 +98,13 @@ class MysqlClient:
             "traceparent": headers["traceparent"],
             "scheduled_time": str(rfc3339(run.scheduled_us)).removesuffix("Z").replace("T", " "),
         }
-        placed = for_mysql(options.statement, known)
+        placed = for_mysql(options.statement, values)
         rows_max = OUTPUT_ROWS_MAX + 1 if run.captures_output else ROWS_MAX
         await self._settle(options, request, rows_max)
         try:
             statement = await self._session.prepare(placed.text)
             self._is_running = True
-            result = await statement.execute([known[name] for name in placed.names])
+            result = await statement.execute([values[name] for name in placed.names])
             self._is_running = False
         except Error as error:
             self._is_running = False
@@ -123,30 +126,30 @@ class MysqlClient:
         bound = (
             f"max_statement_time={timeout_ms / 1000}"
             if is_mariadb
-            else f"max_execution_time={timeout_ms}"  # ends queries only
+            else f"max_execution_time={timeout_ms}"  # applies only to SELECT statements
         )
         try:
             await self._session.query(f"SET SESSION sql_select_limit={rows_max}, {bound}")
             if options.read_only:
                 await self._session.query("SET SESSION TRANSACTION READ ONLY")
         except Error as error:
-            raise NotSent(f"its session cannot be set up: {_words(error)}") from None
+            raise NotSent(f"cannot configure the database session: {_words(error)}") from None
 
     async def close(self) -> None:
-        """End what still runs there, and leave."""
+        """Kill the statement if it is still running, and close the MySQL session."""
         if self._is_running:
-            other = await self._again()
+            kill_session = await self._again()
             try:
-                await other.query(f"KILL {self._session.thread_id()}")
+                await kill_session.query(f"KILL {self._session.thread_id()}")
             finally:
-                await other.ensure_closed()
+                await kill_session.ensure_closed()
         await self._session.ensure_closed()
 
 
 def _step_output(result: Any) -> str:
     if len(result.rows) > OUTPUT_ROWS_MAX:
         return unavailable(f"exceeds the limit of {OUTPUT_ROWS_MAX:,} rows and would be truncated")
-    names, types = ([column[at] for column in result.description] for at in (0, 1))
+    names, types = ([column[index] for column in result.description] for index in (0, 1))
     collector = RowCollector()
     for row in result.rows:
         if collector.is_collecting:
@@ -166,5 +169,5 @@ def _text(cell: Any) -> str:
 
 
 def _words(error: Error) -> str:
-    """What the server says, without the number that is its own."""
+    """Return the message of a MySQL error, without its MySQL-specific error number."""
     return str(error.args[-1]) if error.args else type(error).__name__

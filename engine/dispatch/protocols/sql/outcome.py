@@ -1,4 +1,4 @@
-"""What a database answered, as people read it: the first rows, or an error and its SQLSTATE."""
+"""Formats a database's response for users: the first rows, or an error and SQLSTATE."""
 
 from __future__ import annotations
 
@@ -9,17 +9,19 @@ from engine.dispatch.protocols.sql.rows import count_output
 from engine.dispatch.replies import Refusal, Reply
 
 WIDTH_MAX: Final = 40
-"""A column is made no wider for its longest values."""
+"""Maximum width to which a column of a result table is padded, in characters."""
 
 FINAL: Final = ("0A", "21", "22", "23", "3F", "42")
-"""Classes of SQLSTATE that say the same of the same statement: it is wrong, may not be run, or
-meets what is there already."""
+"""SQLSTATE classes for which a retry would fail again.
+
+The statement is invalid, is not permitted, or conflicts with existing data.
+"""
 LOST: Final = ("08", "57P")
-"""The server went, and nobody knows what it had done."""
+"""SQLSTATE prefixes for a lost server, where the statement may or may not have taken effect."""
 
 
 def refusal(state: str | None, message: str) -> Refusal:
-    """What an error of a server means; without a SQLSTATE the connection broke."""
+    """Convert a database error to a `Refusal`. No SQLSTATE means a broken connection."""
     if not state:
         return Refusal(message, is_doubtful=True)
     return Refusal(
@@ -31,7 +33,7 @@ def refusal(state: str | None, message: str) -> Refusal:
 
 
 class Table:
-    """Counts rows, and keeps the first of them within a bound of characters."""
+    """Counts the rows of a SQL result and keeps the first ones, up to a character limit."""
 
     def __init__(self, kept_max: int):
         self._room = kept_max
@@ -40,16 +42,16 @@ class Table:
         self._count = 0
 
     def name(self, columns: Sequence[str]) -> None:
-        """Say what its columns are called."""
+        """Set the column names of the result table."""
         self._columns = columns
 
     @property
     def has_room(self) -> bool:
-        """Whether another row would be seen."""
+        """Whether another row would still be included in the result table."""
         return self._room > 0
 
     def add(self, row: Sequence[str | None]) -> None:
-        """Take another row."""
+        """Count a result row, and keep it if the character limit has not been reached."""
         self._count += 1
         if self.has_room:
             cells = ["NULL" if cell is None else cell[: self._room] for cell in row]
@@ -57,31 +59,33 @@ class Table:
             self._rows.append(cells)
 
     def pass_over(self) -> None:
-        """Count another row that nobody would see."""
+        """Count a result row without keeping it."""
         self._count += 1
 
     def reply(self, *, is_cut: bool = False) -> Reply:
-        """The rows in columns, below their number; `is_cut` where there may be more."""
+        """Format the row count and rows as a table. Set `is_cut` if there may be more rows."""
         lines = [list(self._columns), *self._rows]
         widths = [min(WIDTH_MAX, max(map(len, column))) for column in zip(*lines, strict=True)]
         rule = "-+-".join("-" * width for width in widths)
-        first, *others = (
+        first, *row_lines = (
             " | ".join(
                 cell.ljust(width) for cell, width in zip(cells, widths, strict=True)
             ).rstrip()
             for cells in lines
         )
         return Reply(
-            "\n".join([("the first " if is_cut else "") + rows(self._count), first, rule, *others]),
+            "\n".join(
+                [("the first " if is_cut else "") + rows(self._count), first, rule, *row_lines]
+            ),
             detail={"rows": self._count},
         )
 
 
 def rows(count: int) -> str:
-    """A number of rows in words."""
+    """Format a row count, such as "1 row" or "1,200 rows"."""
     return "1 row" if count == 1 else f"{count:,} rows"
 
 
 def changed(count: int) -> Reply:
-    """The answer to a statement that gives back no rows."""
+    """Return the reply for a statement that changed `count` rows and returned none."""
     return Reply(rows(count), detail={"rows": count}, output=count_output(count))

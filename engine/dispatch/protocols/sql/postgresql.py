@@ -1,4 +1,4 @@
-"""PostgreSQL, by psycopg."""
+"""SQL client for PostgreSQL, based on psycopg."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ from engine.model.targets.server import hosts_of
 from engine.model.targets.sql import Sql as Options
 
 TEXT, INTEGER, INSTANT, ANY = 25, 23, 1184, 0
-"""Types of parameters by their numbers; the server finds out what `ANY` has to be."""
+"""PostgreSQL type OIDs for parameters. With `ANY`, the server infers the type."""
 LOOK_S: Final = 60.0
-"""psycopg wakes up so often while a statement runs; nothing depends on it."""
+"""Interval in seconds at which psycopg wakes up during a statement. The value does not matter."""
 NO_FILE: Final = "/dev/null/none"
 
 _ROWS: Final = (ExecStatus.SINGLE_TUPLE, ExecStatus.TUPLES_OK)
@@ -36,14 +36,14 @@ _COPIES: Final = (ExecStatus.COPY_IN, ExecStatus.COPY_OUT, ExecStatus.COPY_BOTH)
 
 
 async def connect(server: Connection, mode: str, limits: WorkerLimits) -> PostgresqlClient:
-    """A session, with the first of its hosts that can be reached."""
+    """Open a PostgreSQL session on the first reachable host of the connection."""
     hosts = hosts_of(server)
-    how: dict[str, Any] = {
+    arguments: dict[str, Any] = {
         "host": ",".join(host for host, _ in hosts),
         "port": ",".join(str(port) for _, port in hosts),
         "dbname": server.path,
         "user": server.username,
-        # Given also where they are empty: libpq would look for the node's own.
+        # Always passed, even if empty. Otherwise libpq would use the node's own credentials.
         "password": server.password,
         "passfile": NO_FILE,
         "sslmode": mode,
@@ -53,20 +53,20 @@ async def connect(server: Connection, mode: str, limits: WorkerLimits) -> Postgr
     with ExitStack() as files:
         if mode.startswith("verify"):
             trusted = files.enter_context(in_memory(authorities(server, limits.ca_file)))
-            how["sslrootcert"] = path_of(trusted)
+            arguments["sslrootcert"] = path_of(trusted)
         if server.certificate:
-            how["sslcert"] = path_of(files.enter_context(in_memory(server.certificate)))
-            how["sslkey"] = path_of(files.enter_context(in_memory(server.private_key)))
-        made = await AsyncConnection.connect(
-            **{name: value for name, value in how.items() if value or name == "password"},
+            arguments["sslcert"] = path_of(files.enter_context(in_memory(server.certificate)))
+            arguments["sslkey"] = path_of(files.enter_context(in_memory(server.private_key)))
+        connection = await AsyncConnection.connect(
+            **{name: value for name, value in arguments.items() if value or name == "password"},
             autocommit=True,
             connect_timeout=max(2, limits.connect_us_max // 1_000_000),
         )
-    return PostgresqlClient(made, limits.response_bytes_max)
+    return PostgresqlClient(connection, limits.response_bytes_max)
 
 
 class PostgresqlClient:
-    """A session for one statement."""
+    """PostgreSQL session that runs a single statement."""
 
     is_open = True
 
@@ -75,23 +75,25 @@ class PostgresqlClient:
         self._kept_max = kept_max
 
     async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
-        """Run the statement; the server ends it when the job's time is over."""
+        """Run the job's statement. The server aborts it at the job's timeout."""
         await self._settle(options, request)
         run = request.execution
-        own = {
+        builtin_parameters = {
             "execution_id": (run.id, TEXT),
             "job_id": (run.job_id, TEXT),
             "attempt": (str(run.attempt), INTEGER),
             "traceparent": (headers["traceparent"], TEXT),
             "scheduled_time": (str(rfc3339(run.scheduled_us)), INSTANT),
         }
-        known = {name: (_parameter(value), ANY) for name, value in options.parameters.items()} | own
-        placed = for_postgresql(options.statement, known)
-        parameters = [known[name] for name in placed.names]
+        available = {
+            name: (_parameter(value), ANY) for name, value in options.parameters.items()
+        } | builtin_parameters
+        placed = for_postgresql(options.statement, available)
+        parameters = [available[name] for name in placed.names]
         session = self._connection.pgconn
         typed = _TypedRows(self._connection) if run.captures_output else None
         try:
-            # Not by `Connection.wait`: that waits for the end of what was cancelled.
+            # Avoid `Connection.wait`, which waits for a cancelled statement to finish.
             return await wait_async(
                 _answer(session, placed.text, parameters, Table(self._kept_max), typed),
                 session.socket,
@@ -109,15 +111,15 @@ class PostgresqlClient:
             settings["search_path"] = options.search_path
         if options.read_only:
             settings["default_transaction_read_only"] = "on"
-        each = ", ".join(["set_config(%s, %s, false)"] * len(settings))
+        calls = ", ".join(["set_config(%s, %s, false)"] * len(settings))
         texts = [text for setting in settings.items() for text in setting]
         try:
-            await self._connection.execute(f"SELECT {each}", texts)
+            await self._connection.execute(f"SELECT {calls}", texts)
         except Error as error:
-            raise NotSent(f"its session cannot be set up: {error}") from None
+            raise NotSent(f"cannot configure the database session: {error}") from None
 
     async def close(self) -> None:
-        """End what still runs there, and leave."""
+        """Cancel the statement if it is still running, and close the PostgreSQL session."""
         try:
             if self._connection.pgconn.transaction_status == TransactionStatus.ACTIVE:
                 await self._connection.cancel_safe(timeout=CLOSE_S)
@@ -126,16 +128,18 @@ class PostgresqlClient:
 
 
 class _TypedRows(RowCollector):
-    """Converts the rows that the server sends as text, by the types of their columns."""
+    """Collects PostgreSQL rows, converting each text value according to its column type."""
 
     def __init__(self, connection: AsyncConnection[Any]):
         super().__init__()
         self._transformer = Transformer(connection)
 
     def read(self, result: PGresult) -> None:
-        """Add the row of a result, if it has one."""
+        """Add the row in a single-row query result, if there is one."""
         if result.ntuples and self.is_collecting:
-            self.add(_columns(result), [self._cell(result, at) for at in range(result.nfields)])
+            self.add(
+                _columns(result), [self._cell(result, column) for column in range(result.nfields)]
+            )
 
     def _cell(self, result: PGresult, column: int) -> Any:
         data = result.get_value(0, column)
@@ -153,7 +157,7 @@ def _parameter(value: str | bool | None) -> str | None:
 
 
 def _columns(result: PGresult) -> list[str]:
-    return [(result.fname(at) or b"").decode() for at in range(result.nfields)]
+    return [(result.fname(column) or b"").decode() for column in range(result.nfields)]
 
 
 def _answer(
@@ -163,9 +167,9 @@ def _answer(
     table: Table,
     typed: _TypedRows | None,
 ) -> PQGen[Reply]:
-    """Send a statement and read all that comes, of which the first rows are kept.
+    """Send a SQL statement and read the whole result, keeping only the first rows.
 
-    Results are read row by row, as they may be larger than the memory.
+    The result is read row by row because it may not fit in memory.
     """
     session.send_query_params(
         statement.encode(),
@@ -174,7 +178,7 @@ def _answer(
     )
     session.set_single_row_mode()
     yield from generators.send(session)
-    reply, fault = Reply(), None
+    reply, error = Reply(), None
     while (result := (yield from generators.fetch(session))) is not None:
         if result.status in _ROWS:
             _read(result, table)
@@ -185,26 +189,28 @@ def _answer(
         elif result.status == ExecStatus.COMMAND_OK:
             reply = _told(result)
         elif result.status in _COPIES:
-            raise Refusal("COPY from or to a client has nobody to copy with", is_final=True)
+            raise Refusal(
+                "COPY FROM STDIN and COPY TO STDOUT are not supported in jobs", is_final=True
+            )
         else:
-            fault = fault or _fault(result)
-    if fault:
-        raise fault
+            error = error or _fault(result)
+    if error:
+        raise error
     return reply
 
 
 def _read(result: PGresult, table: Table) -> None:
-    if result.status == ExecStatus.TUPLES_OK:  # the end of the rows, which has their names, too
+    if result.status == ExecStatus.TUPLES_OK:  # the final result, which also has the column names
         table.name(_columns(result))
     elif table.has_room:
-        cells = (result.get_value(0, at) for at in range(result.nfields))
+        cells = (result.get_value(0, column) for column in range(result.nfields))
         table.add([None if cell is None else cell.decode() for cell in cells])
     else:
         table.pass_over()
 
 
 def _told(result: PGresult) -> Reply:
-    """What a statement without rows has done: how many it changed, or its name."""
+    """Return the reply for a statement without rows: its row count or its command tag."""
     if result.command_tuples is not None:
         return changed(result.command_tuples)
     return Reply((result.command_status or b"").decode(), output=count_output(0))

@@ -1,4 +1,4 @@
-"""The result of a statement as typed values, for the workflow steps that refer to it."""
+"""Converts a SQL result to typed values that later workflow steps can refer to."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class RowCollector:
 
     @property
     def is_collecting(self) -> bool:
-        """Whether further rows are needed."""
+        """Whether the step output is still usable, so that further rows should be added."""
         return not self._unavailable
 
     def add(self, columns: Sequence[str], values: Sequence[Any]) -> None:
@@ -41,7 +41,10 @@ class RowCollector:
             self._unavailable = TOO_LARGE
 
     def step_output(self) -> str:
-        """`rows`, `row_count`, and the columns of the first row, which take precedence."""
+        """Return the step output as JSON: `rows`, `row_count` and the first row's columns.
+
+        A column takes precedence over `rows` or `row_count` if it has the same name.
+        """
         if self._unavailable:
             return self._unavailable
         first = self._rows[0] if self._rows else {}
@@ -50,7 +53,7 @@ class RowCollector:
 
 
 def count_output(count: int) -> str:
-    """The output of a statement that returns no rows and has changed `count`."""
+    """Return the step output of a statement that changed `count` rows and returned none."""
     return value_output({"rows": [], "row_count": count})
 
 

@@ -1,4 +1,4 @@
-"""Commands on hosts that have no worker, over SSH, by asyncssh."""
+"""Dispatcher that runs commands over SSH on hosts without a worker, using asyncssh."""
 
 from __future__ import annotations
 
@@ -24,15 +24,15 @@ from engine.model.execution import AttemptResult
 from engine.model.targets.server import hosts_of
 from engine.model.targets.ssh import Ssh as Options
 
-logging.getLogger("asyncssh").setLevel(logging.CRITICAL)  # its attempts say what was wrong
+logging.getLogger("asyncssh").setLevel(logging.CRITICAL)  # attempts already report errors
 
 
 @dispatchers.register("ssh")
 class SshDispatcher(Keeper[SshClient]):
-    """See `Keeper`.
+    """Dispatcher for jobs that run a command over SSH.
 
     Args:
-        on_live: is shown what commands write.
+        on_live: callback that receives a command's output while it runs.
     """
 
     def __init__(
@@ -47,13 +47,13 @@ class SshDispatcher(Keeper[SshClient]):
         super().__init__(reactor, limits, clock, may_send)
 
     async def connect(self, server: Connection) -> SshClient:
-        """Log in at the first host that can be reached."""
+        """Log in to the first reachable SSH host of the connection."""
         reach = partial(log_in, server, self.limits.connect_us_max / 1e6)
         enter = partial(first_of, hosts_of(server), reach, self.limits.connect_us_max)
         return SshClient(enter, await enter())
 
     async def carry(self, request: Request) -> AttemptResult:
-        """Run the command, and report as of one that ran here."""
+        """Run the job's command over SSH and report it in the same form as a local command."""
         order, options = order_of(request), request.options
         assert isinstance(options, Options)
         started_us, begun_us = self._clock.now_us(), self._clock.monotonic_us()
@@ -74,7 +74,7 @@ class SshDispatcher(Keeper[SshClient]):
                 self.client(request) as client,
                 client.carrying(session),
             ):
-                self.check_lease()  # another login may have taken its time
+                self.check_lease()  # opening another connection may have taken a while
                 script = script_of(
                     options, order.variables(), separate_stdout=order.captures_output
                 )
@@ -86,8 +86,8 @@ class SshDispatcher(Keeper[SshClient]):
                 return Ran(began=False, error=reason, timed_out=True)
         except Refusal as no:
             return Ran(began=False, error=str(no), is_final=no.is_final)
-        except NotSent as fault:
-            return Ran(began=False, error=str(fault))
-        except Exception as fault:  # such as a name that nobody knows
-            return Ran(began=session.has_begun, error=reason_of(fault))
+        except NotSent as error:
+            return Ran(began=False, error=str(error))
+        except Exception as error:  # such as a host name that does not resolve
+            return Ran(began=session.has_begun, error=reason_of(error))
         return session.came_to()

@@ -1,4 +1,4 @@
-"""How to log in to a host whose key is known, by a key or a password."""
+"""SSH login with a private key or a password, including host key verification."""
 
 from __future__ import annotations
 
@@ -12,20 +12,20 @@ from engine.model.host_keys import HostKeys
 from engine.model.targets.ssh import host_keys_of
 
 ALIVE_S: Final = 15
-"""So often a host is asked whether it is there; after three times without an answer it is not."""
+"""SSH keepalive interval in seconds. A host that misses three keepalives is considered down."""
 _KINDS: Final = {
     "ssh-ed25519": ("ssh-ed25519",),
     "ecdsa-": ("ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521"),
     "ssh-rsa": ("rsa-sha2-512", "rsa-sha2-256"),
 }
-"""Algorithms by how keys begin in known_hosts, those first that OpenSSH prefers."""
+"""Host key algorithms by key prefix in known_hosts, in OpenSSH's order of preference."""
 _NO_SUCH_KEY: Final = (asyncssh.KeyExchangeFailed, asyncssh.ConnectionLost, OSError)
-"""How a host answers that has no key of the kinds it is asked for: some just hang up."""
+"""Errors from a host that has no key of the requested types. Some hosts just disconnect."""
 _CERTIFIED: Final = "-cert-v01@openssh.com"
 
 
 class _Doorkeeper(asyncssh.SSHClient):
-    """Knows a host by its fingerprints, and remembers the first key that was none of these."""
+    """Verifies SSH host keys by fingerprint and remembers the first key that it rejected."""
 
     def __init__(self, fingerprints: frozenset[str]):
         self._fingerprints = fingerprints
@@ -34,7 +34,7 @@ class _Doorkeeper(asyncssh.SSHClient):
     def validate_host_public_key(
         self, host: str, addr: str, port: int, key: asyncssh.SSHKey
     ) -> bool:
-        """Whether the key is the host's; asked where no line says so."""
+        """Check a host key's fingerprint. Called when no known_hosts line matches the key."""
         is_known = key.get_fingerprint() in self._fingerprints
         self.refused = None if is_known else self.refused or key
         return is_known
@@ -43,25 +43,25 @@ class _Doorkeeper(asyncssh.SSHClient):
 async def log_in(
     server: Connection, within_s: float, host: str, port: int
 ) -> asyncssh.SSHClientConnection:
-    """A connection to one host of a server.
+    """Open an authenticated SSH connection to one host.
 
     Raises:
-        ConnectionError: its key is unknown, or it lets nobody in by these credentials.
-        Exception: any other: it cannot be reached.
+        ConnectionError: the host key is unknown, or the host rejects the credentials.
+        Exception: any other error if the host is unreachable.
     """
-    known = host_keys_of(server)
-    key, password = await asyncio.to_thread(_credentials, server)  # a passphrase takes its time
-    doorkeeper = _Doorkeeper(known.fingerprints)
+    host_keys = host_keys_of(server)
+    key, password = await asyncio.to_thread(_credentials, server)  # decrypting a key is slow
+    validator = _Doorkeeper(host_keys.fingerprints)
     reason = ""
-    # A host shows one of its keys, and a fingerprint does not tell of which kind it is.
-    for algorithms in _offers(known):
+    # A host presents only one of its keys, and a fingerprint does not reveal the key type.
+    for algorithms in _offers(host_keys):
         try:
             return await asyncssh.connect(
                 host,
                 port,
-                client_factory=lambda: doorkeeper,
-                config=None,  # nor anything else that is this machine's own
-                known_hosts=asyncssh.import_known_hosts("\n".join(known.lines)),
+                client_factory=lambda: validator,
+                config=None,  # ignore this machine's own SSH configuration
+                known_hosts=asyncssh.import_known_hosts("\n".join(host_keys.lines)),
                 server_host_key_algs=algorithms,
                 x509_trusted_certs=None,
                 username=server.username,
@@ -72,20 +72,23 @@ async def log_in(
                 login_timeout=within_s,
                 keepalive_interval=ALIVE_S,
             )
-        except asyncssh.HostKeyNotVerifiable as fault:
-            reason = fault.reason
-        except (asyncssh.Error, OSError) as fault:
-            if doorkeeper.refused and isinstance(fault, _NO_SUCH_KEY):
+        except asyncssh.HostKeyNotVerifiable as error:
+            reason = error.reason
+        except (asyncssh.Error, OSError) as error:
+            if validator.refused and isinstance(error, _NO_SUCH_KEY):
                 break
-            if isinstance(fault, OSError):
+            if isinstance(error, OSError):
                 raise
-            raise ConnectionError(fault.reason) from None
-    raise ConnectionError(_unknown(doorkeeper.refused, known) if doorkeeper.refused else reason)
+            raise ConnectionError(error.reason) from None
+    raise ConnectionError(_unknown(validator.refused, host_keys) if validator.refused else reason)
 
 
 def _credentials(server: Connection) -> tuple[asyncssh.SSHKey | None, str | None]:
-    """The key, and the password for the host; that of an encrypted key is nobody else's."""
-    written = server.private_key.strip()  # as it was pasted
+    """Return the private key and the login password for an SSH connection.
+
+    If the password is the passphrase of the key, it is never sent to the host.
+    """
+    written = server.private_key.strip()  # pasted keys may have surrounding whitespace
     if not written:
         return None, server.password or None
     try:
@@ -95,27 +98,35 @@ def _credentials(server: Connection) -> tuple[asyncssh.SSHKey | None, str | None
             if not server.password:
                 raise
             return asyncssh.import_private_key(written, server.password), None
-    except ValueError as fault:
-        raise ConnectionError(f"its private key cannot be read: {fault}") from None
+    except ValueError as error:
+        raise ConnectionError(f"cannot read the connection's private key: {error}") from None
 
 
-def _offers(known: HostKeys) -> list[list[str]]:
-    """The algorithms of each try: at first all, those first whose keys are known."""
-    written = " ".join(known.lines)
+def _offers(host_keys: HostKeys) -> list[list[str]]:
+    """Return the host key algorithms to offer in each successive connection attempt.
+
+    The first list has all algorithms, starting with those for which a key is known.
+    """
+    written = " ".join(host_keys.lines)
     kinds = [_KINDS[name] for name in sorted(_KINDS, key=lambda name: name not in written)]
-    offers = [[name for kind in kinds[at:] for name in kind] for at in range(len(kinds))]
+    offers = [[name for kind in kinds[start:] for name in kind] for start in range(len(kinds))]
     if "@cert-authority" in written:
         offers[0] = [*(name + _CERTIFIED for name in offers[0]), *offers[0]]
-    return offers if known.fingerprints else offers[:1]
+    return offers if host_keys.fingerprints else offers[:1]
 
 
-def _unknown(key: asyncssh.SSHKey, known: HostKeys) -> str:
-    """Why a host's key is refused, and what to do."""
+def _unknown(key: asyncssh.SSHKey, host_keys: HostKeys) -> str:
+    """Return a message that explains why a host key was rejected and what to do."""
     text = key.export_public_key().decode().split()[1]
-    if not known.lines and not known.fingerprints:
-        reason = "nobody has confirmed; if it is right, write it as host_keys of the connection"
-    elif any(text in line for line in known.lines):
-        reason = "its host_keys have for a host of another name"
+    if not host_keys.lines and not host_keys.fingerprints:
+        reason = "is not trusted yet; if it is correct, add it to the connection's host_keys"
+    elif any(text in line for line in host_keys.lines):
+        reason = "the connection's host_keys list under a different host name"
     else:
-        reason = "is not among its host_keys: it has new ones, or another machine answers"
-    return f"the host shows the key {key.get_fingerprint()} ({key.get_algorithm()}), which {reason}"
+        reason = (
+            "is not among its host_keys: the host's keys changed, or this is a different machine"
+        )
+    return (
+        f"the host presented the key {key.get_fingerprint()} ({key.get_algorithm()}), which "
+        f"{reason}"
+    )

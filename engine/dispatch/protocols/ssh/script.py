@@ -1,7 +1,8 @@
-"""What a host's shell reads from standard input: a command, with all that it gets.
+"""Builds the script that an SSH host's shell reads from standard input.
 
-Nothing of it is an argument of a program, but for the line itself: others on the host see these.
-Servers refuse most variables that a client sends by SSH.
+The script contains the command, its environment and its input. Only the command line itself is
+passed as a program argument, because other users on the host can see arguments. Variables are set
+in the script because servers reject most variables that a client sends over SSH.
 """
 
 from __future__ import annotations
@@ -19,20 +20,23 @@ START: Final = (
     'exec setsid /bin/sh -c "$0" "$0"; '
     """eval "$0"' 'IFS= read -r chronos && eval "$chronos"'"""
 )
-"""Every login shell understands it, also csh and fish. Dropbear starts no process group for a
-command. A script that was cut off has no line end, and is not run."""
+"""Bootstrap command that reads the script from standard input and runs it.
+
+It works in every login shell, including csh and fish. It calls setsid because Dropbear does not
+start a process group for a command. A truncated script has no final newline and is not run.
+"""
 
 _BREAK: Final = 'set -- "$(echo; echo x)"; set -- "${1%x}"'
-"""Makes `$1` a line break, which the script has none of."""
+"""Shell code that sets `$1` to a newline, because the script must be a single line."""
 TREE_ID: Final = "CHRONOS_TREE_ID"
-"""A variable with a random value, which marks the descendants of a command."""
+"""Environment variable with a random value that marks the descendants of a command."""
 _PROCESSES: Final = (
     "if [ -r /proc/$$/stat ]; then "
     f'grep -l "{TREE_ID}=$tree" /proc/[0-9]*/environ | cut -d/ -f3; '
     r"cat /proc/[0-9]*/stat | sed -n 's/ (.*) [^Z] \([0-9]* [0-9]*\) .*/ \1/p'; "
     "else ps -A -o pid= -o ppid= -o pgid=; fi"
 )
-"""Prints the marked processes, and then the id, parent and group of every process."""
+"""Shell code that prints the marked process ids, then each process's id, parent and group."""
 _SELECT: Final = (
     "NF == 1 { marked[$1] = 1 } NF == 3 { parent[$1] = $2; group[$1] = $3 } "
     "END { for (pid in parent) { found = 0; up = pid; "
@@ -41,12 +45,15 @@ _SELECT: Final = (
     "if (found && up != watcher && group[pid] != skip) print pid } "
     "exit !(top in parent) }"
 )
-"""For awk: selects marked processes, members of the group, and all their descendants."""
+"""awk program that selects marked processes, group members and all their descendants."""
 _MEMBERS: Final = (
     f"members() {{ {{ for pid in $pids; do echo $pid; done; {_PROCESSES}; }} | "
     f"awk -v top=$$ -v watcher=$watcher -v skip=$1 '{_SELECT}'; }}"
 )
-"""Lists the command's processes outside the group `$1`; fails if the host cannot list any."""
+"""Shell function that lists the command's processes outside process group `$1`.
+
+It fails if the host cannot list processes.
+"""
 _TERMINATE: Final = (
     f"tree=${TREE_ID} pids=; unset IFS {TREE_ID}; "
     'export LC_ALL=C PATH="/usr/bin:/bin:$PATH"; '
@@ -56,39 +63,45 @@ _TERMINATE: Final = (
     'sleep $pause; pids=$(members -1) && [ -z "$pids" ] && exit; done; '
     '[ -z "$3" ] || rm -f -- "$3"; kill -KILL $pids -$$'
 )
-"""Sends SIGTERM, and SIGKILL to whatever is left three seconds later."""
+"""Shell code that sends SIGTERM, then SIGKILL to any process left after three seconds."""
 _WATCH: Final = (
     "chronos=; trap chronos=terminated TERM; exec 3<&0 4>&2 </dev/null 2>/dev/null; "
     f"{{ read -r _; trap '' TERM; exec </dev/null; {_TERMINATE}; }} "
     "<&3 3<&- 4>&- >/dev/null 2>&1 &"
 )
-"""Ends the command and all that it has started once standard input is at its end: when it is asked
-to, and when the connection is lost. Servers end nothing themselves where there is no terminal, and
-refuse to send signals for root."""
+"""Shell code that terminates the command and its descendants when standard input closes.
+
+That happens on cancellation and when the connection is lost. SSH servers do not terminate commands
+that have no terminal, and refuse to send signals for root.
+"""
 _FEED: Final = (
     '{ case $(command -v printf) in /*) print -rn -- "$2";; *) printf %s "$2";; esac; } | '
 )
-"""Some shells have no `printf` of their own, but a `print`."""
+"""Shell code that pipes input to the command, using `print` if `printf` is not built in."""
 _SAVE: Final = (
     'set -- "$1" "$2" "$(PATH="$PATH:/usr/bin:/bin" mktemp)"; '
     '[ -n "$3" ] && printf %s "$1" >"$3" || exit 126'
 )
-"""Writes a script to the private file `$3`, for the interpreter of its shebang line."""
+"""Shell code that saves a script to the private file `$3` for its shebang interpreter."""
 _RUN: Final = "(exec {} 3<&- 2>&{} 4>&-)"
-"""Descriptor 4 is the session's standard error."""
+"""Template that runs the command. Descriptor 4 is the session's standard error."""
 _LEAVE: Final = (
     'set -- "$?" "$3"; [ -z "$2" ] || PATH="$PATH:/usr/bin:/bin" rm -f -- "$2"; '
     'if [ -n "$chronos" ]; then wait "$!"; else kill "$!"; fi; exit "$1"'
 )
-"""A terminated command ends with its last process. Otherwise background processes continue."""
+"""Shell code that cleans up and exits with the command's status.
+
+If the command was terminated, it waits for the last process to end. Otherwise background processes
+keep running.
+"""
 
 
 def script_of(command: Line, variables: Mapping[str, str], *, separate_stdout: bool = False) -> str:
-    """The script, in one line with its end.
+    """Build the shell script for an SSH command, as one line that ends with a newline.
 
     Args:
-        command: with its secrets.
-        variables: that name the run.
+        command: the command, with its secrets already resolved.
+        variables: environment variables that identify the run.
         separate_stdout: whether standard error stays separate from standard output.
     """
     environment = {**command.env, **variables, TREE_ID: secrets.token_hex(16)}
@@ -109,7 +122,7 @@ def script_of(command: Line, variables: Mapping[str, str], *, separate_stdout: b
 
 
 def _quoted(text: str) -> str:
-    r"""A text as one word of the script.
+    r"""Quote text as a single shell word for the SSH script.
 
     >>> print(_quoted("it's"))
     'it'\''s'

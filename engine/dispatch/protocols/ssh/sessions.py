@@ -1,4 +1,4 @@
-"""Commands on one host: a session for each, over as few connections as the host allows."""
+"""Runs commands on one SSH host, one session each, over as few connections as possible."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ from engine.dispatch.replies import NotSent, reason_of
 from engine.model.step_output import unavailable
 
 SESSIONS: Final = 10
-"""So many OpenSSH lets a connection have, unless its MaxSessions says otherwise."""
+"""Maximum sessions per SSH connection. This is OpenSSH's default for MaxSessions."""
 WINDOW: Final = 256 * 1024
-"""So many bytes of output a host may send ahead."""
+"""SSH flow control window: the bytes of output that a host may send unacknowledged."""
 GRACE_S: Final = 4.0
-"""What the host ends itself within three seconds, and the way there."""
+"""Seconds to wait for a cancelled command: three for the host to kill it, plus network time."""
 LAST_WORDS_S: Final = 2.0
-"""So long output is waited for once a command is over: what it left behind may keep it open."""
+"""Seconds to wait for output after a command exits. Its background processes may keep it open."""
 _INCOMPLETE: Final = unavailable(
     "may be truncated, because the host did not close it after the command had ended; "
     "redirect the output of background processes"
@@ -34,10 +34,10 @@ Enter: TypeAlias = Callable[[], Awaitable[SSHClientConnection]]
 
 
 class Session(SSHClientSession[bytes]):
-    """A command on a host.
+    """SSH session that runs one command on a host.
 
     Args:
-        output: takes what it writes.
+        output: receives the command's output.
         stdout: receives standard output instead, if a workflow step refers to it.
     """
 
@@ -52,13 +52,14 @@ class Session(SSHClientSession[bytes]):
         self._fault = ""
         self._was_late = False
         self.has_begun = False
-        """Whether anything of the command may have run."""
+        """Whether any part of the command may have run."""
 
     async def run(self, script: str) -> None:
-        """Run a script to its end; it is ended on the host, too, where this is cancelled."""
+        """Run a script until it exits. Cancelling this call also terminates it on the host."""
         self.has_begun = True
         try:
-            with suppress(BrokenPipeError):  # nobody logs in there; its status will tell
+            # the account has no login shell; the exit status shows it
+            with suppress(BrokenPipeError):
                 self._channel.write(script.encode())
             await self._over.wait()
             with suppress(TimeoutError):
@@ -72,11 +73,11 @@ class Session(SSHClientSession[bytes]):
                     async with asyncio.timeout(GRACE_S):
                         await self._over.wait()
                 except TimeoutError:
-                    self._fault = "may still run there"
+                    self._fault = "may still be running on the host"
             raise
 
     def came_to(self) -> Ran:
-        """What came of it, once it is over."""
+        """Return the result of the SSH command after it has finished."""
         step_output = ""
         if self._stdout is not None:
             received = self._stdout.finish()
@@ -93,49 +94,49 @@ class Session(SSHClientSession[bytes]):
         )
 
     def close(self) -> None:
-        """Give the session back."""
+        """Close the SSH session's channel."""
         self._channel.abort()
 
-    # ---- what the host says ---------------------------------------------------------------------
+    # ---- asyncssh callbacks ----------------------------------------------------------------------
 
     def connection_made(self, chan: SSHClientChannel[bytes]) -> None:
-        """As in `SSHClientSession`."""
+        """Attach the output readers to the newly opened SSH channel."""
         self._channel = chan
         self._output.connection_made(chan)
         if self._stdout is not None:
             self._stdout.connection_made(chan)
 
     def data_received(self, data: bytes, datatype: Any) -> None:
-        """As in `SSHClientSession`."""
+        """Pass a chunk of the command's output to the matching reader."""
         is_stdout = datatype is None
         (self._stdout if self._stdout and is_stdout else self._output).data_received(data)
 
     def eof_received(self) -> bool:
-        """As in `SSHClientSession`; what the host reads stays open."""
+        """Record the end of the command's output, and keep its standard input open."""
         self._is_drained = True
         return True
 
     def exit_status_received(self, status: int) -> None:
-        """As in `SSHClientSession`."""
+        """Record the command's exit status and mark it as finished."""
         self._status = status
         self._over.set()
 
     def exit_signal_received(self, name: str, core_dumped: bool, msg: str, lang: str) -> None:
-        """As in `SSHClientSession`."""
+        """Record the signal that killed the command and mark it as finished."""
         self._signal = getattr(signal, f"SIG{name}", signal.SIGKILL)
         self._over.set()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """As in `SSHClientSession`."""
+        """Mark the command as finished, with an error if the connection closed before it exited."""
         if not self._over.is_set() and not self._was_late:
-            reason = _reason(exc) if exc else "the host gave no status"
-            self._fault = f"not over when the connection ended: {reason}"
+            reason = _reason(exc) if exc else "the host sent no exit status"
+            self._fault = f"was still running when the connection closed: {reason}"
         self._output.connection_lost(exc)
         self._over.set()
 
 
 class _Login:
-    """A connection, and how many sessions it has."""
+    """SSH connection and the number of sessions open on it."""
 
     __slots__ = ("connection", "is_full", "sessions")
 
@@ -143,20 +144,20 @@ class _Login:
         self.connection = connection
         self.sessions = 0
         self.is_full = False
-        """Whether the host has refused another session."""
+        """Whether the host has refused to open another session on this connection."""
 
     @property
     def has_room(self) -> bool:
-        """Whether it may have another session."""
+        """Whether another session can be opened on this SSH connection."""
         return not self.is_full and self.sessions < SESSIONS and not self.connection.is_closed()
 
 
 class SshClient:
-    """See the module.
+    """Pool of SSH connections to one host, with one session for each command.
 
     Args:
-        enter: logs in once more.
-        connection: the first.
+        enter: function that opens another authenticated connection.
+        connection: the first connection.
     """
 
     def __init__(self, enter: Enter, connection: SSHClientConnection):
@@ -166,15 +167,15 @@ class SshClient:
 
     @property
     def is_open(self) -> bool:
-        """Whether a connection is there."""
+        """Whether at least one SSH connection to the host is open."""
         return any(not login.connection.is_closed() for login in self._logins)
 
     @asynccontextmanager
     async def carrying(self, session: Session) -> AsyncIterator[None]:
-        """Have the host start a shell for a session, which waits for its script.
+        """Start a shell for a session on the host. The shell waits for its script.
 
         Raises:
-            NotSent: it does not.
+            NotSent: the host did not start a shell.
         """
         login = await self._started(session)
         try:
@@ -190,42 +191,42 @@ class SshClient:
                 await login.connection.create_session(
                     lambda: session, START, encoding=None, window=WINDOW
                 )
-            except BaseException as fault:
-                login.is_full = True  # perhaps by a session that nobody has
+            except BaseException as error:
+                login.is_full = True  # possibly because of an abandoned session
                 self._leave(login)
-                if not isinstance(fault, Exception):
+                if not isinstance(error, Exception):
                     raise
                 if is_new:
-                    raise NotSent(f"the host starts no shell: {_reason(fault)}") from None
+                    raise NotSent(f"the host did not start a shell: {_reason(error)}") from None
             else:
                 return login
 
     async def _with_room(self) -> tuple[_Login, bool]:
-        """A connection that may have another session, with a place in it, and whether it is new."""
-        async with self._turn:  # hosts turn away whom too many log in at once
-            login = next((one for one in self._logins if one.has_room), None)
+        """Reserve a session slot, and return its connection and whether that is new."""
+        async with self._turn:  # hosts reject too many simultaneous logins
+            login = next((candidate for candidate in self._logins if candidate.has_room), None)
             is_new = login is None
             if login is None:
                 try:
                     login = _Login(await self._enter())
-                except Exception as fault:
-                    raise NotSent(f"not connected: {reason_of(fault)}") from fault
+                except Exception as error:
+                    raise NotSent(f"not connected: {reason_of(error)}") from error
                 self._logins.append(login)
             login.sessions += 1
             return login, is_new
 
     def _leave(self, login: _Login) -> None:
-        """Give a place back, and close a connection that nobody needs."""
+        """Release a session slot, and close the SSH connection if it is no longer needed."""
         login.sessions -= 1
         if not login.sessions and (len(self._logins) > 1 or not login.has_room):
             self._logins.remove(login)
             login.connection.close()
 
     async def close(self) -> None:
-        """Leave the host, which ends what still runs there."""
+        """Close all SSH connections, which terminates the commands still running on them."""
         for login in self._logins:
             login.connection.close()
 
 
-def _reason(fault: Exception) -> str:
-    return fault.reason if isinstance(fault, Error) else reason_of(fault)
+def _reason(error: Exception) -> str:
+    return error.reason if isinstance(error, Error) else reason_of(error)

@@ -1,4 +1,7 @@
-"""RabbitMQ: the messages of a queue or a stream, acknowledged once they are kept."""
+"""Message source that reads a RabbitMQ queue or stream.
+
+Messages are acknowledged only after they have been stored.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ from engine.dispatch.sources.rabbitmq.offsets import OFFSET, OffsetStore, is_str
 
 
 class RabbitSource:
-    """A consumer; messages are known by their `message_id`. A stream needs `offsets`."""
+    """RabbitMQ consumer that identifies messages by `message_id`. Streams need `offsets`."""
 
     def __init__(
         self, client: RabbitClient, channel: Channel, queue: str, offsets: OffsetStore | None
@@ -32,10 +35,10 @@ class RabbitSource:
         self._came: asyncio.Queue[tuple[int, Came]] = asyncio.Queue()
         self._tag = ""
         self._last = 0
-        """The number of the last message that was read, on this channel."""
+        """Delivery tag of the last message that was read on this channel."""
 
     async def begin(self) -> None:
-        """Have messages sent."""
+        """Start consuming, so that the RabbitMQ server pushes messages."""
         await self._channel.basic_qos(prefetch_count=PUSHED)
         arguments: dict[str, Any] = {OFFSET: await self._offsets.load()} if self._offsets else {}
         begun = await self._channel.basic_consume(self._queue, self._take, arguments=arguments)
@@ -45,33 +48,36 @@ class RabbitSource:
         await self._came.put((message.delivery_tag or 0, _came(message)))
 
     async def read(self) -> Sequence[Came]:
-        """As in `Source`."""
-        found = await arrived(self._came)
-        if found:
-            self._last, last = found[-1]
+        """Return the next batch of messages from the RabbitMQ queue or stream."""
+        deliveries = await arrived(self._came)
+        if deliveries:
+            self._last, last = deliveries[-1]
             if self._offsets and OFFSET in last.headers:
                 self._next_offset = int(last.headers[OFFSET]) + 1
         elif self._channel.is_closed or not self._client.is_open:
-            raise ConnectionError("the server is gone")
+            raise ConnectionError("the connection to the server was lost")
         elif self._tag not in self._channel.consumers:
             raise ConnectionError("the queue was deleted")
-        return [one for _, one in found]
+        return [message for _, message in deliveries]
 
     async def settle(self) -> None:
-        """Acknowledge all up to the last."""
+        """Acknowledge the RabbitMQ messages that were read, and save a stream's offset."""
         if self._offsets and self._next_offset is not None:
             await self._offsets.save(self._next_offset)
         await self._channel.basic_ack(self._last, multiple=True)
 
     async def lag(self) -> int | None:
-        """As in `Source`; the message count of a stream includes what has been read."""
+        """Return the number of unread messages in a RabbitMQ queue, or None for a stream.
+
+        A stream's message count includes messages that have already been read.
+        """
         if self._offsets:
             return None
         about = await self._channel.queue_declare(self._queue, passive=True)
         return (about.message_count or 0) + self._came.qsize()
 
     async def close(self) -> None:
-        """As in `Source`."""
+        """Close the connection to the RabbitMQ server."""
         await self._client.close()
 
 
@@ -87,7 +93,7 @@ def _came(message: DeliveredMessage) -> Came:
 
 @sources.register("rabbitmq")
 async def open_rabbitmq(wanted: Wanted) -> RabbitSource:
-    """As `Open` says; the queue is there."""
+    """Connect to RabbitMQ and return a message source. The queue must already exist."""
     client = await client_of(wanted.server, wanted.limits)
     try:
         channel = await client.opened()

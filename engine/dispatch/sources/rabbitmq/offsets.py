@@ -18,17 +18,22 @@ from engine.dispatch.protocols.rabbitmq import PERSISTENT, RabbitClient
 from engine.dispatch.source import Wanted
 
 OFFSET: Final = "x-stream-offset"
-"""The consumer argument that says where to start, and the header with a message's offset."""
+"""Name of the consumer argument for the start position, and of a message's offset header."""
 FIRST_READ_US: Final = 60 * SECOND_US
-"""How far back a reader without a stored position starts at most. Earlier releases stored none, and
-the messages that they have read must not start their jobs again."""
+"""How far back in time a stream reader without a stored position starts, at most.
+
+Earlier releases stored no position, and messages that they read must not start jobs again.
+"""
 
 Position = int | datetime
-"""The offset of the next message, or the time from which to read."""
+"""Position in a RabbitMQ stream: the next offset, or the time from which to read."""
 
 
 async def is_stream(client: RabbitClient, queue: str) -> bool:
-    """Whether a queue is a stream. AMQP has no query for that, but other queues refuse offsets."""
+    """Return whether a RabbitMQ queue is a stream.
+
+    AMQP has no query for this, but other queue types reject an offset argument.
+    """
     channel = await client.opened()
     await channel.basic_qos(prefetch_count=1)
     try:
@@ -44,42 +49,44 @@ async def _ignore(_message: object) -> None:
 
 
 class OffsetStore:
-    """The position of one reader."""
+    """Stores one reader's position in a RabbitMQ stream."""
 
-    def __init__(self, channel: Channel, wanted: Wanted):
+    def __init__(self, channel: Channel, config: Wanted):
         self._channel = channel
-        self._wanted = wanted
+        self._wanted = config
 
     async def load(self) -> Position:
-        """Return where to start. The first call also stores that, so no outage can move it.
+        """Return the stream position from which to start reading.
+
+        The first call also stores the position, so that an outage cannot move it.
 
         Raises:
             ConnectionError: the user lacks a permission that is needed to store the position.
         """
-        channel, wanted = self._channel, self._wanted
+        channel, config = self._channel, self._wanted
         try:
             await channel.queue_declare(
-                wanted.reader,
+                config.reader,
                 durable=True,
                 arguments={"x-queue-type": "classic", "x-max-length": 1},
             )
-            stored = await channel.basic_get(wanted.reader)
+            stored = await channel.basic_get(config.reader)
             if stored.delivery_tag is None:
-                since_us = max(wanted.since_us, wanted.clock.now_us() - FIRST_READ_US)
+                since_us = max(config.since_us, config.clock.now_us() - FIRST_READ_US)
                 position: Position = to_datetime(since_us)
                 await self.save(position)
                 return position
             await channel.basic_nack(stored.delivery_tag, requeue=True)
         except aiormq.ChannelAccessRefused as error:
             raise ConnectionError(
-                f"{wanted.topic} is a stream, and its offset cannot be stored in the queue "
-                f"{wanted.reader}: {error}"
+                f"{config.topic} is a stream, and its offset cannot be stored in the queue "
+                f"{config.reader}: {error}"
             ) from None
         text = stored.body.decode()
         return int(text) if text.isdecimal() else datetime.fromisoformat(text)
 
     async def save(self, position: Position) -> None:
-        """Replace the stored position, and wait until the server has confirmed it."""
+        """Replace the stored stream position, and wait until RabbitMQ has confirmed it."""
         await self._channel.basic_publish(
             str(position).encode(),
             routing_key=self._wanted.reader,

@@ -1,4 +1,4 @@
-"""AWS Secrets Manager."""
+"""Vault provider for AWS Secrets Manager."""
 
 from __future__ import annotations
 
@@ -28,18 +28,18 @@ SERVICE: Final = "secretsmanager"
 MISSING: Final = "ResourceNotFoundException"
 DENIED: Final = "AccessDeniedException"
 PASSING: Final = ("ThrottlingException", "InternalServiceError", "ServiceUnavailable")
-"""Faults that another try may not meet."""
+"""AWS error types that are temporary, so a retry may succeed."""
 NOWHERE: Final = "chronos/none"
 ROLE: Final = "kubernetes"
 LENT_US: Final = 45 * 60 * SECOND_US
-"""So long the keys of a role are used; they are good for an hour."""
+"""How long an assumed role's temporary keys are used. They are valid for an hour."""
 _LENT: Final = re.compile(
     r"<(AccessKeyId|SecretAccessKey|SessionToken|Message)>\s*([^<]+?)\s*</\1>"
 )
 
 
 class _Keys(NamedTuple):
-    """Who signs; `session` is of keys that are lent, until `ends_us` (monotonic)."""
+    """AWS signing keys. Temporary keys have a `session` and last until `ends_us` (monotonic)."""
 
     key_id: str
     secret: str
@@ -49,9 +49,9 @@ class _Keys(NamedTuple):
 
 @providers.register("aws")
 class SecretsManager(Provider):
-    """A `Provider`; a path is the name of a secret, or its ARN.
+    """Reads secrets from AWS Secrets Manager. A path is a secret's name or ARN.
 
-    It signs by an access key, or as a role that a pod of Kubernetes may take.
+    Requests are signed with an access key, or with a role that a Kubernetes pod may assume.
     """
 
     def __init__(self, access: Access, tools: Tools):
@@ -60,52 +60,55 @@ class SecretsManager(Provider):
         self._lock = asyncio.Lock()
 
     async def read(self, path: str) -> Found:
-        """As in `Provider`: the current version."""
-        fault, said = await self._ask(path)
-        if fault:
-            raise NoSecret(fault)
-        text = said.get("SecretString")
+        """Return the current version of a secret in AWS Secrets Manager."""
+        error, body = await self._ask(path)
+        if error:
+            raise NoSecret(error)
+        text = body.get("SecretString")
         if text is None:
-            return found_in_base64(said.get("SecretBinary", ""), path)
+            return found_in_base64(body.get("SecretBinary", ""), path)
         return found_in(text)
 
     async def check(self) -> None:
-        """As in `Provider`: who is known is told that nothing is there, or not for them."""
-        fault, said = await self._ask(NOWHERE)
-        if fault and _kind_of(said) not in (MISSING, DENIED):
-            raise NoSecret(fault)
+        """Check the AWS login by reading a secret that does not exist.
+
+        A valid login gets a "not found" or "access denied" error.
+        """
+        error, body = await self._ask(NOWHERE)
+        if error and _kind_of(body) not in (MISSING, DENIED):
+            raise NoSecret(error)
 
     async def _ask(self, path: str) -> tuple[str, dict[str, Any]]:
-        """What is wrong, and what was answered."""
+        """Call GetSecretValue, and return an error message (or "") and the response body."""
         content = msgspec.json.encode({"SecretId": path})
-        at = to_datetime(self.tools.clock.now_us()).strftime("%Y%m%dT%H%M%SZ")
+        timestamp = to_datetime(self.tools.clock.now_us()).strftime("%Y%m%dT%H%M%SZ")
         headers = {
             "content-type": "application/x-amz-json-1.1",
             "host": urlsplit(self.access.url).netloc,
-            "x-amz-date": at,
+            "x-amz-date": timestamp,
             "x-amz-target": f"{SERVICE}.GetSecretValue",
         }
         keys = await self._keys()
         if keys.session:
             headers["x-amz-security-token"] = keys.session
-        who = sigv4.Access(keys.key_id, keys.secret, self.access.region, SERVICE)
+        credentials = sigv4.Access(keys.key_id, keys.secret, self.access.region, SERVICE)
         digest = sha256(content).hexdigest()
-        signature = sigv4.authorization(who, "POST", "/", "", headers, digest)
-        answer = await self.tools.calls.call(
+        signature = sigv4.authorization(credentials, "POST", "/", "", headers, digest)
+        response = await self.tools.calls.call(
             "POST",
             f"{self.access.url}/",
             headers=headers | {"authorization": signature},
             content=content,
         )
-        said = answer.body
-        if answer.is_good:
-            return "", said
-        kind = _kind_of(said)
+        body = response.body
+        if response.is_good:
+            return "", body
+        kind = _kind_of(body)
         if kind in PASSING:
-            raise Silent(f"{kind}: {answer.reason}")
+            raise Silent(f"{kind}: {response.reason}")
         if kind == MISSING:
-            return f"there is no {path}", said
-        return f"{refusal(answer, path)} ({kind})", said
+            return f"there is no {path}", body
+        return f"{refusal(response, path)} ({kind})", body
 
     async def _keys(self) -> _Keys:
         if self.access.auth != ROLE:
@@ -117,7 +120,7 @@ class SecretsManager(Provider):
             return self._lent
 
     async def _lend(self, now_us: int) -> _Keys:
-        """Take the role, which needs no keys."""
+        """Assume the AWS role with a web identity token, which needs no access keys."""
         url, region = self.access.url, self.access.region
         if (urlsplit(url).hostname or "").endswith(".amazonaws.com"):
             url = f"https://sts.{region}.amazonaws.com"
@@ -128,14 +131,16 @@ class SecretsManager(Provider):
             "RoleSessionName": "chronos",
             "WebIdentityToken": self.tools.password(),
         }
-        answer = await self.tools.calls.call("POST", f"{url}/", form=form)
-        said = dict(_LENT.findall(answer.content.decode(errors="replace")))
-        if not answer.is_good or "SessionToken" not in said:
-            why = said.get("Message") or f"HTTP {answer.status}"
-            raise NoSecret(f"the role {self.access.username} is refused: {why[:SHOWN]}")
+        response = await self.tools.calls.call("POST", f"{url}/", form=form)
+        fields = dict(_LENT.findall(response.content.decode(errors="replace")))
+        if not response.is_good or "SessionToken" not in fields:
+            detail = fields.get("Message") or f"HTTP {response.status}"
+            raise NoSecret(f"the role {self.access.username} is refused: {detail[:SHOWN]}")
         ends_us = now_us + LENT_US
-        return _Keys(said["AccessKeyId"], said["SecretAccessKey"], said["SessionToken"], ends_us)
+        return _Keys(
+            fields["AccessKeyId"], fields["SecretAccessKey"], fields["SessionToken"], ends_us
+        )
 
 
-def _kind_of(said: dict[str, Any]) -> str:
-    return str(said.get("__type", "")).rpartition("#")[2]
+def _kind_of(body: dict[str, Any]) -> str:
+    return str(body.get("__type", "")).rpartition("#")[2]

@@ -1,4 +1,4 @@
-"""Azure Key Vault."""
+"""Vault provider for Azure Key Vault."""
 
 from __future__ import annotations
 
@@ -18,9 +18,10 @@ _SAID: Final = re.compile(r'(\w+)="([^"]*)"')
 
 @providers.register("azure")
 class KeyVault(Provider):
-    """A `Provider`; a path is the name of a secret, perhaps with `/` and its version.
+    """Reads secrets from Azure Key Vault. A path is `name` or `name/version`.
 
-    The vault itself says where to log in and for what, so no directory need be configured.
+    The vault's authentication challenge gives the login URL and scope, so no tenant needs to be
+    configured.
     """
 
     def __init__(self, access: Access, tools: Tools):
@@ -29,48 +30,55 @@ class KeyVault(Provider):
         self._server: Connection | None = None
 
     async def read(self, path: str) -> Found:
-        """As in `Provider`."""
-        answer = await self._get(f"secrets/{path}?{VERSION}")
-        if not answer.is_good:
-            raise refusal(answer, path)
-        return found_in(str(answer.body.get("value") or ""))
+        """Return a secret from Azure Key Vault."""
+        response = await self._get(f"secrets/{path}?{VERSION}")
+        if not response.is_good:
+            raise refusal(response, path)
+        return found_in(str(response.body.get("value") or ""))
 
     async def check(self) -> None:
-        """As in `Provider`; who may not list is known all the same."""
-        answer = await self._get(f"secrets?{VERSION}&maxresults=1")
-        if not answer.is_good and answer.status != 403:
-            raise refusal(answer, "the login")
+        """Check the Azure login. Being forbidden to list secrets still shows that it is valid."""
+        response = await self._get(f"secrets?{VERSION}&maxresults=1")
+        if not response.is_good and response.status != 403:
+            raise refusal(response, "the login")
 
     async def _get(self, path: str) -> Answer:
         url = f"{self.access.url}/{path}"
         if self._server is not None:
             headers = await self._bearer.headers(self._server)
-            answer = await self.tools.calls.call("GET", url, headers=headers)
-            if answer.status != 401:
-                return answer
+            response = await self.tools.calls.call("GET", url, headers=headers)
+            if response.status != 401:
+                return response
             self._bearer.forget()
-        answer = await self.tools.calls.call("GET", url)
-        if answer.status != 401:
-            return answer
-        self._server = self._asked(answer.headers.get("www-authenticate", ""))
+        response = await self.tools.calls.call("GET", url)
+        if response.status != 401:
+            return response
+        self._server = self._asked(response.headers.get("www-authenticate", ""))
         headers = await self._bearer.headers(self._server)
         return await self.tools.calls.call("GET", url, headers=headers)
 
     def _asked(self, challenge: str) -> Connection:
-        """Where to get a token, and for what, as the vault says it."""
-        said = dict(_SAID.findall(challenge))
-        where, what = said.get("authorization", ""), said.get("resource") or said.get("scope", "")
-        own, other = urlsplit(self.access.url), urlsplit(where)
-        if not what or other.scheme not in ("https", own.scheme):
-            raise NoSecret(f"{own.netloc} does not say where to log in; is it a Key Vault?")
-        # As its makers' clients do: who pretends to be a vault gets no token for a real one.
-        if own.scheme == "https" and not f".{own.hostname}".endswith(f".{urlsplit(what).hostname}"):
-            raise NoSecret(f"{own.netloc} asks for a token of {what}, which is another's")
+        """Return the token endpoint and scope named in the vault's authentication challenge."""
+        parameters = dict(_SAID.findall(challenge))
+        authority, resource = (
+            parameters.get("authorization", ""),
+            parameters.get("resource") or parameters.get("scope", ""),
+        )
+        vault_url, authority_url = urlsplit(self.access.url), urlsplit(authority)
+        if not resource or authority_url.scheme not in ("https", vault_url.scheme):
+            raise NoSecret(f"{vault_url.netloc} did not return a login URL; is it a Key Vault?")
+        # Like Microsoft's clients, do not give a fake vault a token that is valid for a real one.
+        if vault_url.scheme == "https" and not f".{vault_url.hostname}".endswith(
+            f".{urlsplit(resource).hostname}"
+        ):
+            raise NoSecret(
+                f"{vault_url.netloc} requested a token for {resource}, which is a different service"
+            )
         return Connection(
             self.access.url,
             self.access.username,
             self.tools.password(),
             auth="azure",
-            token_url=f"{where.rstrip('/')}/oauth2/v2.0/token",
-            scope=what if what.endswith("/.default") else f"{what}/.default",
+            token_url=f"{authority.rstrip('/')}/oauth2/v2.0/token",
+            scope=resource if resource.endswith("/.default") else f"{resource}/.default",
         )

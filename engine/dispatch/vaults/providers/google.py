@@ -1,4 +1,4 @@
-"""Google Cloud Secret Manager."""
+"""Vault provider for Google Cloud Secret Manager."""
 
 from __future__ import annotations
 
@@ -19,34 +19,36 @@ from engine.model.vault import Access
 
 @providers.register("google")
 class SecretManager(Provider):
-    """A `Provider`; a path is the name of a secret, perhaps with `/versions/3`."""
+    """Reads secrets from Google Secret Manager. A path is `name` or `name/versions/3`."""
 
     def __init__(self, access: Access, tools: Tools):
         super().__init__(access, tools)
         self._bearer = Bearer(tools)
 
     async def read(self, path: str) -> Found:
-        """As in `Provider`: the latest version, unless the path names another."""
+        """Return the latest version of a Google secret, unless the path names a version."""
         version = path if "/versions/" in path else f"{path}/versions/latest"
-        answer = await self._get(f"secrets/{version}:access")
-        if not answer.is_good:
-            raise refusal(answer, path)
-        data = answer.body.get("payload", {}).get("data", "")
+        response = await self._get(f"secrets/{version}:access")
+        if not response.is_good:
+            raise refusal(response, path)
+        data = response.body.get("payload", {}).get("data", "")
         return found_in_base64(data, path)
 
     async def check(self) -> None:
-        """As in `Provider`; who may not list is known all the same."""
-        answer = await self._get("secrets?pageSize=1")
-        if not answer.is_good and answer.status != 403:
-            raise refusal(answer, f"the project {self.access.project}")
+        """Check the Google login. Being forbidden to list secrets still shows that it is valid."""
+        response = await self._get("secrets?pageSize=1")
+        if not response.is_good and response.status != 403:
+            raise refusal(response, f"the project {self.access.project}")
 
-    async def _get(self, what: str) -> Answer:
-        url = f"{self.access.url}/v1/projects/{self.access.project}/{what}"
+    async def _get(self, path: str) -> Answer:
+        url = f"{self.access.url}/v1/projects/{self.access.project}/{path}"
         password = self.tools.password()
         server = Connection(self.access.url, password=password, auth="google", scope=GOOGLE_SCOPE)
-        answer = await self.tools.calls.call("GET", url, headers=await self._bearer.headers(server))
-        if answer.status == 401:
+        response = await self.tools.calls.call(
+            "GET", url, headers=await self._bearer.headers(server)
+        )
+        if response.status == 401:
             self._bearer.forget()
             headers = await self._bearer.headers(server)
-            answer = await self.tools.calls.call("GET", url, headers=headers)
-        return answer
+            response = await self.tools.calls.call("GET", url, headers=headers)
+        return response

@@ -1,4 +1,4 @@
-"""Secrets of a Kubernetes cluster."""
+"""Vault provider for Kubernetes Secrets."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ from engine.dispatch.vaults.provider import Found, Provider, object_of, provider
 
 @providers.register("kubernetes")
 class KubernetesSecrets(Provider):
-    """A `Provider`; a path is `namespace/name`."""
+    """Reads Secrets from a Kubernetes cluster. A path is `namespace/name`."""
 
     async def read(self, path: str) -> Found:
-        """As in `Provider`."""
+        """Return a Kubernetes Secret with its fields decoded."""
         namespace, _, name = path.partition("/")
         if not name or "/" in name:
-            raise NoSecret(f"{path} is no secret of Kubernetes: write NAMESPACE/NAME")
-        answer = await self._get(f"api/v1/namespaces/{namespace}/secrets/{name}")
-        if not answer.is_good:
-            raise refusal(answer, path)
-        data = answer.body.get("data") or {}
+            raise NoSecret(f"{path} is not a valid Kubernetes Secret path: use NAMESPACE/NAME")
+        response = await self._get(f"api/v1/namespaces/{namespace}/secrets/{name}")
+        if not response.is_good:
+            raise refusal(response, path)
+        data = response.body.get("data") or {}
         # A binary field is rejected only when a job refers to it: see `value_of`.
         fields = {
             key: b64decode(encoded).decode(errors="surrogateescape")
@@ -29,12 +29,12 @@ class KubernetesSecrets(Provider):
         return Found(object_of(fields), fields)
 
     async def check(self) -> None:
-        """As in `Provider`: who shows a token that is none is refused everywhere."""
-        answer = await self._get("version")
-        if not answer.is_good:
-            raise refusal(answer, "the login")
+        """Check the Kubernetes token. Every endpoint rejects an invalid one."""
+        response = await self._get("version")
+        if not response.is_good:
+            raise refusal(response, "the login")
 
     async def _get(self, path: str) -> Answer:
-        # Read anew each time: a mounted token is changed every hour.
+        # Re-read the token for each request, because a mounted token is rotated every hour.
         headers = {"Authorization": f"Bearer {self.tools.password()}"}
         return await self.tools.calls.call("GET", f"{self.access.url}/{path}", headers=headers)

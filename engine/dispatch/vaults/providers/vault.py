@@ -1,4 +1,4 @@
-"""HashiCorp Vault and OpenBao: KV of both versions, and credentials that they lend."""
+"""Vault provider for HashiCorp Vault and OpenBao: KV v1 and v2, and dynamic secrets."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ from engine.dispatch.vaults.provider import (
 from engine.model.vault import Access
 
 RENEWED_AT: Final = 0.5
-"""A login is renewed once so much of it is over, as what was lent under it ends with it."""
+"""Fraction of a login's lifetime after which it is renewed. Its leases expire with it."""
 
 
 class _Login(NamedTuple):
-    """A token; times are monotonic seconds."""
+    """A HashiCorp Vault token with its renewal and expiry times, in monotonic seconds."""
 
     token: str
     renew_s: float
@@ -36,7 +36,7 @@ class _Login(NamedTuple):
 
 @providers.register("vault")
 class HashiCorp(Provider):
-    """A `Provider`."""
+    """Reads secrets from HashiCorp Vault or OpenBao."""
 
     def __init__(self, access: Access, tools: Tools):
         super().__init__(access, tools)
@@ -44,20 +44,20 @@ class HashiCorp(Provider):
         self._lock = asyncio.Lock()
 
     async def read(self, path: str) -> Found:
-        """As in `Provider`; the store itself says what is mounted there."""
-        said = await self._good("GET", f"sys/internal/ui/mounts/{path}", path)
-        mount, options = said["data"]["path"], said["data"].get("options") or {}
+        """Return a secret, after querying the vault for the engine that is mounted at its path."""
+        body = await self._good("GET", f"sys/internal/ui/mounts/{path}", path)
+        mount, options = body["data"]["path"], body["data"].get("options") or {}
         is_versioned = str(options.get("version")) == "2"
-        place = f"{mount}data/{path.removeprefix(mount)}" if is_versioned else path
-        said = await self._good("GET", place, path)
-        data = said.get("data") or {}
+        data_path = f"{mount}data/{path.removeprefix(mount)}" if is_versioned else path
+        body = await self._good("GET", data_path, path)
+        data = body.get("data") or {}
         if is_versioned:
             data = data.get("data") or {}
         fields = fields_of(data)
-        return self._lent(said, Found(object_of(fields), fields))
+        return self._lent(body, Found(object_of(fields), fields))
 
     async def renew(self, path: str, found: Found) -> Found:
-        """As in `Provider`: a lease goes on, until the store gives less and less."""
+        """Renew a secret's lease, or read a new secret once renewals become much shorter."""
         if found.lease:
             body = {"lease_id": found.lease}
             try:
@@ -71,36 +71,36 @@ class HashiCorp(Provider):
         return await self.read(path)
 
     async def check(self) -> None:
-        """As in `Provider`."""
+        """Check that HashiCorp Vault accepts the login token."""
         await self._good("GET", "auth/token/lookup-self", "the login")
 
     async def keep_up(self) -> None:
-        """As in `Provider`."""
+        """Renew the HashiCorp Vault login token if there is one and it is due."""
         if self._login is not None:
             await self._token()
 
-    def _lent(self, said: dict[str, Any], found: Found) -> Found:
-        """What was found, for as long as it is lent: it ends with the login at the latest."""
-        lease, lasts_s = said.get("lease_id") or "", float(said.get("lease_duration") or 0)
+    def _lent(self, body: dict[str, Any], secret: Found) -> Found:
+        """Return a secret with its lease, which lasts at most until the login expires."""
+        lease, lasts_s = body.get("lease_id") or "", float(body.get("lease_duration") or 0)
         if not lease or not lasts_s:
-            return found
+            return secret
         ends_s = self._login.ends_s if self._login else math.inf
         lasts_s = min(lasts_s, ends_s - self._now_s())
-        return found._replace(lasts_s=lasts_s, lease=lease if said.get("renewable") else "")
+        return secret._replace(lasts_s=lasts_s, lease=lease if body.get("renewable") else "")
 
     async def _good(
-        self, method: str, path: str, what: str, body: dict[str, Any] | None = None
+        self, method: str, path: str, description: str, body: dict[str, Any] | None = None
     ) -> dict[str, Any]:
         token = await self._token()
-        answer = await self._call(method, path, body, token)
-        if answer.status == 403 and self.access.auth != "token":
-            # The login may have been ended before its time, or the role have been given more.
+        response = await self._call(method, path, body, token)
+        if response.status == 403 and self.access.auth != "token":
+            # The login may have been revoked early, or the role may have gained permissions.
             if self._login is not None and self._login.token == token:
                 self._login = None
-            answer = await self._call(method, path, body, await self._token())
-        if not answer.is_good:
-            raise refusal(answer, what)
-        return answer.body
+            response = await self._call(method, path, body, await self._token())
+        if not response.is_good:
+            raise refusal(response, description)
+        return response.body
 
     async def _call(
         self, method: str, path: str, body: dict[str, Any] | None = None, token: str = ""
@@ -114,7 +114,7 @@ class HashiCorp(Provider):
         return await self.tools.calls.call(method, url, headers=headers, content=content)
 
     async def _token(self) -> str:
-        """The token of a login that is good; many who ask at once log in once."""
+        """Return a valid login token. Concurrent callers share a single login."""
         async with self._lock:
             login, now_s = self._login, self._now_s()
             if login is not None and login.renew_s <= now_s < login.ends_s:
@@ -126,34 +126,37 @@ class HashiCorp(Provider):
 
     async def _renewed(self, login: _Login) -> _Login | None:
         try:
-            answer = await self._call("POST", "auth/token/renew-self", {}, login.token)
+            response = await self._call("POST", "auth/token/renew-self", {}, login.token)
         except Silent:
             return login
-        return self._of(answer.body.get("auth") or {}) if answer.is_good else None
+        return self._of(response.body.get("auth") or {}) if response.is_good else None
 
     async def _log_in(self) -> _Login:
         access, password = self.access, self.tools.password()
         if access.auth == "token":
-            answer = await self._call("GET", "auth/token/lookup-self", token=password)
-            said = answer.body.get("data") or {}
-            lasts = {"lease_duration": said.get("ttl"), "renewable": said.get("renewable")}
-            found = {"client_token": password, **lasts}
+            response = await self._call("GET", "auth/token/lookup-self", token=password)
+            token_info = response.body.get("data") or {}
+            lasts = {
+                "lease_duration": token_info.get("ttl"),
+                "renewable": token_info.get("renewable"),
+            }
+            auth = {"client_token": password, **lasts}
         else:
             names = ("role_id", "secret_id") if access.auth == "approle" else ("role", "jwt")
-            shown = dict(zip(names, (access.username, password), strict=True))
-            answer = await self._call(
-                "POST", f"auth/{access.mount.strip('/') or access.auth}/login", shown
+            credentials = dict(zip(names, (access.username, password), strict=True))
+            response = await self._call(
+                "POST", f"auth/{access.mount.strip('/') or access.auth}/login", credentials
             )
-            found = answer.body.get("auth") or {}
-        if not answer.is_good:
-            raise refusal(answer, f"the login by {access.auth}")
-        return self._of(found)
+            auth = response.body.get("auth") or {}
+        if not response.is_good:
+            raise refusal(response, f"the login by {access.auth}")
+        return self._of(auth)
 
-    def _of(self, said: dict[str, Any]) -> _Login:
-        """What the store says of a token; one without a duration has no end."""
-        now_s, lasts_s = self._now_s(), float(said.get("lease_duration") or math.inf)
-        renew_s = now_s + lasts_s * RENEWED_AT if said.get("renewable") else math.inf
-        return _Login(str(said["client_token"]), renew_s, now_s + lasts_s)
+    def _of(self, auth: dict[str, Any]) -> _Login:
+        """Parse the token in a login response. A token without a duration never expires."""
+        now_s, lasts_s = self._now_s(), float(auth.get("lease_duration") or math.inf)
+        renew_s = now_s + lasts_s * RENEWED_AT if auth.get("renewable") else math.inf
+        return _Login(str(auth["client_token"]), renew_s, now_s + lasts_s)
 
     def _now_s(self) -> float:
         return self.tools.clock.monotonic_us() / SECOND_US
