@@ -1,1 +1,4 @@
-"""Several clusters that run the same jobs, each fire time in one of them: pure decisions."""
+"""Pure decision logic for multi-region federation.
+
+Several clusters share the same jobs, and each fire time runs in one of them.
+"""

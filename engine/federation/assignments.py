@@ -19,16 +19,16 @@ UNCONFIRMED: Final = "has not confirmed that it can run it"
 
 
 class Assignment(Value, frozen=True, kw_only=True):
-    """What decides which regions run a job. Regions adopt the one with the highest `order`.
+    """The inputs that decide which regions run a job. Regions adopt the highest `order`.
 
-    It holds its own copy of the placement, so that regions agree on the result while an edit of
-    the placement or the job is still on its way to some of them.
+    It holds its own copy of the placement, so that regions agree on the result while an edit of the
+    placement or the job is still on its way to some of them.
 
     Attributes:
-        number: one more than that of the assignment that it replaces.
-        author: the region that wrote it.
-        job: the `namespace/name` by which the job is spread over regions. Jobs that dependencies
-            link all use the first of their names, so that they stay together.
+        number: one more than the number of the assignment that it replaces.
+        author: the region that wrote the assignment.
+        job: the `namespace/name` by which the job is spread over regions. Jobs linked by
+            dependencies all use the first of their names, so that they stay together.
         confirmed: the regions that reported that they have the job and can run it.
         problems: why each of the other regions is not confirmed.
         fallback: the region that keeps the job while none that the placement allows can take it.
@@ -48,34 +48,36 @@ class Assignment(Value, frozen=True, kw_only=True):
         return self.number, self.author
 
     def regions(self, members: Sequence[Member]) -> tuple[str, ...]:
-        """The regions that run the job while the federation has these members."""
+        """Return the regions that run the job while the federation has these members."""
         if self.fallback:
-            is_live = any(one.name == self.fallback and one.state != AWAY for one in members)
+            is_live = any(
+                member.name == self.fallback and member.state != AWAY for member in members
+            )
             return (self.fallback,) if is_live else ()
         return self.confirmed_choice(members).regions
 
     def confirmed_choice(self, members: Sequence[Member]) -> Choice:
-        """What the placement selects among the confirmed regions."""
+        """Return the regions that the job's placement selects among the confirmed ones."""
         return choose(self.placing, self.job, _only(tuple(members), self.confirmed))
 
     def allows(self, region: str, members: Sequence[Member]) -> bool:
-        """Whether the placement lets a region run the job."""
+        """Return whether the job's placement allows a region to run it."""
         return bool(choose(self.placing, self.job, _only(tuple(members), (region,))).owner)
 
     def explain(self, placing: Placing, members: Sequence[Member]) -> Choice:
-        """Where the job runs, with the reason if that differs from what `placing` selects."""
-        wanted, regions = choose(placing, self.job, members), self.regions(members)
+        """Return the regions that run the job, and why if `placing` selects different ones."""
+        preferred, regions = choose(placing, self.job, members), self.regions(members)
         reasons = [
             f"{name} {self.problems.get(name, UNCONFIRMED)}"
-            for name in wanted.regions
+            for name in preferred.regions
             if name not in regions
         ]
-        return Choice(regions, wanted.owner, "; ".join(reasons) or wanted.reason)
+        return Choice(regions, preferred.owner, "; ".join(reasons) or preferred.reason)
 
 
 @lru_cache(1_000)
 def _only(members: tuple[Member, ...], names: tuple[str, ...]) -> tuple[Member, ...]:
-    """The members, of which only those named have the capacity to run jobs."""
+    """Return the members, with zero capacity for every region that is not in `names`."""
     return tuple(
         member if member.name in names else structs.replace(member, capacity=0)
         for member in members
@@ -90,12 +92,12 @@ class Span(NamedTuple):
 
 
 class Handoff(Value, frozen=True, kw_only=True):
-    """This region's record of a shared job.
+    """This region's record of a job that is shared between regions.
 
     Attributes:
         active_from_us: the first scheduled time that this region handles. None while it does not
             run the job.
-        ballot: that of the membership under which the region became active.
+        ballot: the ballot of the membership under which the region became active.
         spans: the latest earlier periods in which it was active, under the current schedule.
     """
 
@@ -105,11 +107,11 @@ class Handoff(Value, frozen=True, kw_only=True):
     spans: tuple[Span, ...] = ()
 
     def handles(self, scheduled_us: Instant) -> bool:
-        """Whether a scheduled time is this region's to run."""
+        """Return whether this region is responsible for running a scheduled time."""
         return self.active_from_us is not None and scheduled_us >= self.active_from_us
 
     def deactivated(self, until_us: Instant) -> Handoff:
-        """The record after the region has handled the scheduled times before `until_us`."""
+        """Return the record for a region that stops running the job at `until_us`."""
         spans = self.spans
         if self.active_from_us is not None and self.active_from_us < until_us:
             spans = (*spans, Span(self.active_from_us, until_us))[-SPANS_MAX:]
@@ -117,11 +119,12 @@ class Handoff(Value, frozen=True, kw_only=True):
 
 
 class HandoffChange(Value, frozen=True, kw_only=True):
-    """What a region's record of a job should become.
+    """A requested change to a region's record of a shared job.
 
     Attributes:
         is_active: whether the region runs the job.
-        not_before_us: if it was not active: other regions handled the scheduled times before this.
+        not_before_us: for a region that becomes active, the time before which other regions handled
+            the scheduled times.
     """
 
     assignment: Assignment

@@ -26,9 +26,9 @@ from engine.federation.reports import Federation, JobReport
 from engine.federation.turns import former_runners, was_interrupted
 
 EDIT_DELAY_US: Final = 10 * SECOND_US
-"""A region stays confirmed for this long after an edit that has not reached it."""
+"""How long a region stays confirmed for a job after an edit that has not reached it."""
 REPEAT_US: Final = 5 * SECOND_US
-"""A takeover repeats at most this much of what a lost region may have run after its last report."""
+"""Longest period of a lost region's unreported runs that a takeover may run again."""
 
 NO_COPY: Final = "does not have the job"
 LINKED: Final = "cannot run a job that is linked to it by dependencies"
@@ -37,16 +37,16 @@ OUTDATED: Final = "does not have the job's latest edit"
 
 @dataclass(frozen=True)
 class SharedJob:
-    """A job in a federation.
+    """A job that is shared between the regions of a federation, as this region sees it.
 
     Attributes:
-        name: as `Assignment.job`.
-        own: this region's report on it.
-        placing: None if no placement selects it, in which case each region runs its own copy.
-        is_local: whether it was only ever edited in this region.
-        is_barred: whether its data residency excludes this region.
+        name: the name by which the job is spread over regions, as in `Assignment.job`.
+        own: this region's report on the job.
+        placing: None if no placement selects the job, in which case each region runs its own copy.
+        is_local: whether the job was only ever edited in this region.
+        is_barred: whether the job's data residency excludes this region.
         is_abandoned: whether `has_no_runner` has been true for too long to be a deletion.
-        next_us: its next scheduled time in this region.
+        next_us: the job's next scheduled time in this region.
     """
 
     federation: Federation
@@ -63,21 +63,23 @@ class SharedJob:
     @cached_property
     def reports(self) -> dict[str, JobReport]:
         """The reports of all regions that have the job."""
-        others = self.federation.others.items()
-        reports = {name: region.jobs[self.id] for name, region in others if self.id in region.jobs}
+        other_regions = self.federation.others.items()
+        reports = {
+            name: region.jobs[self.id] for name, region in other_regions if self.id in region.jobs
+        }
         return reports | {self.federation.region: self.own}
 
     @cached_property
     def _latest_edits(self) -> dict[str, Instant]:
         latest: dict[str, Instant] = {}
         for report in self.reports.values():
-            for region, at in report.edits.items():
-                latest[region] = max(at, latest.get(region, 0))
+            for region, edited_us in report.edits.items():
+                latest[region] = max(edited_us, latest.get(region, 0))
         return latest
 
     @property
     def edit_due_us(self) -> Instant:
-        """By when the latest edit should have reached every region."""
+        """The time by which the job's latest edit should have reached every region."""
         return max(self._latest_edits.values(), default=0) + EDIT_DELAY_US
 
     @property
@@ -105,11 +107,13 @@ class SharedJob:
         return bool(running) and running[0] in self.federation.current - self.reports.keys()
 
     def next_change(self) -> HandoffChange | None:
-        """How this region's record of the job should change now, if at all."""
+        """Return the next change to this region's record of the job, or None if none is due."""
         handoff = self.own.handoff
         records = [report.handoff for report in self.reports.values() if report.handoff]
         assignment = max(
-            (record.assignment for record in records), key=lambda one: one.order, default=None
+            (record.assignment for record in records),
+            key=lambda candidate: candidate.order,
+            default=None,
         )
         if self.placing is None:
             is_needed = handoff is not None and handoff.active_from_us is None
@@ -140,16 +144,17 @@ class SharedJob:
         return HandoffChange(assignment=assignment, is_active=self._is_assigned_here(assignment))
 
     def _reassigned(self, old: Assignment | None, placing: Placing) -> Assignment | None:
-        """A new assignment, if one is needed and this region is the one to write it.
+        """Return a new assignment if the job needs one and this region should write it.
 
-        That is the region that runs the job or, if there is none, the one that would run it next.
+        The region that runs the job writes it. If there is none, the region that would run it next
+        does.
         """
-        federation, here = self.federation, self.federation.region
+        federation, this_region = self.federation, self.federation.region
         if not (federation.holds_lease and federation.is_informed):
             return None
         is_abandoned = self.is_abandoned and self.has_no_runner
         running = old.regions(federation.members) if old and not is_abandoned else ()
-        if running and running[0] != here:
+        if running and running[0] != this_region:
             return None
         if not running and federation.current != federation.live:
             return None  # a region that is out of contact may be running it
@@ -160,22 +165,28 @@ class SharedJob:
         }
         new = Assignment(
             number=old.number + 1 if old else 0,
-            author=here,
+            author=this_region,
             job=self.name,
             placing=placing,
-            confirmed=tuple(one.name for one in federation.members if one.name not in problems),
+            confirmed=tuple(
+                member.name for member in federation.members if member.name not in problems
+            ),
             problems=problems,
         )
-        new = self._with_fallback(new, here if running or not old or is_abandoned else old.fallback)
+        new = self._with_fallback(
+            new, this_region if running or not old or is_abandoned else old.fallback
+        )
         if old is not None and structs.replace(new, number=old.number, author=old.author) == old:
             return None
         regions = new.regions(federation.members)
-        if not running and here != min(regions or self.reports.keys() & {here, *federation.live}):
+        if not running and this_region != min(
+            regions or self.reports.keys() & {this_region, *federation.live}
+        ):
             return None
         return new if all(self._can_take_over(name) for name in {*regions} - {*running}) else None
 
     def _with_fallback(self, assignment: Assignment, region: str) -> Assignment:
-        """Keep the job in a region while none of those that the placement allows can take it."""
+        """Keep the job in `region` while no region that its placement allows can take it."""
         members = self.federation.members
         is_waiting = (
             choose(assignment.placing, self.name, members).owner
@@ -185,7 +196,7 @@ class SharedJob:
         return structs.replace(assignment, fallback=region if is_waiting and not is_barred else "")
 
     def _problem(self, region: str, old: Assignment | None) -> str:
-        """Why a region is not confirmed. Empty if it is."""
+        """Return why a region is not confirmed for the job, or "" if it is confirmed."""
         report = self.reports.get(region)
         was_confirmed = old is not None and region in old.confirmed
         if report is None:
@@ -199,7 +210,7 @@ class SharedJob:
         return "" if is_latest or (was_confirmed and self.awaits_edit) else OUTDATED
 
     def _can_take_over(self, region: str) -> bool:
-        """Whether a region is reachable, and has the same job and placement as this one."""
+        """Return whether a region is reachable and has the same job and placement as this one."""
         if region == self.federation.region:
             return True
         report = self.reports.get(region)
@@ -216,7 +227,7 @@ class SharedJob:
         return not self.is_barred and federation.region in assignment.regions(federation.members)
 
     def _was_interrupted(self, handoff: Handoff) -> bool:
-        """Whether others took the job over under a membership that this region never saw."""
+        """Return whether the job was taken over under a membership that this region never saw."""
         register = self.federation.register
         return (
             handoff.ballot != register.accepted
@@ -227,7 +238,7 @@ class SharedJob:
         )
 
     def _may_start(self, assignment: Assignment) -> bool:
-        """Whether every region in contact has made way for this one."""
+        """Return whether every region in contact has released the job to this one."""
         federation = self.federation
         if not (federation.holds_lease and federation.is_informed):
             return False
@@ -241,7 +252,7 @@ class SharedJob:
         return True
 
     def _activation(self, assignment: Assignment) -> HandoffChange:
-        """Start after the scheduled times that other regions handled."""
+        """Return a change that starts the job after the times that other regions handled."""
         federation = self.federation
         periods = federation.handled(self.id, self.own.schedule)
         ends = [period.until_us for period in periods if period.from_us < period.until_us]
@@ -249,8 +260,11 @@ class SharedJob:
         # does not name jobs, so that period is recorded as missed instead.
         former, first = federation.register.value.former, self.next_us or self.now_us
         for member in former_runners(first, federation.region, former, assignment.regions):
-            other = federation.others.get(member.name)
-            if member.through_us - (other.progress.through_us if other else 0) > REPEAT_US:
+            former_region = federation.others.get(member.name)
+            if (
+                member.through_us - (former_region.progress.through_us if former_region else 0)
+                > REPEAT_US
+            ):
                 ends.append(member.decided(self.id) + 1)
         return HandoffChange(
             assignment=assignment, is_active=True, not_before_us=max(ends, default=0)

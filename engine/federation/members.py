@@ -1,4 +1,4 @@
-"""The regions of a federation, as a majority of them has agreed on."""
+"""The membership of a federation: its regions, as agreed by a majority of them."""
 
 from __future__ import annotations
 
@@ -8,21 +8,22 @@ from engine.core.ids import Instant, JobId
 from engine.core.value import Record
 
 ACTIVE: Final = "active"
-"""It runs what is placed there."""
+"""State of a region that runs the jobs placed in it."""
 RETURNED: Final = "returned"
-"""It was away, and is back: only jobs that prefer it run there yet."""
+"""State of a region that is back after an outage. So far it runs only jobs that prefer it."""
 AWAY: Final = "away"
-"""Nobody hears of it: others run its jobs."""
+"""State of a region that is unreachable, so that other regions run its jobs."""
 
 
 class Member(Record, frozen=True, kw_only=True):
-    """A region as it described itself when it was agreed on.
+    """A region of a federation, as it described itself when the membership was agreed.
 
-    `country` is its code of two letters, `latitude` and `longitude` are in degrees, None where it
-    does not say. Of `capacity` 0 it runs nothing, and only votes. `load` is in percent. All fire
-    times up to `through_us` that were its own are decided, but for those of the jobs that are
-    `behind`, each with its first; 0 where nobody knows. `hands_off` is set once all of its nodes
-    support handoffs.
+    `country` is a two-letter code. `latitude` and `longitude` are in degrees, or None if not given.
+    A region with `capacity` 0 runs nothing and only votes. `load` is in percent.
+
+    The region has decided all of its fire times up to `through_us` (0 if unknown), except for the
+    jobs in `behind`, each listed with its first undecided fire time. `hands_off` is set once all of
+    its nodes support handoffs.
     """
 
     name: str
@@ -38,14 +39,15 @@ class Member(Record, frozen=True, kw_only=True):
     hands_off: bool = False
 
     def decided(self, job: JobId) -> Instant:
-        """Up to when all fire times of a job are decided, if it is this region's."""
+        """Return the time up to which this region has decided all fire times of one of its jobs."""
         return min([self.through_us, *(first - 1 for key, first in self.behind if key == job)])
 
 
 class Membership(Record, frozen=True, kw_only=True):
-    """All regions, in the order of their names; `former` has them as they were, newest first.
+    """The regions of a federation, sorted by name, and its `former` memberships.
 
-    Without members a cluster is alone, and runs all its jobs.
+    Former memberships are listed newest first. A cluster without members is not federated and runs
+    all of its jobs.
     """
 
     members: tuple[Member, ...] = ()
@@ -57,5 +59,5 @@ class Membership(Record, frozen=True, kw_only=True):
         return len(self.members) > 1 and all(member.hands_off for member in self.members)
 
     def member(self, name: str) -> Member | None:
-        """One by its name."""
-        return next((one for one in self.members if one.name == name), None)
+        """Return the member region with this name, or None."""
+        return next((member for member in self.members if member.name == name), None)

@@ -1,13 +1,13 @@
-"""Documents that several regions edit: which edit holds, whoever hears of it first.
+"""Merges concurrent edits that several regions make to a document.
 
-Each region dates its edits by a hybrid logical clock: by the time, but always after all edits that
-it knows. So an edit made with knowledge of another comes after it, whatever the clocks say, and of
-edits that did not know each other the greater `Rank` holds. What a document is after any exchange
-depends on the edits alone, not on the order in which they arrived.
+Each region timestamps its edits with a hybrid logical clock: the current time, but always after
+every edit that it knows. An edit made with knowledge of another is therefore later, whatever the
+clocks show. Of two concurrent edits, the higher `Rank` wins. The merged document depends only on
+the edits, not on the order in which they arrive.
 
-How an edit is ranked is up to the placement's `conflicts`, and `joined` need not know it: an edit
-is of the whole document, or with `merge` only of the fields that it changed; and with `owner_wins`
-those count first that know the latest edit of the region whose document it is.
+The placement's `conflicts` setting determines how an edit is ranked, so `joined` does not need it.
+An edit covers the whole document, or with `merge` only the fields that it changed. With
+`owner_wins`, edits that know the latest edit of the owning region rank first.
 """
 
 from __future__ import annotations
@@ -20,11 +20,11 @@ from engine.core.value import Record
 
 Document = dict[str, Any]
 OWNERS: Final = ("owner_wins", "manual")
-"""With these an edit of the owner's region holds; with `manual` until somebody decides."""
+"""Conflict modes in which the owning region's edit wins; with `manual`, until a user decides."""
 
 
 class Rank(NamedTuple):
-    """An edit among others: the latest edit of the owner that it knew, when it was, and where."""
+    """Sort key of an edit: the owner's latest edit that it knew, its time and its region."""
 
     held: Instant
     at: Instant
@@ -32,10 +32,10 @@ class Rank(NamedTuple):
 
 
 class Stamp(Record, frozen=True, array_like=True):
-    """Which edits a document consists of: the latest of all of it, and later ones of `fields`.
+    """The edits that make up a document: the latest whole edit, and later edits of `fields`.
 
-    `seen` is the latest edit of each region that went into it, or that it overruled; it is None
-    where there is but that of all of it.
+    `seen` has the latest edit from each region that the document includes or has overruled. It is
+    None if the whole edit is the only one.
     """
 
     at: Instant
@@ -46,45 +46,45 @@ class Stamp(Record, frozen=True, array_like=True):
 
     @property
     def whole(self) -> Rank:
-        """The edit that wrote all of it."""
+        """The rank of the edit that wrote the whole document."""
         return Rank(self.held, self.at, self.region)
 
     @property
     def known(self) -> Mapping[str, Instant]:
-        """The latest edit of each region that it knows."""
+        """The time of the latest known edit from each region."""
         return {self.region: self.at} if self.seen is None else self.seen
 
     @property
     def ranks(self) -> list[Rank]:
-        """The edits that something of it is of."""
+        """The ranks of all edits that contribute to the document."""
         return [self.whole, *(self.fields or {}).values()]
 
     def rank(self, field: str) -> Rank:
-        """The edit that wrote a field."""
+        """Return the rank of the edit that last wrote a field."""
         return (self.fields or {}).get(field) or self.whole
 
     def knows(self, other: Stamp) -> bool:
-        """Whether all edits of another one went into this."""
+        """Return whether this stamp includes all edits of another stamp."""
         known = self.known
-        return all(known.get(region, 0) >= at for region, at in other.known.items())
+        return all(known.get(region, 0) >= edited_us for region, edited_us in other.known.items())
 
 
 class Edition(NamedTuple):
-    """A document as some edits made it; None where it was deleted."""
+    """A version of a document with the edits that produced it. `body` is None if deleted."""
 
     stamp: Stamp
     body: Document | None
 
 
 class Overruled(NamedTuple):
-    """An edit that does not hold, and a document as it was with it."""
+    """An edit that lost a conflict, and the document as that edit left it."""
 
     rank: Rank
     body: Document | None
 
 
 class Joined(NamedTuple):
-    """What two editions make, and what of them was overruled by somebody who did not know it."""
+    """The merge of two editions of a document, and the concurrent edits that it overruled."""
 
     edition: Edition
     lost: tuple[Overruled, ...] = ()
@@ -100,59 +100,63 @@ def edited(
     conflicts: str = "newest",
     is_owner: bool = False,
 ) -> Edition:
-    """The edition that an edit makes of the one before.
+    """Return the new edition of a document after an edit.
 
     Args:
-        before: None where there was none.
-        body: the document as it is after the edit; None where that deleted it.
-        at: when that was, by the clock of its region.
-        region: where.
-        latest: the latest edit of any document that this region knows.
-        conflicts: as the placement of the document has it.
-        is_owner: whether the document is this region's.
+        before: the previous edition, or None if there was none.
+        body: the document after the edit, or None if the edit deleted it.
+        at: the time of the edit, by the clock of its region.
+        region: the region in which the edit was made.
+        latest: the time of the latest edit of any document that this region knows.
+        conflicts: the conflict mode of the document's placement.
+        is_owner: whether this region owns the document.
     """
     stamp = before.stamp if before else None
     at = max(at, 1 + max([latest, *(stamp.known.values() if stamp else ())]))
-    held = at if is_owner and conflicts in OWNERS else max(stamp.ranks).held if stamp else 0
+    owner_edit_us = (
+        at if is_owner and conflicts in OWNERS else max(stamp.ranks).held if stamp else 0
+    )
     seen = {**stamp.known, region: at} if stamp else {region: at}
     if conflicts == "merge" and before and before.body is not None and body is not None:
         old, new = dict(leaves(before.body)), dict(leaves(body))
         changed = {path for path in old | new if not _same(old, new, path)}
-        fields = (before.stamp.fields or {}) | dict.fromkeys(changed, Rank(held, at, region))
+        fields = (before.stamp.fields or {}) | dict.fromkeys(
+            changed, Rank(owner_edit_us, at, region)
+        )
         whole = before.stamp.whole
         return Edition(_stamp(whole, fields, seen), body)
-    return Edition(_stamp(Rank(held, at, region), {}, seen), body)
+    return Edition(_stamp(Rank(owner_edit_us, at, region), {}, seen), body)
 
 
-def joined(one: Edition, other: Edition) -> Joined:
-    """What both make together; the same whichever comes first, and however often."""
-    mine, theirs = one.stamp, other.stamp
+def joined(first: Edition, second: Edition) -> Joined:
+    """Merge two editions of a document. The merge is commutative and idempotent."""
+    first_stamp, second_stamp = first.stamp, second.stamp
     seen = {
-        region: max(mine.known.get(region, 0), theirs.known.get(region, 0))
-        for region in {**mine.known, **theirs.known}
+        region: max(first_stamp.known.get(region, 0), second_stamp.known.get(region, 0))
+        for region in {**first_stamp.known, **second_stamp.known}
     }
-    if mine.whole != theirs.whole:
-        winner = max(one, other, key=lambda edition: edition.stamp.whole)
+    if first_stamp.whole != second_stamp.whole:
+        winner = max(first, second, key=lambda edition: edition.stamp.whole)
         fields, body = winner.stamp.fields or {}, winner.body
     else:
-        fields, body = _by_field(one, other)
-    whole = max(mine.whole, theirs.whole)
+        fields, body = _by_field(first, second)
+    whole = max(first_stamp.whole, second_stamp.whole)
     edition = Edition(_stamp(whole, fields, seen), body)
-    lost = (_lost(one, theirs, edition), _lost(other, mine, edition))
+    lost = (_lost(first, second_stamp, edition), _lost(second, first_stamp, edition))
     return Joined(edition, tuple(filter(None, lost)))
 
 
-def _by_field(one: Edition, other: Edition) -> tuple[dict[str, Rank], Document | None]:
-    """The later of each field, of editions that the same edit wrote as a whole."""
-    if one.body is None or other.body is None:  # that edit deleted it
+def _by_field(first: Edition, second: Edition) -> tuple[dict[str, Rank], Document | None]:
+    """Merge two editions that share their whole edit, taking the later value of each field."""
+    if first.body is None or second.body is None:  # the shared edit deleted the document
         return {}, None
-    mine, theirs = dict(leaves(one.body)), dict(leaves(other.body))
-    edits = (one.stamp.fields or {}) | (other.stamp.fields or {})
-    ranks = {path: max(one.stamp.rank(path), other.stamp.rank(path)) for path in edits}
+    first_fields, second_fields = dict(leaves(first.body)), dict(leaves(second.body))
+    edits = (first.stamp.fields or {}) | (second.stamp.fields or {})
+    ranks = {path: max(first.stamp.rank(path), second.stamp.rank(path)) for path in edits}
     values = {}
-    for path in sorted({*mine, *theirs}):
-        rank = ranks.get(path, one.stamp.whole)
-        source = mine if rank == one.stamp.rank(path) else theirs
+    for path in sorted({*first_fields, *second_fields}):
+        rank = ranks.get(path, first.stamp.whole)
+        source = first_fields if rank == first.stamp.rank(path) else second_fields
         if path in source and not any(
             later > rank and _is_within(edit, path) for edit, later in ranks.items()
         ):
@@ -160,25 +164,25 @@ def _by_field(one: Edition, other: Edition) -> tuple[dict[str, Rank], Document |
     return ranks, document(values)
 
 
-def _is_within(one: str, other: str) -> bool:
-    """Whether one of two fields would be a part of the other, which is no document then."""
-    return one.startswith(f"{other}/") or other.startswith(f"{one}/")
+def _is_within(path: str, other_path: str) -> bool:
+    """Return whether one field path is nested in the other, so that both cannot have values."""
+    return path.startswith(f"{other_path}/") or other_path.startswith(f"{path}/")
 
 
-def _lost(one: Edition, other: Stamp, result: Edition) -> Overruled | None:
-    """The edition, if the result lacks something of it that the other one did not know."""
-    if one.body is None or result.body is None:
-        is_gone = (one.body is None) != (result.body is None)
-        ranks = one.stamp.ranks if is_gone else []
+def _lost(edition: Edition, other_stamp: Stamp, result: Edition) -> Overruled | None:
+    """Return an edition's edit that the merge discarded without the other side knowing it."""
+    if edition.body is None or result.body is None:
+        is_gone = (edition.body is None) != (result.body is None)
+        ranks = edition.stamp.ranks if is_gone else []
     else:
-        mine, now = dict(leaves(one.body)), dict(leaves(result.body))
-        ranks = [one.stamp.rank(path) for path in mine | now if not _same(mine, now, path)]
-    unknown = [rank for rank in ranks if rank.at > other.known.get(rank.region, 0)]
-    return Overruled(max(unknown), one.body) if unknown else None
+        before, now = dict(leaves(edition.body)), dict(leaves(result.body))
+        ranks = [edition.stamp.rank(path) for path in before | now if not _same(before, now, path)]
+    unknown = [rank for rank in ranks if rank.at > other_stamp.known.get(rank.region, 0)]
+    return Overruled(max(unknown), edition.body) if unknown else None
 
 
 def _stamp(whole: Rank, fields: dict[str, Rank], seen: dict[str, Instant]) -> Stamp:
-    """In the one way to say it, so that equal ones are equal."""
+    """Build a stamp in canonical form, so that equivalent stamps compare equal."""
     is_plain = seen == {whole.region: whole.at}
     return Stamp(
         whole.at,
@@ -190,18 +194,19 @@ def _stamp(whole: Rank, fields: dict[str, Rank], seen: dict[str, Instant]) -> St
 
 
 def common_clock(ahead_us: Iterable[int]) -> int:
-    """How far a region is ahead of the clock by which all date their edits.
+    """Return how far this region's clock is ahead of the shared clock that dates edits.
 
-    That is the middle one of theirs, and of two the one behind: one that is wrong is outvoted.
-
-    Args:
-        ahead_us: how far this region is ahead of each other one.
+    The shared clock is the median of the regions' clocks, or the slower of the middle two, so a
+    single wrong clock is outvoted.
 
     >>> common_clock([5, 7]), common_clock([-3_600, 0]), common_clock([3_600]), common_clock([])
     (5, 0, 3600, 0)
+
+    Args:
+        ahead_us: how far this region's clock is ahead of each other region's.
     """
-    known = sorted([0, *ahead_us])
-    return known[len(known) // 2]
+    offsets = sorted([0, *ahead_us])
+    return offsets[len(offsets) // 2]
 
 
 # ---- fields -------------------------------------------------------------------------------------
@@ -209,14 +214,14 @@ def common_clock(ahead_us: Iterable[int]) -> int:
 _ABSENT: Final = object()
 
 
-def _same(one: Mapping[str, Any], other: Mapping[str, Any], path: str) -> bool:
-    return bool(one.get(path, _ABSENT) == other.get(path, _ABSENT))
+def _same(fields: Mapping[str, Any], other_fields: Mapping[str, Any], path: str) -> bool:
+    return bool(fields.get(path, _ABSENT) == other_fields.get(path, _ABSENT))
 
 
 def leaves(body: Mapping[str, Any], above: str = "") -> Iterator[tuple[str, Any]]:
-    """Each field of a document that has none within, under its path as RFC 6901 writes it.
+    """Yield each leaf field of a document with its JSON Pointer path (RFC 6901).
 
-    What could have some, and has none, stands under the empty name in it.
+    An empty object is yielded under the empty name inside it.
 
     >>> dict(leaves({"name": "a", "tags": {"a/b": "c"}, "steps": {}}))
     {'/name': 'a', '/tags/a~1b': 'c', '/steps/': {}}
@@ -232,19 +237,19 @@ def leaves(body: Mapping[str, Any], above: str = "") -> Iterator[tuple[str, Any]
 
 
 def document(fields: Mapping[str, Any]) -> Document:
-    """The document that has these fields.
+    """Build a nested document from leaf fields that are keyed by JSON Pointer path.
 
     >>> document({"/name": "a", "/tags/": {}, "/tags/a~1b": "c", "/steps/": {}})
     {'name': 'a', 'tags': {'a/b': 'c'}, 'steps': {}}
     """
-    made: Document = {}
+    root: Document = {}
     for path, value in fields.items():
-        place = made
+        parent = root
         *above, last = (
             part.replace("~1", "/").replace("~0", "~") for part in path.removeprefix("/").split("/")
         )
         for name in above:
-            place = place.setdefault(name, {})
+            parent = parent.setdefault(name, {})
         if last:
-            place[last] = value
-    return made
+            parent[last] = value
+    return root

@@ -1,8 +1,8 @@
-"""A region's part in agreeing who runs what: it hears of the others, and holds a lease by majority.
+"""One region's side of the federation's membership protocol: heartbeats and leases.
 
-A region runs what is placed there only while more than half of all granted that lately, under the
-membership that it knows. A lost region has stopped by itself before another one takes over, and so
-no clock is compared with another: each measures lengths of time alone.
+A region runs the jobs placed in it only while a majority of all regions has recently granted it a
+lease under the membership that it knows. A lost region therefore stops by itself before another
+takes over. Clocks are never compared; each region only measures durations.
 """
 
 from __future__ import annotations
@@ -24,27 +24,28 @@ from engine.federation.register import NONE, Ballot, Register, is_majority
 
 BEAT_S: Final = 1.0
 LEASE_US: Final = 5 * SECOND_US
-"""So long a region may run jobs after it was granted that."""
+"""How long a region may run jobs after it has been granted a lease."""
 DRIFT_US: Final = LEASE_US // 10
-"""A holder counts so much less: clocks of machines run differently by far less than a tenth."""
+"""Margin by which a region shortens its own lease. Real clock drift is far below this 10%."""
 LOST_US: Final = LEASE_US
-"""A region of which nobody heard for so long is away."""
+"""Time without a heartbeat at any region after which a region is marked as away."""
 SETTLE_US: Final = 300 * SECOND_US
-"""A region that came back has stayed once it was there for so long."""
+"""Time for which a returned region must stay reachable before it is fully active again."""
 FRESH_US: Final = 3 * SECOND_US
-"""What another region says of a third one counts for so long."""
+"""How long one region's report about a third region is considered current."""
 LOAD_US: Final = 60 * SECOND_US
-"""Loads are agreed on anew so often at most."""
+"""Minimum interval between updates of the regions' agreed loads."""
 ANSWER_US: Final = 5 * SECOND_US
-"""Answers to a proposal are waited for so long."""
+"""Timeout for the responses to a membership proposal."""
 LATE_S: Final = 0.5
 FORMER_MAX: Final = 8
 
 
 class Beat(Record, frozen=True, kw_only=True):
-    """What a region says of itself, each second: how it is, and how long ago it heard of whom.
+    """Heartbeat that a region sends every second, with its state and its last contacts.
 
-    `regions` is how many its federation has, and `knows` names those that people told it of.
+    `hears` has the time since it last had a heartbeat from each region. `regions` is the size of
+    its federation, and `knows` lists the regions that users have configured in it.
     """
 
     about: Member
@@ -55,7 +56,7 @@ class Beat(Record, frozen=True, kw_only=True):
 
 
 class Reply(Record, frozen=True, kw_only=True):
-    """The answer: the other one's own beat, and its value where that is newer."""
+    """Response to a region heartbeat: the receiver's heartbeat, and its membership if newer."""
 
     beat: Beat
     grants: bool = False
@@ -63,10 +64,10 @@ class Reply(Record, frozen=True, kw_only=True):
 
 
 class Promise(Record, frozen=True, kw_only=True):
-    """The answer to who wants to replace the value; `ballot` is what it promised.
+    """Response to a proposal to change the membership. `ballot` is the promised ballot.
 
-    `leases` says how long those that it granted may last, and `said` what each region said last of
-    itself under the accepted value.
+    `leases` has the remaining time of the leases that the region granted. `said` has each region's
+    latest description of itself under the accepted membership.
     """
 
     is_given: bool
@@ -78,23 +79,23 @@ class Promise(Record, frozen=True, kw_only=True):
 
 
 class Others(Protocol):
-    """Reaches other regions; each call raises a `ChronosError` where there is no answer."""
+    """Sends membership messages to other regions. Calls raise `ChronosError` on no response."""
 
     async def beat(self, region: str, beat: Beat) -> Reply:
-        """Say how this one is."""
+        """Send this region's heartbeat to another region and return its reply."""
         ...
 
     async def prepare(self, region: str, ballot: Ballot) -> Promise:
-        """Ask it to take part in no earlier proposal."""
+        """Request a region's promise to reject membership proposals with lower ballots."""
         ...
 
     async def accept(self, region: str, ballot: Ballot, value: Membership) -> bool:
-        """Have it take a value."""
+        """Send a region a membership to accept, and return whether it accepted."""
         ...
 
 
 class _Known:
-    """What one region said last."""
+    """The latest heartbeat from a region and the time at which it arrived."""
 
     def __init__(self, beat: Beat, at_us: int):
         self.beat = beat
@@ -105,17 +106,18 @@ T = TypeVar("T")
 
 
 class Peer:
-    """See the module. All of it runs in one event loop.
+    """This region's participant in the membership protocol. It runs in one event loop.
 
     Args:
-        name: this region's.
-        register: what it promised and accepted, from its log.
-        keep: has its log keep another one; raises a `ChronosError` where that is not sure.
-        others: reaches the other regions.
-        about: how this region is now.
-        knows: the regions that people told it of, without itself.
-        clock_us: a clock that never leaps.
-        on_change: told when it may run jobs again, or others may.
+        name: this region's name.
+        register: what this region has promised and accepted, read from its log.
+        keep: stores a new register in the log, or raises `ChronosError` if the write is not
+            confirmed.
+        others: sends messages to the other regions.
+        about: returns this region's current description.
+        knows: returns the other regions that users have configured.
+        clock_us: a monotonic clock.
+        on_change: called when this region may run jobs again, or the membership changes.
     """
 
     def __init__(
@@ -142,23 +144,23 @@ class Peer:
         self._lock = asyncio.Lock()
         self._known: dict[str, _Known] = {}
         self._granted_us: dict[str, int] = {}
-        """When this region sent the latest beat for which another one granted it a lease."""
+        """For each region, the send time of the latest heartbeat for which it granted a lease."""
         self._leased_us: dict[str, int] = {}
-        """When this region granted others theirs."""
+        """For each other region, the time at which this region last granted it a lease."""
         self._back_us: dict[str, int] = {}
         self._differs_us: int | None = None
         self._loads_us = 0
         self._replaced: Ballot | None = None
-        """The ballot of a value that the other members have replaced by one without this region."""
+        """Ballot of a membership that the other regions replaced with one without this region."""
         self._asks: dict[str, asyncio.Task[None]] = {}
         self.faults: dict[str, str] = {}
-        """Why a region does not answer, or cannot be one of this federation."""
+        """For each failing region, why it does not respond or cannot join this federation."""
 
-    # ---- what this region may do --------------------------------------------------------------
+    # ---- this region's status --------------------------------------------------------------------
 
     @property
     def holds(self) -> bool:
-        """Whether it may run what is placed here."""
+        """Whether this region holds the lease that lets it run the jobs placed in it."""
         members = self.register.value.members
         if len(members) < 2:
             return True
@@ -167,35 +169,35 @@ class Peer:
         if len(members) == 2:  # neither can be replaced without the other's promise
             return True
         since_us = self._clock_us() - LEASE_US + DRIFT_US
-        granted = {one for one, at_us in self._granted_us.items() if at_us > since_us}
+        granted = {region for region, at_us in self._granted_us.items() if at_us > since_us}
         return is_majority({self.name, *granted}, members)
 
     @property
     def looks(self) -> bool:
-        """Whether others may be there that it has not heard of, since it has only begun."""
+        """Whether this region has just started and may not have reached its peers yet."""
         is_alone = len(self.register.value.members) < 2
         return is_alone and self._clock_us() - self._born_us < LOST_US and any(self._knows())
 
     def said(self, region: str) -> Member | None:
-        """What another region said last of itself under the present value."""
-        known = self._known.get(region)
-        is_valid = known is not None and known.beat.ballot == self.register.accepted
-        return known.beat.about if known and is_valid else None
+        """Return another region's latest description of itself under the current membership."""
+        heartbeat = self._known.get(region)
+        is_valid = heartbeat is not None and heartbeat.beat.ballot == self.register.accepted
+        return heartbeat.beat.about if heartbeat and is_valid else None
 
     def silence_us(self, region: str) -> int:
-        """For how long nobody who is heard here has heard of a region."""
+        """Return the time since this region, or one it can reach, had contact with a region."""
         now = self._clock_us()
-        known = self._known.get(region)
-        found = [now - (known.at_us if known else self._born_us)]
-        for name, other in self._known.copy().items():  # other threads ask, too
-            if name != region and now - other.at_us < FRESH_US and region in other.beat.hears:
-                found.append(now - other.at_us + other.beat.hears[region])
-        return min(found)
+        heartbeat = self._known.get(region)
+        silences = [now - (heartbeat.at_us if heartbeat else self._born_us)]
+        for name, peer in self._known.copy().items():  # copied because other threads call this too
+            if name != region and now - peer.at_us < FRESH_US and region in peer.beat.hears:
+                silences.append(now - peer.at_us + peer.beat.hears[region])
+        return min(silences)
 
-    # ---- what others ask ----------------------------------------------------------------------
+    # ---- requests from other regions -------------------------------------------------------------
 
     def answer(self, beat: Beat) -> Reply:
-        """Another region says how it is, and asks for a lease."""
+        """Handle another region's heartbeat, and grant it a lease if their ballots match."""
         register, name = self.register, beat.about.name
         self._hear(beat)
         grants = register.is_settled and register.accepted == beat.ballot
@@ -206,30 +208,30 @@ class Peer:
         return Reply(beat=self._beat(), grants=grants, value=value)
 
     async def promise(self, ballot: Ballot) -> Promise:
-        """Another region, or this one, wants to replace the value."""
+        """Handle a request from any region, including this one, to promise a new ballot."""
         members = self.register.value.members
         is_stranger = len(members) > 1 and self.register.value.member(ballot.region) is None
         async with self._lock:
             promised = None if is_stranger else self.register.promise(ballot)
             if promised is None:
                 return Promise(is_given=False, ballot=self.register.promised)
-            self.register = promised  # from now on nothing begins here, and then the log has all
+            self.register = promised  # no run starts here from now on, so the log is complete
             await self._keep(promised)
         now, born = self._clock_us(), self._born_us
-        names = {one.name for one in members}
-        leases = {one: self._leased_us.get(one, born) + LEASE_US - now for one in names}
-        said = {one: self.said(one) for one in names} | {self.name: self._about()}
+        names = {member.name for member in members}
+        leases = {region: self._leased_us.get(region, born) + LEASE_US - now for region in names}
+        reported = {region: self.said(region) for region in names} | {self.name: self._about()}
         return Promise(
             is_given=True,
             ballot=ballot,
             accepted=promised.accepted,
             value=promised.value,
-            leases={one: left_us for one, left_us in leases.items() if left_us > 0},
-            said={name: one for name, one in said.items() if one is not None},
+            leases={region: left_us for region, left_us in leases.items() if left_us > 0},
+            said={name: member for name, member in reported.items() if member is not None},
         )
 
     async def accept(self, ballot: Ballot, value: Membership) -> bool:
-        """Take a value; whether it did."""
+        """Accept a proposed membership if its ballot allows, and return whether it was accepted."""
         if value.member(self.name) is None:
             return False
         async with self._lock:
@@ -240,10 +242,10 @@ class Peer:
                 self._on_change()
             return accepted is not None
 
-    # ---- what it does by itself ---------------------------------------------------------------
+    # ---- heartbeats ------------------------------------------------------------------------------
 
     async def run(self) -> None:
-        """Take part until cancelled."""
+        """Send heartbeats and propose membership changes until cancelled."""
         try:
             while True:
                 self._ask_all()
@@ -254,16 +256,16 @@ class Peer:
                 task.cancel()
 
     def _names(self) -> set[str]:
-        """All other regions that there may be."""
-        members = {one.name for one in self.register.value.members}
+        """Return the names of all other regions that are configured or are members."""
+        members = {member.name for member in self.register.value.members}
         return {*self._knows()} | (members - {self.name})
 
     def _ask_all(self) -> None:
-        """Send each region a beat, unless it still owes the answer to one."""
+        """Send a heartbeat to each region that has responded to the previous one."""
         names = self._names()
-        for gone in (self._known.keys() | self.faults.keys()) - names:
-            self._known.pop(gone, None)
-            self.faults.pop(gone, None)
+        for removed in (self._known.keys() | self.faults.keys()) - names:
+            self._known.pop(removed, None)
+            self.faults.pop(removed, None)
         for name in sorted(names):
             if name not in self._asks or self._asks[name].done():
                 self._asks[name] = asyncio.create_task(self._ask(name), name=f"region {name}")
@@ -273,13 +275,15 @@ class Peer:
         try:
             reply = await self._others.beat(name, self._beat())
             if reply.beat.about.name != name:
-                self.faults[name] = f"it calls itself {reply.beat.about.name or 'no region'}"
+                self.faults[name] = (
+                    f"the cluster identifies itself as {reply.beat.about.name or 'no region'}"
+                )
                 return
             self.faults.pop(name, None)
             self._hear(reply.beat)
             if reply.grants and ballot == self.register.accepted:
-                held, self._granted_us[name] = self.holds, sent_us
-                if not held and self.holds:
+                had_lease, self._granted_us[name] = self.holds, sent_us
+                if not had_lease and self.holds:
                     self._on_change()
             if reply.value is not None:
                 await self.accept(reply.beat.ballot, reply.value)
@@ -290,13 +294,14 @@ class Peer:
                 await self._others.accept(name, register.accepted, register.value)
         except ChronosError as error:
             self.faults[name] = str(error)
-        except Exception as error:  # nothing awaits this task; the next beat starts another
+        except Exception as error:  # nothing awaits this task; the next heartbeat starts another
             report_item_failure("region", name, error)
 
     def _is_left_out_by(self, beat: Beat) -> bool:
-        """Whether a fellow member that sent no value has a newer one, which must lack this region.
+        """Return whether a fellow member has a newer membership that excludes this region.
 
-        That happens if regions join at the same time. This one then asks to be let in again.
+        Such a member replies with a higher ballot but no membership. This happens if regions join
+        at the same time, and this region then requests to join again.
         """
         is_member = self.register.value.member(beat.about.name) is not None
         return is_member and beat.regions > 1 and beat.ballot > self.register.accepted
@@ -307,17 +312,17 @@ class Peer:
             about=self._about(),
             ballot=register.accepted,
             regions=1 if self._replaced == register.accepted else len(register.value.members),
-            hears={name: now - one.at_us for name, one in self._known.items()},
+            hears={name: now - heartbeat.at_us for name, heartbeat in self._known.items()},
             knows=tuple(self._knows()),
         )
 
     def _hear(self, beat: Beat) -> None:
         self._known[beat.about.name] = _Known(beat, self._clock_us())
 
-    # ---- who belongs to it --------------------------------------------------------------------
+    # ---- membership changes ----------------------------------------------------------------------
 
     async def _consider(self) -> None:
-        """Propose what the regions should be, if that differs; those who are there take turns."""
+        """Propose a membership change if one is needed. Reachable regions take turns to do so."""
         now, members = self._clock_us(), self.register.value.members
         is_agreed = self.register.is_settled and not self._has_stray_member()
         if is_agreed and self._wanted(members) == members:
@@ -325,113 +330,128 @@ class Peer:
             return
         if self._differs_us is None:
             self._differs_us = now
-        there = {one.name for one in members if self._is_there(one.name)}
-        turn = 2 * sorted({*there, self.name}).index(self.name) + (not self.register.is_settled)
+        reachable = {member.name for member in members if self._is_there(member.name)}
+        turn = 2 * sorted({*reachable, self.name}).index(self.name) + (not self.register.is_settled)
         if now - self._differs_us >= turn * BEAT_S * SECOND_US:
             self._differs_us = None
-            with suppress(ChronosError):  # it is tried again at the next look
+            with suppress(ChronosError):  # retried at the next heartbeat
                 await self._propose()
 
     def _has_stray_member(self) -> bool:
-        """Whether a member takes itself to be alone, under a ballot that this value cannot replace.
+        """Return whether a member believes it is alone, under a ballot higher than the current one.
 
-        That happens if it proposed while the others were letting it in.
+        This happens if it made a proposal while the other regions were admitting it.
         """
         register = self.register
         return any(
-            known.beat.regions < 2
-            and known.beat.ballot > register.accepted
-            and self.name in known.beat.knows
+            heartbeat.beat.regions < 2
+            and heartbeat.beat.ballot > register.accepted
+            and self.name in heartbeat.beat.knows
             and register.value.member(name) is not None
             and self._is_there(name)
-            for name, known in self._known.items()
+            for name, heartbeat in self._known.items()
         )
 
     def _is_there(self, name: str) -> bool:
         return self.silence_us(name) < FRESH_US
 
     def _wanted(self, members: tuple[Member, ...]) -> tuple[Member, ...]:
-        """How the regions should be, by what this one knows."""
-        own = self._about()
-        knows = {own.name, *self._knows()}
-        if len(knows) == 1:  # people took all others away: it leaves them
-            return members if len(members) < 2 else (_fresh(own),)
-        if len(members) < 2 and any(one.beat.regions > 1 for one in self._known.values()):
-            return members  # they are several already, and let this one in
-        there = [one.beat for one in self._known.values() if self._is_there(one.beat.about.name)]
-        knows = knows.union(*(one.knows for one in there))
-        if any(one.state != AWAY and not self._is_heard(one.name) for one in members):
-            knows |= {one.name for one in members}  # who is not heard may know of others
-        found = {one.name: self._next(one, members) for one in members if one.name in knows}
-        new = {own.name, *(one.about.name for one in there if self._may_join(one))} - found.keys()
-        found |= {name: _fresh(self._described(name)) for name in new}
-        return tuple(found[name] for name in sorted(found)) if len(found) > 1 else members
+        """Return the members that the federation should have, based on what this region knows."""
+        this_region = self._about()
+        knows = {this_region.name, *self._knows()}
+        if len(knows) == 1:  # users removed all other regions, so leave the federation
+            return members if len(members) < 2 else (_fresh(this_region),)
+        if len(members) < 2 and any(
+            heartbeat.beat.regions > 1 for heartbeat in self._known.values()
+        ):
+            return members  # a federation exists already and will admit this region
+        live_beats = [
+            heartbeat.beat
+            for heartbeat in self._known.values()
+            if self._is_there(heartbeat.beat.about.name)
+        ]
+        knows = knows.union(*(beat.knows for beat in live_beats))
+        if any(member.state != AWAY and not self._is_heard(member.name) for member in members):
+            knows |= {member.name for member in members}  # an unreachable region may know of others
+        by_name = {
+            member.name: self._next(member, members) for member in members if member.name in knows
+        }
+        new = {
+            this_region.name,
+            *(beat.about.name for beat in live_beats if self._may_join(beat)),
+        } - by_name.keys()
+        by_name |= {name: _fresh(self._described(name)) for name in new}
+        return tuple(by_name[name] for name in sorted(by_name)) if len(by_name) > 1 else members
 
     def _may_join(self, beat: Beat) -> bool:
-        """Whether a region wants this one, and is in no other federation."""
+        """Return whether a region has this one configured and is in no other federation."""
         return beat.regions < 2 and self.name in beat.knows
 
     def _is_heard(self, name: str) -> bool:
         return name == self.name or (name in self._known and self._is_there(name))
 
     def _described(self, name: str) -> Member:
-        own = self._about()
-        return own if name == own.name else self._known[name].beat.about
+        this_region = self._about()
+        return this_region if name == this_region.name else self._known[name].beat.about
 
-    def _next(self, one: Member, members: tuple[Member, ...]) -> Member:
-        """How a region should be agreed on, that was so until now."""
-        now, name = self._clock_us(), one.name
+    def _next(self, member: Member, members: tuple[Member, ...]) -> Member:
+        """Return the state and load that an existing member should have in the next membership."""
+        now, name = self._clock_us(), member.name
         is_own = name == self.name
-        state = one.state
+        state = member.state
         if not is_own and self.silence_us(name) >= LOST_US:
-            # Of two regions, neither knows whether the other is lost or it is itself cut off.
-            return structs.replace(one, state=AWAY) if len(members) > 2 else one
+            # With two regions, neither can tell whether the other is down or it is itself cut off.
+            return structs.replace(member, state=AWAY) if len(members) > 2 else member
         if not is_own and name not in self._known:
-            return one  # others hear of it
+            return member  # other regions can reach it
         if state == AWAY and (is_own or self._is_there(name)):
             state = RETURNED
         if state != RETURNED:
             self._back_us.pop(name, None)
         elif now - self._back_us.setdefault(name, now) >= SETTLE_US:
             state = ACTIVE
-        said = self._described(name)
+        reported = self._described(name)
         is_time = now - self._loads_us >= LOAD_US
-        load = next_load(one.load, said.load) if is_time else one.load
-        return structs.replace(_fresh(said), state=state, load=load)
+        load = next_load(member.load, reported.load) if is_time else member.load
+        return structs.replace(_fresh(reported), state=state, load=load)
 
     async def _propose(self) -> None:
-        """Have the regions agree on what they should be.
+        """Run one round of consensus to replace the federation's membership.
 
         Raises:
-            ChronosError: this region's own log did not take it.
+            ChronosError: this region could not write to its own log.
         """
-        known = [one.beat.ballot.number for one in self._known.values()]
-        ballot = Ballot(max(self.register.promised.number, *known, 0) + 1, self.name)
+        numbers = [heartbeat.beat.ballot.number for heartbeat in self._known.values()]
+        ballot = Ballot(max(self.register.promised.number, *numbers, 0) + 1, self.name)
         names = {*self._names(), ballot.region}
         promises = await self._gather(names, lambda name: self._prepared(name, ballot))
-        given = {name: one for name, one in promises.items() if one.is_given}
-        if ballot.region not in given:
+        granted = {name: promise for name, promise in promises.items() if promise.is_given}
+        if ballot.region not in granted:
             return
-        # What a region accepted while it was alone never replaces the value of a federation.
-        newest = max(given.values(), key=lambda one: (len(one.value.members) > 1, one.accepted))
+        # A membership that a region accepted while alone never replaces that of a federation.
+        newest = max(
+            granted.values(), key=lambda promise: (len(promise.value.members) > 1, promise.accepted)
+        )
         members = newest.value.members or (_fresh(self._about()),)
-        wanted = self._wanted(newest.value.members) or members
-        is_leaving = len(wanted) == 1
-        if not (is_majority({*given}, wanted) and (is_leaving or is_majority({*given}, members))):
+        desired = self._wanted(newest.value.members) or members
+        is_leaving = len(desired) == 1
+        if not (
+            is_majority({*granted}, desired) and (is_leaving or is_majority({*granted}, members))
+        ):
             return
-        # Who promised has stopped. The others stop when their lease is over.
+        # Regions that promised have stopped running jobs. The others stop when their leases expire.
         left_us = [
-            one.leases.get(member.name, 0)
-            for one in given.values()
+            promise.leases.get(member.name, 0)
+            for promise in granted.values()
             for member in members
-            if member.name not in given and len(members) > 2
+            if member.name not in granted and len(members) > 2
         ]
         await asyncio.sleep(max(left_us, default=0) / SECOND_US)
-        ended = tuple(_ended(one, newest.accepted, given) for one in members)
-        value = Membership(members=wanted, former=(ended, *newest.value.former)[:FORMER_MAX])
-        accepted = await self._gather({*given}, lambda name: self._accepted(name, ballot, value))
-        taken = {name for name, is_taken in accepted.items() if is_taken}
-        if is_majority(taken, wanted):
+        ended = tuple(_ended(member, newest.accepted, granted) for member in members)
+        value = Membership(members=desired, former=(ended, *newest.value.former)[:FORMER_MAX])
+        accepted = await self._gather({*granted}, lambda name: self._accepted(name, ballot, value))
+        acceptors = {name for name, is_taken in accepted.items() if is_taken}
+        if is_majority(acceptors, desired):
             self._loads_us = self._clock_us()
 
     async def _prepared(self, name: str, ballot: Ballot) -> Promise:
@@ -444,40 +464,40 @@ class Peer:
             self.accept(ballot, value) if is_own else self._others.accept(name, ballot, value)
         )
 
-    async def _gather(self, names: set[str], ask: Callable[[str], Awaitable[T]]) -> dict[str, T]:
-        """The answers of those that gave one; who is lost is not waited for."""
-        asked = {name: asyncio.ensure_future(ask(name)) for name in sorted(names)}
+    async def _gather(self, names: set[str], call: Callable[[str], Awaitable[T]]) -> dict[str, T]:
+        """Call several regions and return the responses, without waiting for unreachable ones."""
+        calls = {name: asyncio.ensure_future(call(name)) for name in sorted(names)}
         end = self._clock_us() + ANSWER_US
         try:
-            waiting: set[asyncio.Future[T]] = set(asked.values())
+            waiting: set[asyncio.Future[T]] = set(calls.values())
             while waiting and self._clock_us() < end:
                 _, waiting = await asyncio.wait(
                     waiting, timeout=LATE_S, return_when=asyncio.FIRST_COMPLETED
                 )
-                late = [name for name, one in asked.items() if one in waiting]
+                late = [name for name, future in calls.items() if future in waiting]
                 if not any(map(self._is_heard, late)):
                     break
-            done = {name: one for name, one in asked.items() if one.done()}
-            faults = {name for name, one in done.items() if _failed(one)}
-            return {name: one.result() for name, one in done.items() if name not in faults}
+            done = {name: future for name, future in calls.items() if future.done()}
+            failed = {name for name, future in done.items() if _failed(future)}
+            return {name: future.result() for name, future in done.items() if name not in failed}
         finally:
-            for one in asked.values():
-                one.cancel()
+            for future in calls.values():
+                future.cancel()
 
 
-def _failed(answer: asyncio.Future[T]) -> bool:
-    """Whether there is no answer, for a reason that may pass."""
-    return isinstance(answer.exception(), ChronosError)
+def _failed(future: asyncio.Future[T]) -> bool:
+    """Return whether a call to a region failed with an error that may be temporary."""
+    return isinstance(future.exception(), ChronosError)
 
 
-def _fresh(one: Member) -> Member:
-    """A region at the begin of a membership: it has decided nothing under that."""
-    return structs.replace(one, through_us=0, behind=())
+def _fresh(member: Member) -> Member:
+    """Return a member as it starts a new membership, with no fire times decided yet."""
+    return structs.replace(member, through_us=0, behind=())
 
 
-def _ended(one: Member, ballot: Ballot, given: dict[str, Promise]) -> Member:
-    """A region at the end of a membership: with the last that is known of what it decided."""
-    promises = [other for other in given.values() if other.accepted == ballot]
-    said = [found for other in promises if (found := other.said.get(one.name))]
-    last = max(said, key=lambda found: found.through_us, default=_fresh(one))
-    return structs.replace(one, through_us=last.through_us, behind=last.behind)
+def _ended(member: Member, ballot: Ballot, granted: dict[str, Promise]) -> Member:
+    """Return a member as it ends a membership, with its latest known progress."""
+    promises = [promise for promise in granted.values() if promise.accepted == ballot]
+    reports = [reported for promise in promises if (reported := promise.said.get(member.name))]
+    last = max(reports, key=lambda report: report.through_us, default=_fresh(member))
+    return structs.replace(member, through_us=last.through_us, behind=last.behind)

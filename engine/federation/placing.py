@@ -1,4 +1,4 @@
-"""Which region runs a job: a pure decision, the same in all regions that know the same members."""
+"""Chooses the region that runs a job, identically in all regions with the same members."""
 
 from __future__ import annotations
 
@@ -28,18 +28,18 @@ _WHY: Final = {
     "nearest": "it is the nearest",
     "priority": "it comes first by priority",
     "round_robin": "it is its turn",
-    "least_loaded": "it has room",
+    "least_loaded": "it has spare capacity",
     "fixed": "no other region may run it",
-    "failover": "it comes first",
-    "partition": "the job is in its share",
+    "failover": "it is first in the failover order",
+    "partition": "the job is in its partition",
 }
 
 
 class Placing(Value, frozen=True, kw_only=True):
-    """What a job's placement comes to; the fields are those of `PlacementSpec`.
+    """The placement rules that apply to one job. The fields are those of `PlacementSpec`.
 
-    `countries` are those where it may run; None allows any. Where the job names regions itself,
-    they are among those that its placement has in `within`.
+    `countries` lists where the job may run; None allows any country. If the job names its own
+    regions, they must also be among its placement's regions, which are in `within`.
     """
 
     name: str = ""
@@ -55,10 +55,10 @@ class Placing(Value, frozen=True, kw_only=True):
 
 
 class Choice(NamedTuple):
-    """Where a job runs: in one region, in several, or in none.
+    """The regions in which a job runs: one, several or none.
 
-    `owner` is whose it is, also while that region is away; it is empty where no region may run it.
-    `reason` is one short clause for people: why there, or why nowhere.
+    `owner` is the region that the job belongs to, even while that region is away. It is empty if no
+    region may run the job. `reason` is a short clause for users that explains the choice.
     """
 
     regions: tuple[str, ...]
@@ -67,24 +67,26 @@ class Choice(NamedTuple):
 
 
 class Placements:
-    """All placements as they are at one time; what they come to is worked out once for like jobs.
+    """Snapshot of all placements, which caches its results for jobs with the same settings.
 
     Args:
-        found: the resources of this kind, in any order.
+        resources: the placement resources, in any order.
     """
 
-    def __init__(self, found: Iterable[Resource]):
-        read = {one.name: PlacementSpec.model_validate(one.body) for one in found}
+    def __init__(self, resources: Iterable[Resource]):
+        read = {
+            resource.name: PlacementSpec.model_validate(resource.body) for resource in resources
+        }
         self._named = sorted(read.items())
-        self._tags = sorted({tag for one in read.values() for tag in one.tags})
+        self._tags = sorted({tag for placement in read.values() for tag in placement.tags})
         self._kept = lru_cache(_KEPT)(self._find)
 
     def __bool__(self) -> bool:
-        """Whether there is any."""
+        """Return whether any placement exists."""
         return bool(self._named)
 
     def placing_of(self, spec: JobSpec) -> Placing | None:
-        """What the first placement by name says that is about a job; None where none is."""
+        """Return the rules of the first placement, by name, that selects a job, or None."""
         tags = tuple(map(spec.tags.get, self._tags))
         return self._kept(spec.namespace, tags, spec.region_config or _OPEN)
 
@@ -92,43 +94,43 @@ class Placements:
         self, namespace: str, values: tuple[str | None, ...], own: RegionConfig
     ) -> Placing | None:
         tags = set(zip(self._tags, values, strict=True))
-        for name, one in self._named:
-            is_there = any(fnmatchcase(namespace, pattern) for pattern in one.namespaces)
-            if is_there and tags.issuperset(one.tags.items()):
-                return _combined(name, one, own)
+        for name, placement in self._named:
+            is_there = any(fnmatchcase(namespace, pattern) for pattern in placement.namespaces)
+            if is_there and tags.issuperset(placement.tags.items()):
+                return _combined(name, placement, own)
         return None
 
 
-def _combined(name: str, placement: PlacementSpec, own: RegionConfig) -> Placing:
-    """What a placement and a job say together: the job prefers, and widens nothing."""
-    countries = placement.data_residency or own.data_residency
-    if own.data_residency:
-        countries = tuple(one for one in own.data_residency if one in countries)
-    at = placement if own.latitude is None else own
+def _combined(name: str, placement: PlacementSpec, config: RegionConfig) -> Placing:
+    """Combine a placement with a job's region settings, which can narrow but not widen it."""
+    countries = placement.data_residency or config.data_residency
+    if config.data_residency:
+        countries = tuple(country for country in config.data_residency if country in countries)
+    origin = placement if config.latitude is None else config
     return Placing(
         name=name,
-        mode="replicate" if own.routing else placement.mode,
+        mode="replicate" if config.routing else placement.mode,
         runs=placement.runs,
         conflicts=placement.conflicts,
-        routing=own.routing or placement.routing,
-        regions=own.regions or placement.regions,
-        within=placement.regions if own.regions else (),
-        countries=countries if placement.data_residency or own.data_residency else None,
-        latitude=at.latitude,
-        longitude=at.longitude,
+        routing=config.routing or placement.routing,
+        regions=config.regions or placement.regions,
+        within=placement.regions if config.regions else (),
+        countries=countries if placement.data_residency or config.data_residency else None,
+        latitude=origin.latitude,
+        longitude=origin.longitude,
     )
 
 
 def kept_out(spec: JobSpec, placing: Placing | None, country: str) -> str:
-    """Why a job may not run in a cluster; empty where it may.
+    """Return why data residency forbids running a job in a cluster, or "" if it does not.
 
     Args:
-        spec: of the job.
-        placing: what its placement comes to, if it has one.
-        country: where the cluster is; empty where it does not say.
+        spec: the job's spec.
+        placing: the job's placement rules, if it has any.
+        country: the cluster's country, or "" if it is not configured.
     """
-    own = spec.region_config.data_residency if spec.region_config else ()
-    allowed = placing.countries if placing else own or None
+    residency = spec.region_config.data_residency if spec.region_config else ()
+    allowed = placing.countries if placing else residency or None
     if allowed is None or country in allowed:
         return ""
     is_at = f"is in {country}" if country else "does not say its country"
@@ -136,10 +138,10 @@ def kept_out(spec: JobSpec, placing: Placing | None, country: str) -> str:
 
 
 def choose(placing: Placing, key: str, members: Sequence[Member]) -> Choice:
-    """Which regions run a job.
+    """Choose the regions that run a job.
 
     Args:
-        placing: what is said of where it may run.
+        placing: the job's placement rules.
         key: the job as `namespace/name`.
         members: all regions, in any order.
     """
@@ -157,38 +159,40 @@ def choose(placing: Placing, key: str, members: Sequence[Member]) -> Choice:
     if runs != "all_clusters" and not _drawback(first, key, True, runs):
         return Choice((first.name,), owner, _WHY[way])
     allowed = (first, *ordered)
-    there = [one for one in allowed if one.state != AWAY]
-    if not there:
-        names = " and ".join(sorted(one.name for one in allowed))
+    available = [member for member in allowed if member.state != AWAY]
+    if not available:
+        names = " and ".join(sorted(member.name for member in allowed))
         return Choice((), owner, f"only {names} may run it, and nothing is heard from there")
     if runs == "all_clusters":
-        return Choice(tuple(sorted(one.name for one in there)), owner, "each region runs it")
-    best = min(there, key=lambda one: _drawback(one, key, one is first, runs))
+        return Choice(
+            tuple(sorted(member.name for member in available)), owner, "each region runs it"
+        )
+    best = min(available, key=lambda member: _drawback(member, key, member is first, runs))
     return Choice((best.name,), owner, _WHY[way] if best is first else _why_not(first))
 
 
-def _drawback(one: Member, key: str, is_first: bool, runs: str) -> int:
-    """What has a region passed over where another has less of it; 0 where nothing does."""
-    was_away, passed_on = one.state != ACTIVE, share_passed_on(one.load)
+def _drawback(member: Member, key: str, is_first: bool, runs: str) -> int:
+    """Return a region's penalty for having been away or being full. The lowest one wins."""
+    was_away, passed_on = member.state != ACTIVE, share_passed_on(member.load)
     is_full = passed_on > 0 and _hashed(key) <= passed_on
     if is_first and runs == "preferred":
-        was_away = one.state == AWAY
+        was_away = member.state == AWAY
     if is_first and runs == "owner_only":
         is_full = False
     return 2 * was_away + is_full
 
 
 def _why_not(first: Member) -> str:
-    """Why a job does not run in the region that comes first."""
+    """Return why a job does not run in its first-choice region."""
     if first.state == AWAY:
         return f"{first.name} is away"
     if first.state != ACTIVE:
-        return f"{first.name} is back, but not for long yet"
-    return f"{first.name} has no room"
+        return f"{first.name} has only recently returned"
+    return f"{first.name} has no spare capacity"
 
 
 def _why_nowhere(placing: Placing, members: tuple[Member, ...]) -> str:
-    """Why no region may run a job."""
+    """Return why no region may run a job."""
     anywhere = structs.replace(placing, countries=None)
     if not _allowed(anywhere, members):
         named = " or ".join(placing.regions)
@@ -201,77 +205,81 @@ def _why_nowhere(placing: Placing, members: tuple[Member, ...]) -> str:
 def _in_order(
     placing: Placing, way: str, key: str, members: tuple[Member, ...]
 ) -> Iterator[Member]:
-    """The regions that may run a job, away or not, the best first."""
+    """Yield the regions that may run a job, best first, including those that are away."""
     for equals in _ranked(placing, way, members):
         if len(equals) == 1:
             yield equals[0][1]
         else:
-            drawn = [(_drawn(key, one.name) / weight, one.name, one) for weight, one in equals]
-            yield from (one for _, _, one in sorted(drawn))
+            drawn = [
+                (_drawn(key, member.name) / weight, member.name, member)
+                for weight, member in equals
+            ]
+            yield from (member for _, _, member in sorted(drawn))
 
 
 @lru_cache(1_000)
 def _ranked(
     placing: Placing, way: str, members: tuple[Member, ...]
 ) -> tuple[tuple[tuple[float, Member], ...], ...]:
-    """The regions that may run a job: groups of equals, the best first.
+    """Return the regions that may run a job in groups of equal rank, best first.
 
-    Jobs are spread over equals by the weight before each.
+    Each region is paired with a weight, by which jobs are spread within its group.
     """
     groups: dict[tuple[float | str, ...], list[tuple[float, Member]]] = defaultdict(list)
-    for place, one in _allowed(placing, members):
+    for index, member in _allowed(placing, members):
         rank: tuple[float | str, ...] = ()
-        weight: float = one.capacity
+        weight: float = member.capacity
         if way == "failover":
-            rank = (place, one.priority, one.name)
+            rank = (index, member.priority, member.name)
         elif way == "nearest":
-            rank = (_kilometres(placing, one), place)
+            rank = (_kilometres(placing, member), index)
         elif way in ("priority", "fixed"):
-            rank = (one.priority, place)
+            rank = (member.priority, index)
         elif way == "round_robin":
             weight = 1
         elif way == "least_loaded":
-            # A loaded region gets fewer jobs and not none, so that they do not run to and fro.
-            weight = one.capacity / (25 + one.load // 10 * 10)
-        groups[rank].append((weight, one))
+            # A loaded region gets fewer jobs rather than none, so that jobs do not move back and
+            # forth.
+            weight = member.capacity / (25 + member.load // 10 * 10)
+        groups[rank].append((weight, member))
     return tuple(tuple(groups[rank]) for rank in sorted(groups))
 
 
 def _allowed(placing: Placing, members: Iterable[Member]) -> list[tuple[int, Member]]:
-    """The regions that may run a job, each behind its place in the order of `regions`."""
-    found = [
-        (place, one)
-        for one in sorted(members, key=lambda one: one.name)
-        if (place := _place(one.name, placing.regions)) is not None
-        and _place(one.name, placing.within) is not None
+    """Return the regions that may run a job, each with its index in the `regions` list."""
+    candidates = [
+        (index, member)
+        for member in sorted(members, key=lambda member: member.name)
+        if (index := _place(member.name, placing.regions)) is not None
+        and _place(member.name, placing.within) is not None
     ]
     if placing.routing == "fixed":
-        found = [(place, one) for place, one in found if place == 0][:1]
+        candidates = [(index, member) for index, member in candidates if index == 0][:1]
     return [
-        (place, one)
-        for place, one in found
-        if one.capacity and (placing.countries is None or one.country in placing.countries)
+        (index, member)
+        for index, member in candidates
+        if member.capacity and (placing.countries is None or member.country in placing.countries)
     ]
 
 
 @lru_cache(_KEPT)
 def _place(name: str, patterns: tuple[str, ...]) -> int | None:
-    """Which of some patterns is the first that a name matches; 0 where there are none."""
-    found = (at for at, pattern in enumerate(patterns) if fnmatchcase(name, pattern))
-    return next(found, None) if patterns else 0
+    """Return the index of the first pattern that matches a name, or 0 if there are no patterns."""
+    matches = (index for index, pattern in enumerate(patterns) if fnmatchcase(name, pattern))
+    return next(matches, None) if patterns else 0
 
 
 def _hashed(text: str) -> float:
-    """A number above 0 and up to 1, as if drawn for a text."""
+    """Hash a text to a pseudo-random number that is above 0 and at most 1."""
     drawn = int.from_bytes(blake2b(text.encode(), digest_size=6).digest(), "big")
     return (drawn + 1) / (1 << 48)
 
 
 def _drawn(key: str, name: str) -> float:
-    """A number for a region and a job, distributed exponentially.
+    """Return an exponentially distributed hash of a job and region, for rendezvous hashing.
 
-    Divided by weights, it is the least for each region as often as its weight says, and a region
-    that leaves moves only its own jobs. The series stands for `math.log`, whose last digit may
+    After division by the weights, each region has the lowest value in proportion to its weight, and
+    a region that leaves moves only its own jobs. A series replaces `math.log`, whose last digit may
     differ between machines.
     """
     fraction, exponent = frexp(_hashed(f"{name}\n{key}"))
@@ -281,13 +289,13 @@ def _drawn(key: str, name: str) -> float:
     return -(exponent * _LN_2 + 2 * part * series)
 
 
-def _kilometres(placing: Placing, one: Member) -> float:
-    """How far a region is on a great circle; one that does not say where it is, is farthest."""
-    if None in (placing.latitude, placing.longitude, one.latitude, one.longitude):
+def _kilometres(placing: Placing, member: Member) -> float:
+    """Return the great-circle distance to a region, or infinity if coordinates are missing."""
+    if None in (placing.latitude, placing.longitude, member.latitude, member.longitude):
         return inf
     north, east, to_north, to_east = (
         radians(angle or 0)
-        for angle in (placing.latitude, placing.longitude, one.latitude, one.longitude)
+        for angle in (placing.latitude, placing.longitude, member.latitude, member.longitude)
     )
     across = sin((to_north - north) / 2) ** 2
     along = cos(north) * cos(to_north) * sin((to_east - east) / 2) ** 2

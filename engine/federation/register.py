@@ -1,8 +1,8 @@
-"""One value that regions agree on by majorities: a register after CASPaxos (Rystsov, 2018).
+"""CASPaxos register (Rystsov, 2018) with which regions agree on one value by majority.
 
-A region keeps what it promised and accepted in its own log, and answers only then. Whoever wants
-another value asks for promises under a higher ballot, changes the newest value that it is shown,
-and has that accepted. There is no leader among regions, so none can be missing.
+A region stores what it has promised and accepted in its own log before it responds. A proposer
+requests promises under a higher ballot, modifies the newest value that it receives, and sends that
+to be accepted. Regions have no leader, so there is none that could fail.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from engine.federation.members import Member, Membership
 
 
 class Ballot(NamedTuple):
-    """The number of a proposal; that of its region tells equal ones apart."""
+    """The number of a membership proposal. The proposer's region breaks ties."""
 
     number: int = 0
     region: str = ""
@@ -24,7 +24,7 @@ NONE: Final = Ballot()
 
 
 class Register(Record, frozen=True, kw_only=True):
-    """What one region promised last, and the value that it accepted last."""
+    """One region's latest promised ballot, and the ballot and membership it last accepted."""
 
     promised: Ballot = NONE
     accepted: Ballot = NONE
@@ -32,22 +32,22 @@ class Register(Record, frozen=True, kw_only=True):
 
     @property
     def is_settled(self) -> bool:
-        """Whether nobody is about to replace the value."""
+        """Whether no proposal to replace the accepted membership is in progress."""
         return self.promised == self.accepted
 
     def promise(self, ballot: Ballot) -> Register | None:
-        """Take part in no earlier proposal any more; None where it promised that to a later one."""
+        """Return the register after promising a ballot, or None if it is not the highest so far."""
         if ballot <= self.promised:
             return None
         return Register(promised=ballot, accepted=self.accepted, value=self.value)
 
     def accept(self, ballot: Ballot, value: Membership) -> Register | None:
-        """Take a value; None where it promised not to."""
+        """Return the register after accepting a value, or None if a higher ballot was promised."""
         if ballot < self.promised:
             return None
         return Register(promised=ballot, accepted=ballot, value=value)
 
 
 def is_majority(names: set[str], members: tuple[Member, ...]) -> bool:
-    """Whether more than half of some regions are among these."""
-    return 2 * sum(one.name in names for one in members) > len(members)
+    """Return whether `names` includes more than half of the member regions."""
+    return 2 * sum(member.name in names for member in members) > len(members)

@@ -1,4 +1,4 @@
-"""What each region reports about the shared jobs that it has, and how others follow that."""
+"""Reports that regions exchange about their shared jobs, and how changes are followed."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ from engine.federation.turns import HANDLED_IN, Elsewhere
 PAGE_MAX: Final = 1_000
 BEHIND_MAX: Final = 1_000
 CONTACT_US: Final = 10 * SECOND_US
-"""A region whose reports have not arrived for this long is out of contact."""
+"""Time without reports from a region after which it is considered out of contact."""
 GRACE_US: Final = 10 * SECOND_US
-"""A scheduled time is not reported as missed before it is this old, as a region may yet run it."""
+"""Minimum age of a scheduled time before it is reported as missed. A region may still run it."""
 
 UNHANDLED: Final = (
     "missed: no region reports that it ran; the job was changed, moved or taken over at that time"
@@ -32,21 +32,21 @@ UNASSIGNED: Final = "missed: no available region can run it; chronosctl region j
 
 
 def digest(*values: object) -> int:
-    """A checksum by which regions compare values without sending them."""
+    """Return a checksum with which regions compare values without sending them."""
     return crc32(msgspec.json.encode(values, order="sorted"))
 
 
 class JobReport(Value, frozen=True, kw_only=True):
-    """One region's statement about a job.
+    """One region's report on its copy of a shared job.
 
     Attributes:
         edits: the time of the latest edit from each region that its copy includes.
         schedule: a digest of everything that decides when its copy is due.
-        placing: a digest of the placement that applies there.
+        placing: a digest of the placement that applies in that region.
         problem: why the region cannot run the job. Empty if it can.
-        splitting: the regions that cannot run every job that dependencies link to it. A region
-            that lacks a dependent job does not know of it, so it cannot report this itself.
-        handoff: None if the region has no record of the job yet.
+        splitting: the regions that cannot run every job linked to this one by dependencies. A
+            region that lacks a dependent job does not know of it, so it cannot report this itself.
+        handoff: the region's record of the job, or None if it has none yet.
     """
 
     enabled: bool = True
@@ -75,14 +75,14 @@ class Progress(Record, frozen=True):
 
     @classmethod
     def of(cls, now_us: Instant, due: Iterable[tuple[Instant, JobId]]) -> Progress:
-        """The progress of a region in which these jobs have been due since these times."""
+        """Build a region's progress from its due jobs and the times since which they are due."""
         oldest_first = sorted(due)
-        behind = {job: at for at, job in oldest_first[:BEHIND_MAX]}
+        behind = {job: due_us for due_us, job in oldest_first[:BEHIND_MAX]}
         unlisted = oldest_first[BEHIND_MAX:]
         return cls(unlisted[0][0] - 1 if unlisted else now_us, behind)
 
     def until_us(self, job: JobId) -> Instant:
-        """The time before which every scheduled time of a job is handled."""
+        """Return the time before which the region has handled every scheduled time of a job."""
         return self.behind.get(job, self.through_us + 1)
 
 
@@ -94,7 +94,7 @@ class Cursor(NamedTuple):
 
 
 class ReportPage(Record, frozen=True, kw_only=True):
-    """The reports that changed after a cursor. None stands for a job that is no longer there.
+    """A page of the job reports that changed after a cursor. None marks a deleted job.
 
     Only the last page has `progress`. With it, the reports are complete and reflect `ballot`.
     """
@@ -106,7 +106,7 @@ class ReportPage(Record, frozen=True, kw_only=True):
 
 
 class ReportLog:
-    """This region's current reports, in the order in which they last changed."""
+    """This region's current job reports, in the order in which they last changed."""
 
     def __init__(self, session: str):
         self._session = session
@@ -114,22 +114,22 @@ class ReportLog:
         self._entries: dict[JobId, tuple[int, JobReport | None]] = {}
 
     def jobs(self) -> list[JobId]:
-        """The jobs that have or had a report."""
+        """Return the ids of the jobs that have or had a report."""
         return [*self._entries]
 
     def get(self, job: JobId) -> JobReport | None:
-        """The current report on a job."""
+        """Return this region's current report on a job, or None."""
         return self._entries.get(job, (0, None))[1]
 
     def put(self, job: JobId, report: JobReport | None) -> None:
-        """Replace the report on a job."""
+        """Replace this region's report on a job."""
         if report != self.get(job):
             self._position += 1
             self._entries.pop(job, None)
             self._entries[job] = self._position, report
 
     def page(self, after: Cursor) -> tuple[ReportPage, bool]:
-        """The next changes after a cursor, and whether they are the last."""
+        """Return the next page of changed reports after a cursor, and whether it is the last."""
         start = after.position if after.session == self._session else 0
         changed = []
         for job, (position, report) in reversed(self._entries.items()):
@@ -143,10 +143,10 @@ class ReportLog:
 
 
 class RegionReports:
-    """The latest complete set of reports from another region.
+    """The latest complete set of job reports from another region.
 
     Args:
-        monotonic_us: when this region began to follow them.
+        monotonic_us: the time at which this region began to follow the reports.
     """
 
     def __init__(self, monotonic_us: int):
@@ -158,7 +158,7 @@ class RegionReports:
         self._pending: dict[JobId, JobReport | None] = {}
 
     def receive(self, page: ReportPage, monotonic_us: int) -> list[JobId]:
-        """Take in a page, and return the jobs whose reports changed.
+        """Process a page of another region's reports, and return the jobs that changed.
 
         Reports take effect with the last page, because the progress applies only to all of them.
         """
@@ -192,13 +192,13 @@ class Handled(NamedTuple):
 
 @dataclass(frozen=True)
 class Federation:
-    """The regions as one of them sees them at one moment.
+    """Snapshot of the federation as one region sees it.
 
     Attributes:
-        region: the name of that one.
+        region: the name of that region.
         holds_lease: whether it may run shared jobs.
         others: the reports of the other regions.
-        in_contact: those whose reports arrived recently, or were first requested recently.
+        in_contact: the regions whose reports arrived recently, or were first requested recently.
     """
 
     region: str
@@ -209,13 +209,15 @@ class Federation:
 
     @property
     def members(self) -> tuple[Member, ...]:
-        """All regions, as they agreed."""
+        """All regions in the agreed membership."""
         return self.register.value.members
 
     @cached_property
     def live(self) -> frozenset[str]:
         """The other regions that are not away."""
-        return frozenset(one.name for one in self.members if one.state != AWAY) - {self.region}
+        return frozenset(member.name for member in self.members if member.state != AWAY) - {
+            self.region
+        }
 
     @cached_property
     def current(self) -> frozenset[str]:
@@ -236,7 +238,7 @@ class Federation:
         return self.register.accepted, self.holds_lease, self.is_informed and self.current
 
     def handled(self, job: JobId, schedule: int) -> Iterator[Handled]:
-        """The periods in which other regions report that they handled a job on this schedule."""
+        """Yield the periods in which other regions report handling a job on this schedule."""
         for name, region in self.others.items():
             report = region.jobs.get(job)
             if report is None or report.handoff is None or report.schedule != schedule:
@@ -249,7 +251,7 @@ class Federation:
     def outcome(
         self, job: JobId, schedule: int, handoff: Handoff, first: Instant, now: Instant
     ) -> Elsewhere:
-        """What became of the scheduled times from `first` on, which this region does not handle."""
+        """Return what happened to scheduled times from `first` that this region does not handle."""
         regions, own_us = handoff.assignment.regions(self.members), handoff.active_from_us
         is_own = own_us is not None or self.region in regions
         last_us = now if own_us is None else own_us - 1
@@ -271,7 +273,7 @@ class Federation:
         return Elsewhere(min([now - GRACE_US, *gap_ends]), reason, is_own)
 
     def stranded(self, region: str) -> Iterator[JobId]:
-        """The enabled jobs that a region ran, and that none of the current regions has."""
+        """Yield the enabled jobs that a region ran and that no current region has a copy of."""
         for job, report in self.others[region].jobs.items():
             is_running = report.enabled and report.active_from_us is not None
             if is_running and not any(job in self.others[name].jobs for name in self.current):

@@ -1,4 +1,4 @@
-"""What a region does with a scheduled time of a job that other regions share."""
+"""Decides what a region does with a scheduled time of a job that other regions share."""
 
 from __future__ import annotations
 
@@ -11,16 +11,17 @@ from engine.federation.placing import Choice
 
 HANDLED_IN: Final = "handled in region"
 ASSIGNED_TO: Final = "assigned to"
-"""These start the reasons of the skips that are left to other regions."""
+"""Prefixes of the skip reasons for scheduled times that are left to other regions."""
 
 RegionsOf = Callable[[Sequence[Member]], Sequence[str]]
-"""Returns the regions that run a job while the federation has the given members."""
+"""Function that returns the regions that run a job, given the federation's members."""
 
 
 class Elsewhere(NamedTuple):
-    """Scheduled times up to `through_us` are not run here, for `reason`. Later ones are undecided.
+    """Decision that this region skips a job's scheduled times up to `through_us`.
 
-    `is_own` is set if the job is this region's, so that its next run must not be kept waiting.
+    Later times are undecided. `is_own` is set if the job belongs to this region, so that its next
+    run must not be kept waiting.
     """
 
     through_us: Instant
@@ -31,9 +32,11 @@ class Elsewhere(NamedTuple):
 def former_runners(
     first: Instant, region: str, former: Iterable[Sequence[Member]], regions_of: RegionsOf
 ) -> Iterator[Member]:
-    """The other regions that had a job under a former membership which lasted until `first`."""
+    """Yield other regions that ran a job under a former membership lasting until `first`."""
     for members in former:
-        later = [one for one in members if one.through_us >= first and one.name != region]
+        later = [
+            member for member in members if member.through_us >= first and member.name != region
+        ]
         regions = regions_of(members) if later else ()
         yield from (member for member in later if member.name in regions)
 
@@ -41,7 +44,7 @@ def former_runners(
 def was_interrupted(
     first: Instant, region: str, membership: Membership, regions_of: RegionsOf
 ) -> bool:
-    """Whether a job was not this region's under a former membership that lasted until `first`."""
+    """Return whether a job was not this region's in a membership lasting until `first`."""
     return any(
         any(member.through_us >= first for member in members) and region not in regions_of(members)
         for members in membership.former
@@ -63,15 +66,15 @@ def unconfirmed_turn(
     choose: Callable[[Sequence[Member]], Choice],
     said: Callable[[str], Member | None],
 ) -> Elsewhere | None:
-    """Decide a scheduled time from the placement alone. Returns None if it runs here.
+    """Decide a scheduled time from the placement alone. Return None if it runs here.
 
     Args:
-        job: its id.
+        job: the job's id.
         first: the first scheduled time that is undecided here.
-        now: the time of this region.
-        region: this one.
-        membership: the regions, as this one knows them.
-        holds: whether it may run anything.
+        now: this region's current time.
+        region: this region's name.
+        membership: the membership as this region knows it.
+        holds: whether this region holds the lease to run jobs.
         choose: returns the regions that the placement selects.
         said: returns another region's latest description of itself.
     """
@@ -85,8 +88,8 @@ def unconfirmed_turn(
         return earlier or (None if holds else Elsewhere(0, is_own=True))
     (runner,) = choice.regions
     until = earlier.through_us if earlier else 0
-    if (other := said(runner)) is not None:
-        until = max(until, other.decided(job))
+    if (runner_state := said(runner)) is not None:
+        until = max(until, runner_state.decided(job))
     return Elsewhere(until, _left_to(runner))
 
 
@@ -97,7 +100,7 @@ def unconfirmed_before(
     membership: Membership,
     choose: Callable[[Sequence[Member]], Choice],
 ) -> Elsewhere | None:
-    """The scheduled times from `first` on that were left to another region without a handoff."""
+    """Return the times from `first` on that were left to another region without a handoff."""
     former = (members for members in membership.former if not Membership(members=members).hands_off)
     runners = former_runners(first, region, former, lambda members: choose(members).regions)
     last = max(runners, key=lambda member: member.decided(job), default=None)
