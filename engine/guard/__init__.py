@@ -1,1 +1,1 @@
-"""Who may do what: pure verdicts about values; nobody is asked and nothing is kept here."""
+"""Authorization and policy decisions, as pure functions without I/O or stored state."""

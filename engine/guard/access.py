@@ -1,4 +1,4 @@
-"""What somebody may do, and where: roles in places, less what is denied."""
+"""A caller's effective permissions: its roles in each namespace, minus denials."""
 
 from __future__ import annotations
 
@@ -14,9 +14,10 @@ from engine.model.tags import has_tag, split_tag
 
 
 class Grant(NamedTuple):
-    """Permissions in some places; what is denied there is denied whatever else grants it.
+    """Permissions granted in a set of namespaces. A denial there overrides all other grants.
 
-    `tags`: only for jobs with one of these. `not_own`: not for what one wrote last oneself.
+    `tags` limits the grant to jobs with one of these tags. `not_own` lists the permissions that do
+    not apply to what the caller last edited.
     """
 
     permissions: tuple[str, ...]
@@ -27,7 +28,7 @@ class Grant(NamedTuple):
 
 
 class _Way(NamedTuple):
-    """One grant, as it is about one permission."""
+    """The namespaces and conditions under which one grant gives one permission."""
 
     places: Places
     tags: tuple[tuple[str, str | None], ...]
@@ -38,12 +39,12 @@ _PLAIN: Final = ((), False)
 
 
 class Access:
-    """See the module.
+    """The effective permissions of a user or API key.
 
     Args:
-        grants: of all roles that somebody has.
-        within: what bounds them, such as the access of whoever a key belongs to.
-        person: whose access it is; empty for a program's.
+        grants: the grants of all of the caller's roles.
+        within: an upper bound, such as the access of a key's owner.
+        person: the user whose access this is; empty for a program.
     """
 
     def __init__(
@@ -55,7 +56,7 @@ class Access:
         self._ways: dict[str, tuple[_Way, ...]] = {}
 
     def permits(self, need: Need, name: str = "") -> bool:
-        """Whether it covers what is needed; `name` is whose access it is."""
+        """Return whether this access satisfies a required permission. `name` is the caller."""
         if need.owner and need.owner == self.person:
             return True
         return (self._within is None or self._within.permits(need, name)) and any(
@@ -66,11 +67,11 @@ class Access:
         )
 
     def requires_review(self, need: Need, name: str) -> bool:
-        """Whether `name` has a permission for other people's changes, but not for their own."""
+        """Return whether `name` has a permission for other users' changes but not for their own."""
         return self.permits(need, name) and not self.permits(need._replace(author=name), name)
 
     def scopes(self) -> Iterator[tuple[str, Mapping[str, str]]]:
-        """Sample namespaces and job tags that the grants distinguish; `*` stands for others."""
+        """Yield sample namespaces and job tags that the grants distinguish; `*` is any other."""
         grants = (*self._grants, *(self._within._grants if self._within else ()))
         pairs = {split_tag(tag) for grant in grants for tag in grant.tags}
         single = [{key: value or ""} for key, value in pairs]
@@ -80,23 +81,27 @@ class Access:
                 yield namespace, tags
 
     def where(self, permission: str, *, own: bool = False) -> Places:
-        """Where somebody may do something, some of the jobs there at least.
+        """Return the namespaces in which the caller has a permission for at least some jobs.
 
-        With `own`, also to what they wrote last themselves.
+        With `own`, the permission must also apply to what the caller last edited.
         """
         ways = self._of(permission)
-        found = union(way.places for way in ways if not (own and way.not_own))
+        namespaces = union(way.places for way in ways if not (own and way.not_own))
         if self._within is None:
-            return found
-        return found.within(self._within.where(permission, own=own))
+            return namespaces
+        return namespaces.within(self._within.where(permission, own=own))
 
     def freely(self, permission: str) -> Places:
-        """Where somebody may do something without any condition."""
-        found = self._of(permission)[0].places
-        return found if self._within is None else found.within(self._within.freely(permission))
+        """Return the namespaces in which the caller has a permission without any condition."""
+        namespaces = self._of(permission)[0].places
+        return (
+            namespaces
+            if self._within is None
+            else namespaces.within(self._within.freely(permission))
+        )
 
     def has_same_grants(self, other: Access) -> bool:
-        """Whether both consist of the same grants, within the same bounds."""
+        """Return whether another access has the same grants and the same upper bound."""
         return self is other or self._definition() == other._definition()
 
     def _definition(self) -> object:
@@ -104,13 +109,13 @@ class Access:
 
     @cached_property
     def is_full(self) -> bool:
-        """Whether it is everything, everywhere."""
-        return all(self.freely(one).is_everywhere for one in permissions())
+        """Whether this access has every permission in every namespace."""
+        return all(self.freely(permission).is_everywhere for permission in permissions())
 
     def _of(self, permission: str) -> tuple[_Way, ...]:
-        """What is granted of a permission; made at its first use."""
-        known = self._ways.get(permission)
-        if known is None:
+        """Return the grants of one permission, computing and caching them on first use."""
+        cached = self._ways.get(permission)
+        if cached is None:
             denied = union(
                 grant.places for grant in self._grants if _covered(grant.denied, permission)
             )
@@ -123,20 +128,20 @@ class Access:
                 for grant in self._grants
                 if _covered(grant.permissions, permission)
             ]
-            # Thousands of bindings without a condition are one way.
+            # Merge the unconditional bindings, of which there may be thousands, into one entry.
             plain = union(way.places for way in ways if way[1:] == _PLAIN)
-            known = (_Way(plain, *_PLAIN), *(way for way in ways if way[1:] != _PLAIN))
-            self._ways[permission] = known
-        return known
+            cached = (_Way(plain, *_PLAIN), *(way for way in ways if way[1:] != _PLAIN))
+            self._ways[permission] = cached
+        return cached
 
 
 def _covered(patterns: Iterable[str], permission: str) -> bool:
     return any(covers(pattern, permission) for pattern in patterns)
 
 
-def _has_one(tags: Mapping[str, str], wanted: tuple[tuple[str, str | None], ...]) -> bool:
-    return not wanted or any(has_tag(tags, one) for one in wanted)
+def _has_one(tags: Mapping[str, str], required: tuple[tuple[str, str | None], ...]) -> bool:
+    return not required or any(has_tag(tags, tag) for tag in required)
 
 
 FULL: Final = Access([Grant(("*",))])
-"""Everything, everywhere."""
+"""Access with every permission in every namespace."""

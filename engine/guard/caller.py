@@ -1,4 +1,4 @@
-"""Who asks: a name that knows what it may do."""
+"""The caller of a request: a name together with its permissions."""
 
 from __future__ import annotations
 
@@ -10,17 +10,18 @@ from engine.guard.need import Known
 from engine.model.resource import Resource, key_of
 
 OF_KEYS: Final = "key:"
-"""Begins the name of a key of the cluster, as no person's does."""
+"""Prefix of the caller name of an API key. No user's name starts with it."""
 
 ANONYMOUS: Final = "anonymous"
-"""Whoever calls a node that asks nobody who they are."""
+"""Caller name used on a node that does not require authentication."""
 
 
 class Caller(str):
-    """The name of a person or program, as the log keeps it, with its access.
+    """The name of a user or program as recorded in the log, together with its permissions.
 
-    `address` is where the call came from, empty where that is not known, and `granters` names some
-    people who can grant more. A plain name is the node itself, which may do everything.
+    `address` is the address that the call came from, or empty if unknown. `granters` returns some
+    users who can grant more permissions. A plain string in place of a `Caller` stands for the node
+    itself, which may do everything.
     """
 
     __slots__ = ("access", "address", "granters")
@@ -35,32 +36,33 @@ class Caller(str):
         address: str = "",
         granters: Callable[[], Sequence[str]] = tuple,
     ) -> Caller:
-        """A caller of that name."""
+        """Create a caller with this name and access."""
         caller = super().__new__(cls, name)
         caller.access, caller.address, caller.granters = access, address, granters
         return caller
 
 
 def address_of(actor: str) -> str:
-    """Where the call of whoever acts came from; empty for the node itself."""
+    """Return the address that an actor's call came from, or "" for the node itself."""
     return actor.address if isinstance(actor, Caller) else ""
 
 
 def access_of(actor: str) -> Access:
-    """What whoever acts may do."""
+    """Return an actor's permissions. The node itself has full access."""
     return actor.access if isinstance(actor, Caller) else FULL
 
 
 def behind(known: Known, name: str) -> str:
-    """Who acts by a name: of somebody's own key, that person; empty where the key is gone.
+    """Return the user behind an actor's name: for a personal API key, the key's owner.
 
-    So nobody approves by a key of theirs what they wrote themselves.
+    Return "" if the key has been deleted. This keeps users from approving their own changes with
+    one of their keys.
     """
     return person_behind(known.resource, name)
 
 
 def person_behind(find_resource: Callable[[str], Resource | None], name: str) -> str:
-    """The same as `behind`, for callers that have only the resources."""
+    """Return the user behind an actor's name, given only a function to look up resources."""
     if not name.startswith(OF_KEYS):
         return str(name)
     key = find_resource(key_of("key", "", name.removeprefix(OF_KEYS)))

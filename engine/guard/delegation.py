@@ -21,7 +21,7 @@ from engine.model.workflow import graph_of, job_run_by
 OWNED_KINDS: Final = frozenset(
     {"channel", "experiment", REPOSITORY, "rule", "scaler", "subscription", "trigger"}
 )
-"""The kinds that can have an owner. Backups, regions and the like belong to the cluster."""
+"""The resource kinds that can have an owner. Backups, regions and so on belong to the cluster."""
 _ACTIONS: Final = attrgetter(
     *("namespace", "webhook", "report", "target", "steps", "secrets", "semaphores", "depends_on")
 )
@@ -29,24 +29,24 @@ _HARMLESS_FIELDS: Final = ("enabled", "description")
 
 
 def job_delegations(spec: JobSpec, known: Known) -> Iterator[Need]:
-    """The delegated permissions of a job or workflow."""
+    """Yield the permissions that a job or workflow uses later on behalf of its owner."""
     yield from _crossing(spec, of_target(spec))
     for ref in _jobs_given_inputs(spec):
         yield from _input_needs(ref, known, set())
 
 
 def workflow_input_needs(workflow: Job, inputs: Mapping[str, Any], known: Known) -> Iterator[Need]:
-    """What starting a workflow with inputs other than its defaults needs."""
+    """Yield the permissions needed to start a workflow with non-default inputs."""
     defaults = graph_of(workflow).workflow.inputs
     if any(value != defaults.get(name) for name, value in inputs.items()):
         yield from _value_needs(workflow.spec, known, {workflow.id})
 
 
 def is_job_takeover(spec: JobSpec, before: JobSpec | None = None) -> bool:
-    """Whether the caller who saves a job becomes its owner.
+    """Return whether the caller who saves a job becomes its owner.
 
-    Other edits leave the owner alone. So an administrator who changes the schedule does not
-    unknowingly lend their own permissions to the job.
+    Only edits to what the job does with delegated permissions change the owner. An administrator
+    who changes the schedule therefore does not unknowingly lend their own permissions to the job.
     """
     if before is not None and _ACTIONS(before) == _ACTIONS(spec):
         return False
@@ -54,46 +54,48 @@ def is_job_takeover(spec: JobSpec, before: JobSpec | None = None) -> bool:
 
 
 def action_needs(kind: Kind, namespace: str, body: Mapping[str, Any]) -> Iterator[Need]:
-    """The permissions for what a resource reads, starts and connects to, in any namespace."""
+    """Yield the permissions for what a resource reads, starts and connects to."""
     spec = kind.spec.model_construct(**body)
-    yield from (Need("execution:read", other) for other in spec.reads(namespace))
-    yield from (Need("job:trigger", other) for other in spec.starts(namespace))
-    yield from (Need("connection:use", other) for other in spec.uses(namespace))
+    yield from (
+        Need("execution:read", other_namespace) for other_namespace in spec.reads(namespace)
+    )
+    yield from (Need("job:trigger", other_namespace) for other_namespace in spec.starts(namespace))
+    yield from (Need("connection:use", other_namespace) for other_namespace in spec.uses(namespace))
     yield from map(Need, spec.asks())
 
 
 def resource_delegations(resource: Resource, known: Known) -> Iterator[Need]:
-    """The delegated permissions of a resource."""
+    """Yield the permissions that a resource uses later on behalf of its owner."""
     yield from _fixed_delegations(resource)
     if (ref := job_started_by(resource)) and _takes_events(known.job(ref)):
         yield from _input_needs(ref, known, set())
 
 
 def is_resource_takeover(resource: Resource, before: Resource | None = None) -> bool:
-    """Whether the caller who saves a resource becomes its owner; see `is_job_takeover`."""
+    """Return whether the caller who saves a resource becomes its owner, as for jobs."""
     if before is not None and not _acts_differently(resource, before):
         return False
     return bool(job_started_by(resource)) or any(_fixed_delegations(resource))
 
 
 def only_disables(resource: Resource, before: Resource | None) -> bool:
-    """Whether an edit leaves a resource disabled, and changes nothing about what it would do."""
+    """Return whether an edit leaves a resource disabled without changing what it would do."""
     is_disabled = not resource.body.get("enabled", True)
     return is_disabled and before is not None and not _acts_differently(resource, before)
 
 
 def describe(need: Need) -> str:
-    """A permission and where it applies.
+    """Describe a required permission and the namespace in which it applies.
 
     >>> describe(Need("job:trigger", "etl")), describe(Need("admin:cluster"))
     ('job:trigger in the namespace etl', 'admin:cluster in the whole cluster')
     """
-    where = f"the namespace {need.namespace}" if need.namespace else "the whole cluster"
-    return f"{need.permission} in {where}"
+    scope = f"the namespace {need.namespace}" if need.namespace else "the whole cluster"
+    return f"{need.permission} in {scope}"
 
 
 def _crossing(spec: JobSpec, needs: Iterable[Need]) -> Iterator[Need]:
-    """Those needs of a job that concern other namespaces. The node's own secrets are in none."""
+    """Yield a job's required permissions in other namespaces, except for node-local secrets."""
     for need in needs:
         if need.namespace != spec.namespace and need != Need("secret:use"):
             yield need
@@ -107,7 +109,7 @@ def _jobs_given_inputs(spec: JobSpec) -> Iterator[str]:
 
 
 def _input_needs(ref: str, known: Known, visited: set[str]) -> Iterator[Need]:
-    """What passing inputs to a job needs, for each of its versions that is in use."""
+    """Yield the permissions needed to pass inputs to each version of a job that is in use."""
     job = known.job(ref)
     if job is not None and job.id not in visited:
         visited.add(job.id)
@@ -116,7 +118,10 @@ def _input_needs(ref: str, known: Known, visited: set[str]) -> Iterator[Need]:
 
 
 def _value_needs(spec: JobSpec, known: Known, visited: set[str]) -> Iterator[Need]:
-    """The needs of each request that can receive a value. In a workflow, any expression may."""
+    """Yield the permissions of each request in a job that can receive an input value.
+
+    In a workflow, any expression may receive one.
+    """
     for request in spec.parts:
         if takes_values(request):
             yield from of_target(request)
@@ -125,14 +130,14 @@ def _value_needs(spec: JobSpec, known: Known, visited: set[str]) -> Iterator[Nee
 
 
 def _takes_events(job: Job | None) -> bool:
-    """Whether a job can receive values from a trigger. A workflow has to declare them as inputs."""
+    """Return whether a job can receive a trigger's events. Workflows must declare the input."""
     if job is None or not job.spec.is_workflow:
         return True
     return not {"event", "events"}.isdisjoint(graph_of(job).workflow.inputs)
 
 
 def _fixed_delegations(resource: Resource) -> Iterator[Need]:
-    """The delegated permissions that follow from the resource's own document."""
+    """Yield the delegated permissions that follow from the resource's own document."""
     if resource.kind not in OWNED_KINDS:
         return
     kind = KINDS[resource.kind]

@@ -1,4 +1,4 @@
-"""Who has which access: people, teams, roles and keys, as the cluster knows them."""
+"""Directory of the cluster's users, teams, roles and API keys, and their permissions."""
 
 from __future__ import annotations
 
@@ -17,19 +17,19 @@ from engine.model.resource import Resource
 
 GRANTERS_MAX: Final = 3
 ACCESSES_MAX: Final = 10_000
-"""So many people are remembered: an identity provider may know any number."""
-PASSWORD: Final = "password"  # noqa: S105  # a field
-"""Where a person's resource has the sealed hash of it."""
+"""Maximum number of users whose access is cached. An identity provider may have any number."""
+PASSWORD: Final = "password"  # noqa: S105  # a field name
+"""Field of a user resource that holds the sealed password hash."""
 _GRANTING: Final = Need("admin:users")
 
 
 KINDS: Final = ("role", "user", "team", "key")
 _Roles = defaultdict[str, list[tuple[str, tuple[str, ...]]]]
-"""By person or group: a role, and in which namespaces."""
+"""Role bindings by user or group, each a role and the namespaces in which it applies."""
 
 
 class KnownKey(NamedTuple):
-    """A key by one of the texts that stand for it, which is good until then; always if empty."""
+    """An API key as identified by one of its tokens, valid until `until` (forever if empty)."""
 
     name: str
     until: str
@@ -37,17 +37,17 @@ class KnownKey(NamedTuple):
 
 
 class Directory:
-    """See the module; made anew when one of them changes.
+    """Snapshot of users, teams, roles and API keys, rebuilt whenever one of them changes.
 
     Args:
-        resources: those of a kind, by its name.
-        groups: roles that groups of the identity provider give everywhere.
+        resources: returns the resources of a kind.
+        groups: cluster-wide roles of the identity provider's groups.
         identity: looks up the last known groups of a name; pass `View.identity`.
 
     Attributes:
         local_names: the case-folded names of users with a password or a certificate.
-        certified: keys, and people by their names, by what their certificates say.
-        chatting: people by their accounts in chats.
+        certified: API keys and user names, by the identity in their certificate.
+        chatting: user names by chat account.
         names_by_subject: the users that an administrator bound to each subject.
     """
 
@@ -64,10 +64,14 @@ class Directory:
             for user in resources("user")
             if PASSWORD in user.own or user.body.get("certificate")
         }
-        own = {one.name: role_of(one.body) for one in resources("role")}
-        self.roles = own | BUILT_IN
-        self.users = {one.name: UserSpec.model_validate(one.body) for one in resources("user")}
-        self.teams = {one.name: TeamSpec.model_validate(one.body) for one in resources("team")}
+        custom_roles = {resource.name: role_of(resource.body) for resource in resources("role")}
+        self.roles = custom_roles | BUILT_IN
+        self.users = {
+            resource.name: UserSpec.model_validate(resource.body) for resource in resources("user")
+        }
+        self.teams = {
+            resource.name: TeamSpec.model_validate(resource.body) for resource in resources("team")
+        }
         self._roles_of_member: _Roles = defaultdict(list)
         self._roles_of_group: _Roles = defaultdict(list)
         for team in self.teams.values():
@@ -80,11 +84,13 @@ class Directory:
             self._roles_of_group[group].append((role, ()))
         self._accesses: dict[tuple[str, frozenset[str], bool, str], Access] = {}
         self._accesses_of_keys: dict[KeySpec, Access] = {}
-        specs = {one.name: KeySpec.model_validate(one.body) for one in resources("key")}
+        specs = {
+            resource.name: KeySpec.model_validate(resource.body) for resource in resources("key")
+        }
         self.keys = {
-            digest: KnownKey(one.name, until, specs[one.name])
-            for one in resources("key")
-            for digest, until in one.own.get("hashes", {}).items()
+            digest: KnownKey(resource.name, until, specs[resource.name])
+            for resource in resources("key")
+            for digest, until in resource.own.get("hashes", {}).items()
         }
         self.certified: dict[str, list[KnownKey | str]] = defaultdict(list)
         for name, spec in specs.items():
@@ -103,30 +109,34 @@ class Directory:
     def access(
         self, user: str, groups: Collection[str] = (), *, is_local: bool = True, alias: str = ""
     ) -> Access:
-        """What a person may do who belongs to these groups of the identity provider.
+        """Return the permissions of a user who is in these groups of the identity provider.
 
-        Who is not local owns nothing here: a key of theirs would serve the next of that name.
-        The roles and the lock of `alias` apply as well.
+        A user who is not local owns nothing here, because their API key would pass to the next user
+        with that name. The roles of `alias` apply as well, and so does its lock.
         """
         key = (user, frozenset(groups), is_local, alias)
-        known = self._accesses.get(key)
-        if known is None:
+        cached = self._accesses.get(key)
+        if cached is None:
             specs = {name: self.users.get(name, UserSpec()) for name in (user, alias or user)}
             is_enabled = all(spec.enabled for spec in specs.values())
             bindings = [
                 *((role, spec.namespaces) for spec in specs.values() for role in spec.roles),
                 *(binding for name in specs for binding in self._roles_of_member.get(name, ())),
-                *(one for group in groups for one in self._roles_of_group.get(group, ())),
+                *(binding for group in groups for binding in self._roles_of_group.get(group, ())),
             ]
-            grants = [grant for role, where in bindings for grant in self._granted((role,), where)]
+            grants = [
+                grant
+                for role, namespaces in bindings
+                for grant in self._granted((role,), namespaces)
+            ]
             person = user if is_local else ""
             if len(self._accesses) >= ACCESSES_MAX:
                 self._accesses.clear()
-            known = self._accesses[key] = Access(grants if is_enabled else (), person=person)
-        return known
+            cached = self._accesses[key] = Access(grants if is_enabled else (), person=person)
+        return cached
 
     def current_access(self, name: str) -> Access:
-        """What a user or service client may do now, for decisions made without their token.
+        """Return the current permissions of a user or service client, without their token.
 
         It combines the user document, team memberships and the groups last presented. A locked or
         unknown name has no permissions. For API keys, use `access_of_key`.
@@ -139,7 +149,7 @@ class Directory:
         return self.access(name, groups, is_local=False, alias=identity.alias)
 
     def has_user(self, name: str) -> bool:
-        """Whether a name has a user document, or a role in a team."""
+        """Return whether a name has a user document, or a role in a team."""
         return name in self.users or name in self._roles_of_member
 
     @property
@@ -148,33 +158,33 @@ class Directory:
         return tuple(self._roles_of_group)
 
     def known_groups(self, groups: Iterable[str]) -> tuple[str, ...]:
-        """Those of some groups that give a role here; people may be in thousands of others."""
+        """Return those of the groups that give a role. Users may be in thousands of others."""
         return tuple(group for group in groups if group in self._roles_of_group)
 
     def access_of_key(self, spec: KeySpec) -> Access:
-        """What a program may do; never more than whoever its key belongs to."""
-        known = self._accesses_of_keys.get(spec)
-        if known is None:
+        """Return the permissions of an API key, which never exceed those of its owner."""
+        cached = self._accesses_of_keys.get(spec)
+        if cached is None:
             bounds = self.access(spec.owner) if spec.owner else None
             grants = self._granted(spec.roles, spec.namespaces)
             if spec.owner and not spec.roles:
                 grants = [Grant(("*",), places(spec.namespaces))]
-            known = self._accesses_of_keys[spec] = Access(grants, within=bounds)
-        return known
+            cached = self._accesses_of_keys[spec] = Access(grants, within=bounds)
+        return cached
 
     def who_can(self, need: Need) -> tuple[str, ...]:
-        """The people who have what is needed, by name; groups of an identity provider aside."""
+        """Return the users who have a permission, ignoring the identity provider's groups."""
         people = sorted(self.users.keys() | self._roles_of_member.keys())
         return tuple(name for name in people if self.access(name).permits(need, name))
 
     def granters(self) -> tuple[str, ...]:
-        """Some who can give people more roles."""
+        """Return a few users who can grant roles to others."""
         return self.who_can(_GRANTING)[:GRANTERS_MAX]
 
     def _granted(self, roles: Iterable[str], namespaces: tuple[str, ...]) -> list[Grant]:
-        where = places(namespaces)
+        scope = places(namespaces)
         return [
-            Grant(role.permissions, where, role.denied, role.tags, role.not_own)
+            Grant(role.permissions, scope, role.denied, role.tags, role.not_own)
             for name in roles
             if (role := self.roles.get(name)) is not None
         ]

@@ -1,4 +1,7 @@
-"""What a change of people, teams and keys gives others: nobody can give what they lack."""
+"""Prevents privilege escalation through changes to users, teams and API keys.
+
+Callers can only grant permissions that they have themselves.
+"""
 
 from __future__ import annotations
 
@@ -16,12 +19,12 @@ from engine.model.kinds.user import UserSpec
 from engine.model.resource import key_of
 
 GIVING: Final = Need("admin:roles")
-"""Who has it gives what they like."""
+"""The permission that lets a caller grant any role, even one that they lack."""
 _SSO_FIELDS: Final = ("sso_subject", "sso_binding_version")
 
 
 class Binding(NamedTuple):
-    """A role of somebody in some namespaces; in all where none is named."""
+    """A role held by a user or group in some namespaces, or in all if none is listed."""
 
     whose: str
     role: str
@@ -29,18 +32,18 @@ class Binding(NamedTuple):
 
 
 class Gift(NamedTuple):
-    """What somebody gets by a change; it is no gift to `to`, who has it anyway."""
+    """Access that a change grants. It grants nothing new to `to`, who already has it."""
 
     access: Access
     to: str = ""
 
 
-def lacking(own: Access, given: Access) -> Need | None:
-    """Something that is given, and that the giver does not have without a condition."""
-    for one in sorted(permissions()):
-        missing = given.where(one).except_for(own.freely(one))
+def lacking(held: Access, granted: Access) -> Need | None:
+    """Return a granted permission that the granting user does not hold unconditionally."""
+    for permission in sorted(permissions()):
+        missing = granted.where(permission).except_for(held.freely(permission))
         if missing:
-            return Need(one, "" if missing.others else min(missing.names))
+            return Need(permission, "" if missing.others else min(missing.names))
     return None
 
 
@@ -49,25 +52,26 @@ def gifts(
     kind: str,
     name: str,
     after: Mapping[str, Any] | None,
-    own: Mapping[str, Any] | None = None,
+    credentials: Mapping[str, Any] | None = None,
 ) -> Iterator[Gift]:
-    """What a change of one person, team or key gives.
+    """Yield the access that a change to one user, team or API key grants.
+
+    Anyone who knows a resource's password or token gains all of its access. So does the holder of a
+    certificate or chat account that it names, and anyone bound to it at the identity provider.
 
     Args:
-        known: what there is before it.
-        kind: of what is changed.
-        name: of what is changed.
-        after: its body; None where it goes.
-        own: passwords or hashes that it gets: who knows a text has all that it opens, and so
-            has whoever holds the certificate, or the account in a chat, that it names, and
-            whoever is bound to it at the identity provider.
+        known: the state before the change.
+        kind: the kind of the changed resource.
+        name: the name of the changed resource.
+        after: the resource's new body, or None if it is deleted.
+        credentials: the passwords or hashes that the resource gets.
     """
     if kind not in _BINDINGS:
         return
     stored = known.resource(key_of(kind, "", name))
     before = _BINDINGS[kind](name, stored.body) if stored else frozenset()
     now = _BINDINGS[kind](name, after) if after is not None else frozenset()
-    is_opened = own is not None and own != (stored.own if stored else {})
+    is_opened = credentials is not None and credentials != (stored.own if stored else {})
     certificate = (after or {}).get("certificate")
     if certificate and certificate != (stored.body.get("certificate") if stored else None):
         is_opened = True
@@ -77,50 +81,52 @@ def gifts(
         old = stored.body if stored else {}
         is_opened |= any(after.get(field) != old.get(field) for field in _SSO_FIELDS)
     if kind == "user" and stored and (after or {}).get("enabled", True):
-        # Who is not there is not locked either: teams and groups name them all the same.
+        # Deleting a locked user unlocks the name too, because teams and groups still refer to it.
         is_opened |= not stored.body.get("enabled", True)
     if kind == "key":
         owner = str((after or {}).get("owner", ""))
-        given = now if is_opened else now - before
-        yield Gift(_access(known, given, before - now, within=owner), owner)
+        granted = now if is_opened else now - before
+        yield Gift(_access(known, granted, before - now, within=owner), owner)
         return
     yield Gift(_access(known, now - before, before - now))
     if kind == "user" and is_opened:
         yield Gift(_access(known, bindings_of(known, name, now)), name)
 
 
-def bindings_of(known: Known, person: str, own: frozenset[Binding]) -> frozenset[Binding]:
-    """All roles of a person: their own, and those that teams give."""
-    teams = (_of_team(one.name, one.body) for one in known.resources("team"))
-    return own.union(*({one for one in team if one.whose == person} for team in teams))
+def bindings_of(known: Known, person: str, direct: frozenset[Binding]) -> frozenset[Binding]:
+    """Return all role bindings of a user: their own, and those from their teams."""
+    teams = (_of_team(resource.name, resource.body) for resource in known.resources("team"))
+    return direct.union(
+        *({binding for binding in team if binding.whose == person} for team in teams)
+    )
 
 
 def _access(
     known: Known,
-    given: Iterable[Binding],
-    taken: Iterable[Binding] = frozenset(),
+    added: Iterable[Binding],
+    removed: Iterable[Binding] = frozenset(),
     *,
     within: str = "",
 ) -> Access:
-    """What some bindings give, and what those denied that are taken away.
+    """Return the access gained from added bindings and from removed bindings' denials.
 
-    Where a person bounds them, no more than that person has.
+    If `within` names a user, the result is limited to that user's access.
     """
     grants = []
-    for one in given:
-        if role := _role(known, one.role):
-            where = places(one.namespaces)
-            grants.append(Grant(role.permissions, where, role.denied, role.tags, role.not_own))
+    for binding in added:
+        if role := _role(known, binding.role):
+            scope = places(binding.namespaces)
+            grants.append(Grant(role.permissions, scope, role.denied, role.tags, role.not_own))
     grants += [
-        Grant(role.denied, places(one.namespaces))
-        for one in taken
-        if (role := _role(known, one.role)) is not None
+        Grant(role.denied, places(binding.namespaces))
+        for binding in removed
+        if (role := _role(known, binding.role)) is not None
     ]
     if not within:
         return Access(grants)
     stored = known.resource(key_of("user", "", within))
-    own = _of_user(within, stored.body) if stored else frozenset()
-    return Access(grants, within=_access(known, bindings_of(known, within, own)))
+    direct = _of_user(within, stored.body) if stored else frozenset()
+    return Access(grants, within=_access(known, bindings_of(known, within, direct)))
 
 
 def _role(known: Known, name: str) -> RoleSpec | None:
@@ -135,12 +141,17 @@ def _of_user(name: str, body: Mapping[str, Any]) -> frozenset[Binding]:
 
 def _of_team(_name: str, body: Mapping[str, Any]) -> frozenset[Binding]:
     spec = TeamSpec.model_validate(body)
-    pairs = [*spec.members.items(), *((f"group {one}", role) for one, role in spec.groups.items())]
-    return frozenset(Binding(who, role, spec.namespaces) for who, role in pairs if spec.namespaces)
+    pairs = [
+        *spec.members.items(),
+        *((f"group {group}", role) for group, role in spec.groups.items()),
+    ]
+    return frozenset(
+        Binding(holder, role, spec.namespaces) for holder, role in pairs if spec.namespaces
+    )
 
 
 def _of_key(_name: str, body: Mapping[str, Any]) -> frozenset[Binding]:
-    """One without roles has all that its owner has."""
+    """Return an API key's role bindings. A key without roles has all of its owner's access."""
     spec = KeySpec.model_validate(body)
     roles = spec.roles or (("admin",) if spec.owner else ())
     return frozenset(Binding(spec.owner, role, spec.namespaces) for role in roles if spec.enabled)

@@ -1,4 +1,4 @@
-"""What a command needs of whoever proposes it."""
+"""The permissions that a command requires of the caller who proposes it."""
 
 from __future__ import annotations
 
@@ -21,12 +21,14 @@ from engine.model.workflow import jobs_run_by
 
 
 class Need(NamedTuple):
-    """A permission in a namespace; in all of them where none is named.
+    """A required permission in a namespace, or in all namespaces if none is named.
 
-    `tags` are those of the job, and `author` wrote last what it is about. `found` says what was
-    looked up: for who may not see it, it is not there. Whose thing it is, its `owner`, needs no
-    permission. `is_new`: about what is written just now, by whoever asks: refused only to who may
-    do it otherwise, but not with what they wrote.
+    `tags` are the job's tags, and `author` is the last editor of the affected resource. `found`
+    describes what was looked up, so that a caller who may not see it gets a "not found" error. The
+    resource's `owner` needs no permission.
+
+    `is_new` marks a check on what the caller is writing right now. It fails only for callers who
+    have the permission in general, but not for their own changes.
     """
 
     permission: str
@@ -39,68 +41,71 @@ class Need(NamedTuple):
 
 
 class Known(Protocol):
-    """What there is now, to look up what a command is about."""
+    """Read access to the current state, for looking up what a command refers to."""
 
     def job(self, ref: str) -> Job | None:
-        """A job by its id."""
+        """Return a job by its id, or None."""
         ...
 
     def asked(self, job: Job, version: int = 0) -> Job:
-        """The job in the version that its canary would replace; the job itself without a canary."""
+        """Return the job version that its canary would replace, or the job if it has no canary."""
         ...
 
     def delegations(self, key: str) -> Iterable[Need]:
-        """The delegated permissions of a job or resource."""
+        """Return the delegated permissions of a job or resource."""
         ...
 
     def execution(self, execution_id: str) -> Execution | None:
-        """An open execution."""
+        """Return an unfinished run by its id, or None."""
         ...
 
     def pauses(self) -> Iterable[Pause]:
-        """All pauses."""
+        """Return all pauses."""
         ...
 
     def backfills(self) -> Iterable[Backfill]:
-        """All backfills."""
+        """Return all backfills."""
         ...
 
     def redrives(self) -> Iterable[Redrive]:
-        """All redrives."""
+        """Return all redrives."""
         ...
 
     def finding(self, finding_id: str) -> Finding | None:
-        """A finding by its id."""
+        """Return an anomaly by its id, or None."""
         ...
 
     def incident(self, identity: str) -> Incident | None:
-        """An incident by its id."""
+        """Return an incident by its id, or None."""
         ...
 
     def saved_query(self, name: str) -> SavedQuery | None:
-        """A saved query by its name."""
+        """Return a saved query by its name, or None."""
         ...
 
     def resource(self, key: str) -> Resource | None:
-        """A resource by its key."""
+        """Return a resource by its key, or None."""
         ...
 
     def resources(self, kind: str) -> Iterable[Resource]:
-        """The resources of a kind."""
+        """Return all resources of a kind."""
         ...
 
 
 def on_job(permission: str, job: Job | None) -> list[Need]:
-    """A permission where a job is; nothing where there is none, as the command will be refused."""
+    """Return the requirement of a permission in a job's namespace.
+
+    Nothing is required if the job does not exist, because the command will be refused anyway.
+    """
     if job is None:
         return []
-    # Not its id: by that others could report its runs.
+    # Do not reveal the job's id, with which others could report its runs.
     permission = of_kind(permission, job.spec)
     return [Need(permission, job.namespace, job.spec.tags, job.updated_by, "such job")]
 
 
 def of_kind(permission: str, spec: JobSpec) -> str:
-    """The permission for a job, where that is a workflow: to write these is one of its own.
+    """Return the permission that applies to a job. Editing a workflow needs a separate one.
 
     >>> of_kind("job:update", JobSpec(name="a", schedule="@daily"))
     'job:update'
@@ -111,10 +116,10 @@ def of_kind(permission: str, spec: JobSpec) -> str:
 
 
 def of_target(spec: JobSpec, before: JobSpec | None = None) -> Iterator[Need]:
-    """For what a job does with others' things: secrets, connections, semaphores, runs.
+    """Yield the permissions a job needs for the secrets, connections, semaphores and runs it uses.
 
-    What the job did before is its own, but for commands and the like: whoever changes their job may
-    run any.
+    What the job already used is not checked again, except for commands and the like: anyone who
+    edits such a job could run any command.
     """
     for step in spec.steps.values():
         yield from of_target(step)
@@ -122,13 +127,13 @@ def of_target(spec: JobSpec, before: JobSpec | None = None) -> Iterator[Need]:
         yield Need("job:trigger", ref.partition("/")[0])
     if is_login(spec.target):
         yield Need("command:run", spec.namespace)
-    for permission, names, known in (
+    for permission, names, previous_names in (
         ("semaphore:use", spec.semaphores, before.semaphores if before else ()),
         ("execution:read", spec.depends_on, before.depends_on if before else ()),
     ):
         for name in names:
             namespace = name.partition("/")[0]
-            had_it = before is not None and name in known and before.namespace != namespace
+            had_it = before is not None and name in previous_names and before.namespace != namespace
             if namespace != spec.namespace and not had_it:
                 yield Need(permission, namespace)
     # When a job moves, the same text names the secrets and connections of another namespace.
@@ -139,12 +144,12 @@ def of_target(spec: JobSpec, before: JobSpec | None = None) -> Iterator[Need]:
     ):
         return
     for name in spec.secrets:
-        if in_vault(name):  # which says itself whose jobs it is for
+        if in_vault(name):  # the vault itself restricts which jobs may use it
             yield Need("secret:use", spec.namespace)
         else:
             yield Need("secret:use", "" if is_local(name) else name.partition("/")[0])
     if spec.connection:
         yield Need("connection:use", spec.connection.partition("/")[0])
     if spec.report:
-        place = spec.report.namespace or spec.report.job.rpartition("/")[0]
-        yield Need("execution:read", place)
+        report_namespace = spec.report.namespace or spec.report.job.rpartition("/")[0]
+        yield Need("execution:read", report_namespace)

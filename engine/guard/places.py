@@ -1,4 +1,4 @@
-"""Some namespaces, or all but some: where somebody may do something."""
+"""Sets of namespaces in which a permission applies: a list, or all except a list."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Final
 
 @dataclass(frozen=True, slots=True)
 class Places:
-    """The namespaces that are named; with `others`, all but those."""
+    """A set of namespaces: those in `names`, or all except those if `others` is set."""
 
     names: frozenset[str] = frozenset()
     others: bool = False
@@ -22,15 +22,15 @@ class Places:
 
     @property
     def is_everywhere(self) -> bool:
-        """Whether it is every namespace, those to come included."""
+        """Whether the set contains every namespace, including future ones."""
         return self.others and not self.names
 
-    def except_for(self, taken: Places) -> Places:
-        """Those of them that are not among `taken`."""
-        return self.within(Places(taken.names, not taken.others))
+    def except_for(self, excluded: Places) -> Places:
+        """Return the namespaces in this set that are not in the other one."""
+        return self.within(Places(excluded.names, not excluded.others))
 
     def within(self, other: Places) -> Places:
-        """Those that are in both."""
+        """Return the namespaces that are in both sets."""
         if self.others and other.others:
             return Places(self.names | other.names, others=True)
         if self.others:
@@ -40,20 +40,20 @@ class Places:
         return Places(self.names & other.names)
 
     def and_also(self, other: Places) -> Places:
-        """Those that are in either."""
+        """Return the namespaces that are in either set."""
         neither = Places(self.names, not self.others).within(Places(other.names, not other.others))
         return Places(neither.names, not neither.others)
 
 
 def union(several: Iterable[Places]) -> Places:
-    """Those that are in any of several; thousands that name theirs are put together at once."""
-    named, rest = set[str](), NOWHERE
-    for one in several:
-        if one.others:
-            rest = rest.and_also(one)
+    """Return the union of namespace sets, merging thousands of explicit lists in one pass."""
+    named, complements = set[str](), NOWHERE
+    for namespaces in several:
+        if namespaces.others:
+            complements = complements.and_also(namespaces)
         else:
-            named |= one.names
-    return rest.and_also(Places(frozenset(named)))
+            named |= namespaces.names
+    return complements.and_also(Places(frozenset(named)))
 
 
 EVERYWHERE: Final = Places(others=True)
@@ -61,7 +61,7 @@ NOWHERE: Final = Places()
 
 
 def places(names: tuple[str, ...]) -> Places:
-    """The namespaces that somebody wrote; all where none or `*` is written.
+    """Return the set of the listed namespaces, or all if the list is empty or has `*`.
 
     >>> "etl" in places(("etl",)), "web" in places(("etl",)), "web" in places(())
     (True, False, True)

@@ -1,4 +1,4 @@
-"""Who writes what a repository says."""
+"""The caller identity with which changes from a Git repository are applied."""
 
 from __future__ import annotations
 
@@ -11,6 +11,6 @@ from engine.model.ownership import REPOSITORY_PREFIX
 
 
 def caller_of(name: str, spec: RepositorySpec) -> Caller:
-    """The repository itself: it may do everything, in its namespaces."""
-    places = ALL if EVERYWHERE in spec.namespaces else Places(frozenset(spec.namespaces))
-    return Caller(REPOSITORY_PREFIX + name, Access([Grant(("*",), places)]))
+    """Return the caller for a repository, which has all permissions in its namespaces."""
+    namespaces = ALL if EVERYWHERE in spec.namespaces else Places(frozenset(spec.namespaces))
+    return Caller(REPOSITORY_PREFIX + name, Access([Grant(("*",), namespaces)]))

@@ -1,4 +1,4 @@
-"""The roles that every cluster has."""
+"""The built-in roles that every cluster has."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from engine.model.kinds.role import RoleSpec
 BUILT_IN: Final = {
     "admin": RoleSpec(description="Everything.", permissions=("*",)),
     "operator": RoleSpec(
-        description="Runs jobs, and all that belongs to it.",
+        description="Manages jobs, their runs and all related resources.",
         permissions=(
             *("job:*", "workflow:*", "execution:*", "pause:*", "backfill:*", "calendar:*"),
             *("trigger:*", "event:*", "subscription:*", "schema:*", "bin:*", "capture:*"),
@@ -35,7 +35,7 @@ BUILT_IN: Final = {
         ),
     ),
     "developer": RoleSpec(
-        description="Writes jobs and runs them.",
+        description="Creates, edits and triggers jobs.",
         permissions=(
             *("job:create", "job:read", "job:update", "job:trigger", "execution:read"),
             *("workflow:create", "workflow:read", "workflow:update"),
@@ -46,21 +46,23 @@ BUILT_IN: Final = {
         ),
     ),
     "worker": RoleSpec(
-        description="Runs commands for the cluster on another machine, with their secrets.",
+        description="Runs the cluster's commands on another machine, with the secrets they need.",
         permissions=("worker:run", "secret:use"),
     ),
     "viewer": RoleSpec(
-        description="Sees jobs and their runs.",
+        description="Views jobs and their runs.",
         permissions=("job:read", "execution:read", "discussion:read"),
     ),
 }
-"""Roles that every cluster has; none of these names can be taken."""
+"""The built-in roles. Custom roles cannot use these names."""
 
 
 def role_of(body: Mapping[str, Any]) -> RoleSpec:
-    """A role as the cluster keeps it, which was checked when it was written.
+    """Load a stored role without validation, because it was validated when it was saved.
 
-    During an upgrade it may name permissions that this release does not know: they give nothing.
+    During an upgrade it may name permissions that this release does not know. They grant nothing.
     """
-    fields = {name: tuple(one) if isinstance(one, list) else one for name, one in body.items()}
+    fields = {
+        name: tuple(value) if isinstance(value, list) else value for name, value in body.items()
+    }
     return RoleSpec.model_construct(None, **fields)

@@ -1,4 +1,4 @@
-"""What somebody may see: the namespaces of jobs, runs, the audit and other things."""
+"""The namespaces whose jobs, runs, audit records and resources a caller may see."""
 
 from __future__ import annotations
 
@@ -11,7 +11,10 @@ from engine.model.kinds import KINDS
 
 
 class Sight(NamedTuple):
-    """See the module; `resources` by their kind, "" for those that this build does not know."""
+    """The namespaces in which a caller may see jobs, runs, audit records and resources.
+
+    `resources` is listed by kind, with "" for the kinds that this build does not know.
+    """
 
     jobs: Places
     runs: Places
@@ -19,7 +22,7 @@ class Sight(NamedTuple):
     resources: tuple[tuple[str, Places], ...]
 
     def rows(self, table: str) -> str:
-        """The SQL condition of the rows of a table that somebody sees."""
+        """Return the SQL condition that selects the rows of a table that the caller may see."""
         return _ROWS[table].format(
             jobs=_condition(self.jobs),
             runs=_condition(self.runs),
@@ -29,20 +32,21 @@ class Sight(NamedTuple):
         )
 
     def _of_kinds(self) -> str:
-        if all(places.is_everywhere for _, places in self.resources):
+        if all(namespaces.is_everywhere for _, namespaces in self.resources):
             return "true"
-        known = ", ".join(f"'{kind}'" for kind, _ in self.resources if kind)
-        kinds: dict[Places, list[str]] = defaultdict(list)  # who sees thousands names them once
-        for kind, places in self.resources:
-            kinds[places].append(f"kind = '{kind}'" if kind else f"kind NOT IN ({known})")
+        known_kinds = ", ".join(f"'{kind}'" for kind, _ in self.resources if kind)
+        # so that a list of thousands of namespaces appears only once
+        kinds: dict[Places, list[str]] = defaultdict(list)
+        for kind, namespaces in self.resources:
+            kinds[namespaces].append(f"kind = '{kind}'" if kind else f"kind NOT IN ({known_kinds})")
         return " OR ".join(
-            f"(({' OR '.join(named)}) AND {_condition(places, is_shared=True)})"
-            for places, named in kinds.items()
+            f"(({' OR '.join(named)}) AND {_condition(namespaces, is_shared=True)})"
+            for namespaces, named in kinds.items()
         )
 
 
 def sight_of(access: Access) -> Sight:
-    """What an access lets somebody see."""
+    """Return what a caller with the given permissions may see."""
     resources = [(kind.name, access.where(kind.permission("read"))) for kind in KINDS.values()]
     return Sight(
         access.where("job:read"),
@@ -74,14 +78,14 @@ _ROWS: Final = {
 }
 
 
-def _condition(places: Places, *, is_shared: bool = False) -> str:
-    """The SQL condition of rows with a `namespace` in these places.
+def _condition(namespaces: Places, *, is_shared: bool = False) -> str:
+    """Return the SQL condition for rows whose `namespace` is in a set of namespaces.
 
-    Where rows may be `is_shared`, those without one are for who sees all namespaces.
+    With `is_shared`, rows without a namespace are visible only to callers who see all namespaces.
     """
-    if not places.names:
-        return "true" if places.others else "false"
-    names = ", ".join("'" + name.replace("'", "''") + "'" for name in sorted(places.names))
-    # Nobody but who sees everything has a use for what belongs to no namespace.
-    also = " AND namespace <> ''" if is_shared and places.others else ""
-    return f"namespace {'NOT ' if places.others else ''}IN ({names}){also}"
+    if not namespaces.names:
+        return "true" if namespaces.others else "false"
+    names = ", ".join("'" + name.replace("'", "''") + "'" for name in sorted(namespaces.names))
+    # Rows without a namespace are only for callers who see every namespace.
+    also = " AND namespace <> ''" if is_shared and namespaces.others else ""
+    return f"namespace {'NOT ' if namespaces.others else ''}IN ({names}){also}"

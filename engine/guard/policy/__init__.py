@@ -1,7 +1,6 @@
-"""What policies say of documents and of runs: pure verdicts, by what is defined as kinds.
+"""Evaluates policies against documents and runs, as pure functions.
 
-`operators` compare, `conditions` put comparisons together, `rules` judge by all policies at once;
-`book` has those of the cluster, `runs` says which fire times they deny, `analysis` what of them
-cannot be meant, `samples` runs the tests that they carry, and `preview` what one would do to what
-exists.
+The package compiles comparisons into conditions, evaluates all of the cluster's policies at once,
+and decides which fire times they deny. It also detects rules that are probably mistakes, runs the
+tests that a policy carries, and previews a policy's effect on existing resources.
 """

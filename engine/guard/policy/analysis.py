@@ -1,8 +1,8 @@
-"""What of a policy cannot be meant: rules that never hold, that always do, or contradict another.
+"""Detects policy rules that never hold, always hold, or contradict another rule.
 
-A condition is written out as cases, each a list of comparisons that hold together. A case is
-impossible where the comparisons of one field are; a condition, where all of its cases are. Whatever
-is not proven so is called possible: nothing here claims what is not true.
+A condition is expanded into cases, each a list of comparisons that must hold together. A case is
+impossible if the comparisons of one field conflict, and a condition is impossible if all of its
+cases are. Anything not proven impossible counts as possible, so there are no false warnings.
 """
 
 from __future__ import annotations
@@ -33,19 +33,19 @@ _OPPOSITE: Final = {
 
 
 class Advice(NamedTuple):
-    """What is odd about a rule: it holds `never` or `always`, or `contradicts` another."""
+    """Warning about a policy rule: it holds `never` or `always`, or `contradicts` another."""
 
     rule: str
     says: str
     other: str = ""
 
     def shown(self) -> Document:
-        """As the public sees it."""
+        """Return the warning as it appears in API responses."""
         return self._asdict()
 
 
 class Comparison(NamedTuple):
-    """A field compared with a value; `holds` or not."""
+    """A comparison of a field with a value, which must be true or false according to `holds`."""
 
     field: str
     operator: Operator
@@ -53,15 +53,15 @@ class Comparison(NamedTuple):
     holds: bool
 
     def test(self, value: Any) -> bool:
-        """Whether a value of the field fits."""
+        """Return whether a field value satisfies this comparison."""
         try:
             return PLAIN[self.operator](self.value)(value) is self.holds
         except TooLong:
-            return True  # nobody knows
+            return True  # unknown, so assume that it is possible
 
     @property
     def name(self) -> tuple[Operator, str]:
-        """The same for equal comparisons, whether they hold or not."""
+        """A key made of the comparison's operator and value, ignoring `holds`."""
         return self.operator, json.dumps(self.value, sort_keys=True, default=str)
 
 
@@ -69,56 +69,58 @@ Case = tuple[Comparison, ...]
 
 
 class _TooMany(Exception):
-    """A condition has more cases than are looked at."""
+    """A policy condition expands into more cases than the analysis examines."""
 
 
 def advice_on(spec: PolicySpec) -> list[Advice]:
-    """What is odd about the rules of a policy; those without a condition are meant so."""
-    found, possible = [], []
+    """Return warnings about a policy's rules. Rules without a condition are not checked."""
+    warnings, possible = [], []
     for number, rule in enumerate(spec.rules, 1):
         if rule.condition is None:
             continue
         name = rule.title or f"rule {number}"
         if is_impossible(rule.condition):
-            found.append(Advice(name, "never"))
+            warnings.append(Advice(name, "never"))
             continue
         if always_holds(rule.condition):
-            found.append(Advice(name, "always"))
+            warnings.append(Advice(name, "always"))
         possible.append((name, rule.condition))
-    for number, ((one, mine), (other, theirs)) in enumerate(combinations(possible, 2)):
+    for number, ((first_name, first), (second_name, second)) in enumerate(
+        combinations(possible, 2)
+    ):
         if number == PAIRS_MAX:
             break
-        if not set(mine.fields()).isdisjoint(theirs.fields()) and is_impossible(mine, theirs):
-            found.append(Advice(one, "contradicts", other))
-    return found
+        if not set(first.fields()).isdisjoint(second.fields()) and is_impossible(first, second):
+            warnings.append(Advice(first_name, "contradicts", second_name))
+    return warnings
 
 
 def unknown_fields(spec: PolicySpec) -> list[Document]:
-    """The fields of its rules that nothing of its type has, each with what was perhaps meant."""
+    """Return the fields that a policy's rules use but its type lacks, with suggestions."""
     if spec.is_about_jobs:
-        known = {*ALWAYS, "webhook", "dispatch", *(one.parts[0] for one in FIELDS)}
+        valid_fields = {*ALWAYS, "webhook", "dispatch", *(field.parts[0] for field in FIELDS)}
     else:
-        known = {"name", "namespace", *KINDS[spec.type].spec.model_fields}
+        valid_fields = {"name", "namespace", *KINDS[spec.type].spec.model_fields}
     paths = {path for rule in spec.rules if rule.condition for path in rule.condition.fields()}
     return [
-        {"field": path, "hint": one_of(top, sorted(known))}
+        {"field": path, "hint": one_of(top, sorted(valid_fields))}
         for path in sorted(paths)
-        if (top := path.partition(".")[0]) not in known
+        if (top := path.partition(".")[0]) not in valid_fields
     ]
 
 
 def is_impossible(*conditions: Condition) -> bool:
-    """Whether no document fits all of these conditions; False where that is not known."""
+    """Return True if it is proven that no document satisfies all of these conditions."""
     try:
-        cases = _all_of([_cases(one, holds=True) for one in conditions])
+        cases = _all_of([_cases(condition, holds=True) for condition in conditions])
     except _TooMany:
         return False
     return all(map(_is_impossible, cases))
 
 
 def always_holds(condition: Condition) -> bool:
-    """Whether every document fits a condition; False where that is not known."""
-    if _has_patterns(condition):  # too long a text breaks them, whatever they say
+    """Return True if it is proven that every document satisfies a condition."""
+    if _has_patterns(condition):  # a text that is too long fails any pattern
         return False
     try:
         return all(map(_is_impossible, _cases(condition, holds=False)))
@@ -131,16 +133,16 @@ def _has_patterns(condition: Condition) -> bool:
 
 
 def _cases(condition: Condition, *, holds: bool) -> list[Case]:
-    """The cases in which a condition holds, or does not."""
+    """Expand a condition into the cases in which it holds, or in which it does not."""
     parts: list[list[Case]] = []
     if condition.operator is not None:
         operator = DENIED.get(condition.operator, condition.operator)
         is_plain_one = operator is condition.operator
         value = condition.value
         parts.append([(Comparison(condition.field, operator, value, holds is is_plain_one),)])
-    parts += [_cases(one, holds=holds) for one in condition.all]
+    parts += [_cases(child, holds=holds) for child in condition.all]
     if condition.any:
-        choices = [_cases(one, holds=holds) for one in condition.any]
+        choices = [_cases(child, holds=holds) for child in condition.any]
         parts.append(_one_of(choices) if holds else _all_of(choices))
     if condition.not_ is not None:
         parts.append(_cases(condition.not_, holds=not holds))
@@ -148,53 +150,60 @@ def _cases(condition: Condition, *, holds: bool) -> list[Case]:
 
 
 def _one_of(parts: Iterable[list[Case]]) -> list[Case]:
-    found = [case for part in parts for case in part]
-    if len(found) > CASES_MAX:
+    cases = [case for part in parts for case in part]
+    if len(cases) > CASES_MAX:
         raise _TooMany
-    return found
+    return cases
 
 
 def _all_of(parts: Iterable[list[Case]]) -> list[Case]:
-    found: list[Case] = [()]
+    cases: list[Case] = [()]
     for part in parts:
-        if len(found) * len(part) > CASES_MAX:
+        if len(cases) * len(part) > CASES_MAX:
             raise _TooMany
-        found = [(*one, *other) for one in found for other in part]
-    return found
+        cases = [(*case, *addition) for case in cases for addition in part]
+    return cases
 
 
 def _is_impossible(case: Case) -> bool:
     fields: dict[str, list[Comparison]] = {}
-    for one in case:
-        fields.setdefault(one.field, []).append(one)
+    for comparison in case:
+        fields.setdefault(comparison.field, []).append(comparison)
     return any(map(_excludes_all, fields.values()))
 
 
 def _excludes_all(comparisons: list[Comparison]) -> bool:
-    """Whether no value fits all comparisons of one field."""
-    if all(one.test(None) for one in comparisons):
+    """Return whether no value can satisfy all comparisons of one field."""
+    if all(comparison.test(None) for comparison in comparisons):
         return False
-    held = [one for one in comparisons if one.holds]
-    denied = [one for one in comparisons if not one.holds]
-    if not {one.name for one in held}.isdisjoint(one.name for one in denied):
+    required = [comparison for comparison in comparisons if comparison.holds]
+    denied = [comparison for comparison in comparisons if not comparison.holds]
+    if not {comparison.name for comparison in required}.isdisjoint(
+        comparison.name for comparison in denied
+    ):
         return True
-    if any(one.operator is Operator.EXISTS for one in denied):
-        return True  # it must be absent, which does not fit another
-    values = next((found for one in held if (found := _values(one)) is not None), None)
+    if any(comparison.operator is Operator.EXISTS for comparison in denied):
+        return True  # the field must be absent, which another comparison rules out
+    values = next(
+        (candidates for comparison in required if (candidates := _values(comparison)) is not None),
+        None,
+    )
     if values is not None:
-        return not any(all(one.test(value) for one in comparisons) for value in values)
-    return _is_out_of_order(held, denied) or _is_no_text(held, denied)
+        return not any(
+            all(comparison.test(value) for comparison in comparisons) for value in values
+        )
+    return _is_out_of_order(required, denied) or _is_no_text(required, denied)
 
 
 def _values(comparison: Comparison) -> list[Any] | None:
-    """All values that fit a comparison, where they can be counted."""
+    """Return all values that satisfy a comparison, or None if they cannot be listed."""
     if comparison.operator is Operator.IS_EMPTY:
         return [None, "", [], {}]
     if comparison.operator is Operator.EQUALS:
         return _equals(comparison.value)
     if comparison.operator is Operator.IN:
-        found = [_equals(one) for one in comparison.value]
-        return None if None in found else [value for one in found if one for value in one]
+        groups = [_equals(option) for option in comparison.value]
+        return None if None in groups else [value for group in groups if group for value in group]
     return None
 
 
@@ -206,58 +215,78 @@ def _equals(value: Any) -> list[Any] | None:
     return [value] if isinstance(value, str) and is_plain(value) else None
 
 
-def _is_out_of_order(held: list[Comparison], denied: list[Comparison]) -> bool:
-    """Whether bounds leave nothing between them, or are of things that no value is both."""
-    sizes = [one for one in held if one.operator in ORDERS or one.operator is Operator.EQUALS]
-    bounds = [(one.operator, found) for one in sizes if (found := measure(one.value)) is not None]
+def _is_out_of_order(required: list[Comparison], denied: list[Comparison]) -> bool:
+    """Return whether a field's bounds leave an empty range or have incompatible types."""
+    sizes = [
+        comparison
+        for comparison in required
+        if comparison.operator in ORDERS or comparison.operator is Operator.EQUALS
+    ]
+    bounds = [
+        (comparison.operator, bound)
+        for comparison in sizes
+        if (bound := measure(comparison.value)) is not None
+    ]
     if not bounds:
         return False
     kind = bounds[0][1].kind
-    if any(found.kind != kind for _, found in bounds):
+    if any(bound.kind != kind for _, bound in bounds):
         return True
-    bounds += [  # the value has an order, and so what is not greater is less or equal
-        (_OPPOSITE[one.operator], found)
-        for one in denied
-        if one.operator in ORDERS and (found := measure(one.value)) and found.kind == kind
+    bounds += [  # the value is ordered, so "not greater" means "less or equal"
+        (_OPPOSITE[comparison.operator], bound)
+        for comparison in denied
+        if comparison.operator in ORDERS
+        and (bound := measure(comparison.value))
+        and bound.kind == kind
     ]
     lows, highs = [], []
-    for operator, found in bounds:
+    for operator, bound in bounds:
         is_exact = operator is Operator.EQUALS
         is_open = not (is_exact or operator in _CLOSED)
         if is_exact or operator in _UPWARDS:
-            lows.append((found.size, is_open))
+            lows.append((bound.size, is_open))
         if is_exact or operator not in _UPWARDS:
-            highs.append((found.size, is_open))
+            highs.append((bound.size, is_open))
     if not lows or not highs:
         return False
-    low, high = max(one for one, _ in lows), min(one for one, _ in highs)
+    low, high = max(size for size, _ in lows), min(size for size, _ in highs)
     return bool(low > high) or (low == high and ((low, True) in lows or (high, True) in highs))
 
 
-def _is_no_text(held: list[Comparison], denied: list[Comparison]) -> bool:
-    """Whether what a text begins, ends or goes on with leaves none."""
-    begins = [one.value for one in held if one.operator is Operator.STARTS_WITH]
-    ends = [one.value for one in held if one.operator is Operator.ENDS_WITH]
+def _is_no_text(required: list[Comparison], denied: list[Comparison]) -> bool:
+    """Return whether no text can satisfy a field's prefix, suffix and substring tests."""
+    begins = [
+        comparison.value for comparison in required if comparison.operator is Operator.STARTS_WITH
+    ]
+    ends = [
+        comparison.value for comparison in required if comparison.operator is Operator.ENDS_WITH
+    ]
     if not begins and not ends:
         return False
     if any(not (a.startswith(b) or b.startswith(a)) for a, b in combinations(begins, 2)):
         return True
     if any(not (a.endswith(b) or b.endswith(a)) for a, b in combinations(ends, 2)):
         return True
-    has = [*begins, *ends, *_contained(held)]
+    substrings = [*begins, *ends, *_contained(required)]
     return any(
-        (one.operator is Operator.STARTS_WITH and any(a.startswith(one.value) for a in begins))
-        or (one.operator is Operator.ENDS_WITH and any(a.endswith(one.value) for a in ends))
-        or (
-            one.operator is Operator.CONTAINS
-            and isinstance(one.value, str)
-            and any(one.value in a for a in has)
+        (
+            comparison.operator is Operator.STARTS_WITH
+            and any(a.startswith(comparison.value) for a in begins)
         )
-        for one in denied
+        or (
+            comparison.operator is Operator.ENDS_WITH
+            and any(a.endswith(comparison.value) for a in ends)
+        )
+        or (
+            comparison.operator is Operator.CONTAINS
+            and isinstance(comparison.value, str)
+            and any(comparison.value in a for a in substrings)
+        )
+        for comparison in denied
     )
 
 
-def _contained(held: list[Comparison]) -> Iterator[str]:
-    for one in held:
-        if one.operator is Operator.CONTAINS and isinstance(one.value, str):
-            yield one.value
+def _contained(required: list[Comparison]) -> Iterator[str]:
+    for comparison in required:
+        if comparison.operator is Operator.CONTAINS and isinstance(comparison.value, str):
+            yield comparison.value

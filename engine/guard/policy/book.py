@@ -1,4 +1,4 @@
-"""The policies of the cluster, read and compiled once for each change of one."""
+"""Cache of the cluster's compiled policies, rebuilt only when a policy changes."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ S = TypeVar("S", bound=Spec)
 
 
 class Book:
-    """The policies as the cluster has them now.
+    """The cluster's current policies, compiled and cached.
 
     Args:
-        resources: those of a kind, by its name.
-        changes: how often resources changed.
+        resources: returns the resources of a kind.
+        changes: returns a count of resource changes.
     """
 
     def __init__(self, resources: Callable[[str], Iterable[Resource]], changes: Callable[[], int]):
@@ -34,14 +34,17 @@ class Book:
 
     @property
     def policies(self) -> Policies:
-        """All of them, compiled."""
+        """All of the cluster's policies, compiled."""
         changes = self._changes()
         if changes != self._seen:
             policies = list(self._resources("policy"))
             exceptions = list(self._resources("exception"))
-            # A channel or a key may have changed, and policies are many.
-            found = (*policies, *exceptions)
-            versions = tuple((one.key, one.version, one.updated_us) for one in found)
+            # The change may be to an unrelated resource, and recompiling many policies is
+            # expensive.
+            resources = (*policies, *exceptions)
+            versions = tuple(
+                (resource.key, resource.version, resource.updated_us) for resource in resources
+            )
             if versions != self._versions:
                 self._policies = _read(policies, exceptions)
                 self._versions = versions
@@ -50,15 +53,15 @@ class Book:
 
 
 def _read(policies: Iterable[Resource], exceptions: Iterable[Resource]) -> Policies:
-    """Policies as they are kept, without those of a later release that this cannot read."""
+    """Compile stored policies, skipping those from a later release that cannot be parsed."""
     return Policies(
-        ((one.name, spec) for one, spec in readable(PolicySpec, policies)),
-        ((one.namespace, spec) for one, spec in readable(ExceptionSpec, exceptions)),
+        ((resource.name, spec) for resource, spec in readable(PolicySpec, policies)),
+        ((resource.namespace, spec) for resource, spec in readable(ExceptionSpec, exceptions)),
     )
 
 
 def readable(kind: type[S], resources: Iterable[Resource]) -> Iterator[tuple[Resource, S]]:
-    """Things of a kind with what they say, without those that this release cannot read."""
-    for one in resources:
+    """Yield resources with their parsed specs, skipping those this release cannot parse."""
+    for resource in resources:
         with suppress(ValidationError):
-            yield one, kind.model_validate(one.body)
+            yield resource, kind.model_validate(resource.body)

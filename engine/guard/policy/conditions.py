@@ -1,4 +1,4 @@
-"""Conditions as functions: fields are looked up once a document, whatever the number of rules."""
+"""Compiles policy conditions to functions that look up each field once per document."""
 
 from __future__ import annotations
 
@@ -9,30 +9,30 @@ from engine.guard.policy.operators import comparison
 from engine.model.kinds.policy import Condition
 
 Holds = Callable[[Sequence[Any]], bool]
-"""Says of the values of all fields whether a condition holds."""
+"""Function that takes the values of all fields and returns whether a condition holds."""
 _ANY_CASE: Final = "headers"
-"""Names in here are the same in small and capital letters."""
+"""The field whose keys are compared case-insensitively."""
 
 
 class Fields:
-    """The paths that conditions look at, each in a place of its own."""
+    """Assigns an index to each field path that policy conditions refer to."""
 
     def __init__(self) -> None:
         self._places: dict[str, int] = {}
 
     def place(self, path: str) -> int:
-        """Where the value of a path will stand."""
+        """Return the index of a path's value, registering the path if it is new."""
         return self._places.setdefault(path, len(self._places))
 
     def of(self, document: Mapping[str, Any]) -> list[Any]:
-        """The values of a document."""
+        """Return a document's value for each registered path, in index order."""
         return [value_at(document, path) for path in self._places]
 
 
 def value_at(document: Any, path: str) -> Any:
-    """What stands at a path; None where there is nothing.
+    """Return the value at a dotted path in a document, or None if there is none.
 
-    A name may have dots itself, as those of tags and headers do.
+    A key may itself contain dots, as the names of tags and headers do.
 
     >>> value_at({"tags": {"app.org/team": "a"}, "codes": [200]}, "tags.app.org/team")
     'a'
@@ -45,8 +45,10 @@ def value_at(document: Any, path: str) -> Any:
             if rest in document:
                 return document[rest]
             if above == _ANY_CASE:
-                wanted = rest.lower()
-                return next((one for name, one in document.items() if name.lower() == wanted), None)
+                lowercase = rest.lower()
+                return next(
+                    (value for name, value in document.items() if name.lower() == lowercase), None
+                )
         above, dot, rest = rest.partition(".")
         if type(document) is dict:
             document = document.get(above)
@@ -59,23 +61,23 @@ def value_at(document: Any, path: str) -> Any:
 
 
 def compiled(condition: Condition | None, fields: Fields) -> Holds:
-    """A condition as a function of the values of `fields`; without one nothing holds."""
+    """Compile a condition to a function of the values of `fields`. None is always false."""
     if condition is None:
         return lambda _: False
     parts: list[Holds] = []
     if condition.operator is not None:
-        place, test = fields.place(condition.field), comparison(condition.operator, condition.value)
-        parts.append(lambda values: test(values[place]))
-    parts += [compiled(one, fields) for one in condition.all]
+        index, test = fields.place(condition.field), comparison(condition.operator, condition.value)
+        parts.append(lambda values: test(values[index]))
+    parts += [compiled(child, fields) for child in condition.all]
     if condition.any:
-        parts.append(_one_of([compiled(one, fields) for one in condition.any]))
+        parts.append(_one_of([compiled(child, fields) for child in condition.any]))
     if condition.not_ is not None:
         inner = compiled(condition.not_, fields)
         parts.append(lambda values: not inner(values))
     return parts[0] if len(parts) == 1 else _all_of(parts)
 
 
-# Loops and no generators: a thousand rules are judged at each write.
+# These use loops because generators are slower, and each write may evaluate a thousand rules.
 
 
 def _one_of(parts: list[Holds]) -> Holds:

@@ -1,7 +1,7 @@
-"""How fields are compared: numbers, lengths of time such as 90s and 1m30s, and texts.
+"""Comparison operators for policies, on numbers, durations (90s, 1m30s) and text.
 
-What is not there is None, as is what says null. Nothing raises but `matches`, of a text that is too
-long to be looked at.
+Missing and null fields are both None. Only `matches` can raise an error, for a text that is too
+long to examine.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ _DURATION: Final = re.compile(r"(?:\d[\d.]*(?:ms|us|µs|[dhms]))+")
 
 
 class Measure(NamedTuple):
-    """What a value is in an order of its own kind: number, duration or text."""
+    """A value's kind (number, duration or text) and its sort key within that kind."""
 
     kind: str
     size: Any
 
 
 def measure(value: Any) -> Measure | None:
-    """Where a value stands among its like; None for what has no order.
+    """Return a value's kind and sort key, or None if the value has no order.
 
     >>> measure("90s") == measure("1m30s"), measure("10"), measure([1])
     (True, Measure(kind='number', size=10.0), None)
@@ -54,90 +54,98 @@ def _measured(text: str) -> Measure:
     return Measure("text", text)
 
 
-def equal(one: Any, other: Any) -> bool:
-    """Whether two values mean the same; of two texts only lengths of time may be spelled otherwise.
+def equal(left: Any, right: Any) -> bool:
+    """Return whether two values mean the same in a policy.
+
+    Two strings must be identical, unless both are durations.
 
     >>> equal(5, "5"), equal("1.0", "1"), equal("300s", "5m"), equal(True, "true"), equal(1, True)
     (True, False, True, True, False)
     """
-    if isinstance(one, bool) or isinstance(other, bool):
-        return bool(_word(one) == _word(other))
-    if isinstance(one, str) and isinstance(other, str):
-        if one == other:
+    if isinstance(left, bool) or isinstance(right, bool):
+        return bool(_word(left) == _word(right))
+    if isinstance(left, str) and isinstance(right, str):
+        if left == right:
             return True
-        length = _measured(one)
-        return length.kind == "duration" and length == _measured(other)
-    mine, theirs = measure(one), measure(other)
-    if mine is None or theirs is None:
-        return bool(one == other)
-    return mine == theirs
+        length = _measured(left)
+        return length.kind == "duration" and length == _measured(right)
+    left_measure, right_measure = measure(left), measure(right)
+    if left_measure is None or right_measure is None:
+        return bool(left == right)
+    return left_measure == right_measure
 
 
 def _word(value: Any) -> Any:
-    """True and false as the texts that tags have for them; numbers are neither."""
+    """Return a boolean as the text that a tag would have, a string unchanged, or else None."""
     if isinstance(value, bool):
         return "true" if value else "false"
     return value if isinstance(value, str) else None
 
 
 def is_empty(value: Any) -> bool:
-    """Whether there is nothing, or nothing in it."""
+    """Return whether a value is None or an empty string, list or dictionary."""
     return value is None or value == "" or value == [] or value == {}
 
 
-def _equals(wanted: Any) -> Test:
-    if isinstance(wanted, str) and is_plain(wanted):
-        return lambda value: bool(value == wanted)
-    return lambda value: value is not None and equal(value, wanted)
+def _equals(expected: Any) -> Test:
+    if isinstance(expected, str) and is_plain(expected):
+        return lambda value: bool(value == expected)
+    return lambda value: value is not None and equal(value, expected)
 
 
 def is_plain(text: str) -> bool:
-    """Whether nothing but the text itself equals it."""
+    """Return whether a string equals only itself, unlike a number, duration or boolean."""
     return text not in ("true", "false") and _measured(text).kind == "text"
 
 
-def _contains(wanted: Any) -> Test:
-    is_text = isinstance(wanted, str)
+def _contains(expected: Any) -> Test:
+    is_text = isinstance(expected, str)
 
     def test(value: Any) -> bool:
         if isinstance(value, str):
-            return is_text and wanted in value
+            return is_text and expected in value
         if isinstance(value, dict):
-            return any(equal(one, wanted) for one in (*value, *value.values()))
-        return isinstance(value, list | tuple) and any(equal(one, wanted) for one in value)
+            return any(equal(element, expected) for element in (*value, *value.values()))
+        return isinstance(value, list | tuple) and any(
+            equal(element, expected) for element in value
+        )
 
     return test
 
 
-def _starts_with(wanted: str) -> Test:
-    return lambda value: isinstance(value, str) and value.startswith(wanted)
+def _starts_with(prefix: str) -> Test:
+    return lambda value: isinstance(value, str) and value.startswith(prefix)
 
 
-def _ends_with(wanted: str) -> Test:
-    return lambda value: isinstance(value, str) and value.endswith(wanted)
+def _ends_with(suffix: str) -> Test:
+    return lambda value: isinstance(value, str) and value.endswith(suffix)
 
 
-def _matches(wanted: str) -> Test:
-    known = pattern(wanted)
-    return lambda value: isinstance(value, str) and known.is_in(value)
+def _matches(expression: str) -> Test:
+    matcher = pattern(expression)
+    return lambda value: isinstance(value, str) and matcher.is_in(value)
 
 
-def _in(wanted: Any) -> Test:
-    if all(isinstance(one, str) and is_plain(one) for one in wanted):
-        texts = frozenset(wanted)
+def _in(options: Any) -> Test:
+    if all(isinstance(option, str) and is_plain(option) for option in options):
+        texts = frozenset(options)
         return lambda value: isinstance(value, str) and value in texts
-    tests = [_equals(one) for one in wanted]
+    tests = [_equals(option) for option in options]
     return lambda value: any(test(value) for test in tests)
 
 
 def _ordered(compare: Callable[[Any, Any], bool]) -> Callable[[Any], Test]:
-    def of(wanted: Any) -> Test:
-        bound = measure(wanted)
-        assert bound is not None  # the kind refuses others
+    def of(limit: Any) -> Test:
+        bound = measure(limit)
+        assert bound is not None  # policy validation rejects other values
 
         def test(value: Any) -> bool:
-            mine = measure(value)
-            return mine is not None and mine.kind == bound.kind and compare(mine.size, bound.size)
+            actual = measure(value)
+            return (
+                actual is not None
+                and actual.kind == bound.kind
+                and compare(actual.size, bound.size)
+            )
 
         return test
 
@@ -158,7 +166,7 @@ PLAIN: Final[Mapping[Operator, Callable[[Any], Test]]] = {
     Operator.EXISTS: lambda _: lambda value: value is not None,
     Operator.IS_EMPTY: lambda _: is_empty,
 }
-"""The operators that are no denial of another."""
+"""Predicate factories for the policy operators that do not negate another operator."""
 DENIED: Final[Mapping[Operator, Operator]] = {
     Operator.NOT_EQUALS: Operator.EQUALS,
     Operator.NOT_CONTAINS: Operator.CONTAINS,
@@ -166,12 +174,12 @@ DENIED: Final[Mapping[Operator, Operator]] = {
     Operator.NOT_EXISTS: Operator.EXISTS,
     Operator.IS_NOT_EMPTY: Operator.IS_EMPTY,
 }
-"""Those that are, each with what it denies."""
+"""The negated policy operators, each mapped to the operator that it negates."""
 
 
-def comparison(operator: Operator, wanted: Any) -> Test:
-    """What compares a field's value with what a policy wants."""
+def comparison(operator: Operator, expected: Any) -> Test:
+    """Return a predicate that compares a field's value with a policy's expected value."""
     if operator in DENIED:
-        inner = PLAIN[DENIED[operator]](wanted)
+        inner = PLAIN[DENIED[operator]](expected)
         return lambda value: not inner(value)
-    return PLAIN[operator](wanted)
+    return PLAIN[operator](expected)

@@ -1,4 +1,4 @@
-"""What a policy would do to what exists, before it is saved."""
+"""Previews the effect of a policy on existing resources before the policy is saved."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _VERBS: Final = {Action.DENY: "denies", Action.ALLOW: "would find"}
 
 
 class Broken(NamedTuple):
-    """Something that exists, and what of it a policy does not let pass."""
+    """An existing resource and its violations of a policy."""
 
     subject: Subject
     violations: list[Violation]
@@ -30,28 +30,36 @@ def preview(
     spec: PolicySpec,
     subjects: Iterable[Subject],
     exceptions: Iterable[tuple[str, ExceptionSpec]],
-    at: Instant,
+    now_us: Instant,
 ) -> Document:
-    """How much of what exists a policy does not let pass, the first of it, and odd rules.
+    """Return how many existing resources violate a policy, with examples and rule warnings.
 
-    Hours and days are left aside: it says what the policy does while it holds.
+    The policy's hours and days are ignored, so the result shows its effect while it is in force.
     """
-    how = {"action": Action.DENY, "enabled": True, "stops_runs": False, "hours": "", "days": ()}
-    policies = Policies([(name, spec.model_copy(update=how))], exceptions)
+    overrides = {
+        "action": Action.DENY,
+        "enabled": True,
+        "stops_runs": False,
+        "hours": "",
+        "days": (),
+    }
+    policies = Policies([(name, spec.model_copy(update=overrides))], exceptions)
     total = excepted = 0
     first: list[Broken] = []
     denied = 0
     by_rule: Counter[str] = Counter()
     for subject in subjects:
         total += 1
-        found = [one for _, one in policies.broken(subject._replace(type=spec.type))]
-        held = [one for one in found if one.excepted_until <= at]
-        excepted += bool(found) and not held
-        if held:
+        violations = [
+            violation for _, violation in policies.broken(subject._replace(type=spec.type))
+        ]
+        enforced = [violation for violation in violations if violation.excepted_until <= now_us]
+        excepted += bool(violations) and not enforced
+        if enforced:
             denied += 1
-            by_rule.update(one.rule for one in held)
-        if found and len(first) < FIRST:
-            first.append(Broken(subject, found))
+            by_rule.update(violation.rule for violation in enforced)
+        if violations and len(first) < FIRST:
+            first.append(Broken(subject, violations))
     return {
         "policy": name,
         "type": spec.type,
@@ -60,14 +68,14 @@ def preview(
         "denied": denied,
         "excepted": excepted,
         "rules": [{"rule": rule, "denied": count} for rule, count in by_rule.most_common()],
-        "first": [_shown(one, at) for one in first],
-        "advice": [one.shown() for one in advice_on(spec)],
+        "first": [_shown(example, now_us) for example in first],
+        "advice": [warning.shown() for warning in advice_on(spec)],
         "unknown_fields": unknown_fields(spec),
     }
 
 
 def _words(spec: PolicySpec, denied: int, total: int, excepted: int) -> str:
-    """What it comes to, in a sentence.
+    """Summarize a policy preview in one sentence.
 
     >>> from engine.model.kinds.policy import PolicyRule
     >>> _words(PolicySpec(rules=(PolicyRule(),), action="warn"), 14, 3102, 2)
@@ -82,18 +90,20 @@ def _words(spec: PolicySpec, denied: int, total: int, excepted: int) -> str:
     if not denied or spec.action is not Action.DENY:
         return text
     if spec.rules_runs:
-        return f"{text}; their runs are skipped while it holds"
+        return f"{text}; their runs are skipped while it is in force"
     if spec.is_about_jobs:
-        return f"{text}; they run on, and cannot be edited as they are"
-    return f"{text}; they stay, and cannot be edited as they are"
+        return f"{text}; they keep running, but an edit must fix the violation"
+    return f"{text}; they remain, but an edit must fix the violation"
 
 
-def _shown(one: Broken, at: Instant) -> Document:
-    subject = one.subject
+def _shown(example: Broken, now_us: Instant) -> Document:
+    subject = example.subject
     return {
         "name": f"{subject.namespace}/{subject.name}" if subject.namespace else subject.name,
-        "excepted_until": rfc3339(min(found.excepted_until for found in one.violations) or None)
-        if all(found.excepted_until > at for found in one.violations)
+        "excepted_until": rfc3339(
+            min(violation.excepted_until for violation in example.violations) or None
+        )
+        if all(violation.excepted_until > now_us for violation in example.violations)
         else None,
-        "violations": [found.shown() for found in one.violations],
+        "violations": [violation.shown() for violation in example.violations],
     }

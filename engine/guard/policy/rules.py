@@ -1,4 +1,4 @@
-"""All policies at once: what of a document they do not let pass."""
+"""Evaluates all policies against a document and reports the violations."""
 
 from __future__ import annotations
 
@@ -38,17 +38,17 @@ class Subject(NamedTuple):
 
 
 def job_subject(spec: JobSpec, enabled: bool) -> Subject:
-    """A job, to be judged when it is written."""
+    """Return a job as the subject of a policy check at the time it is saved."""
     return Subject(JOB, spec.namespace, spec.name, partial(as_written, spec, enabled), spec.tags)
 
 
 def run_subject(spec: JobSpec) -> Subject:
-    """A job, to be judged before it runs."""
+    """Return a job as the subject of a policy check before it runs."""
     return job_subject(spec, True)._replace(type=EXECUTION)
 
 
 def step_subjects(spec: JobSpec, enabled: bool = True, type_: str = JOB) -> dict[str, Subject]:
-    """The steps of a workflow by node id, each to be judged like a job."""
+    """Return a workflow's steps by node id, as subjects that policies check like jobs."""
     return {
         node: job_subject(step, enabled)._replace(type=type_, workflows=(spec.name,))
         for node in spec.steps
@@ -57,7 +57,7 @@ def step_subjects(spec: JobSpec, enabled: bool = True, type_: str = JOB) -> dict
 
 
 class Violation(NamedTuple):
-    """A rule that does not hold; `value` is what its first field says."""
+    """A violated policy rule. `value` is the value of the rule's first field."""
 
     policy: str
     title: str
@@ -70,11 +70,11 @@ class Violation(NamedTuple):
 
     @property
     def key(self) -> tuple[str, str, str]:
-        """What is broken, whatever the value is."""
+        """The identity of the violation: its policy, rule and message, but not the value."""
         return self.policy, self.rule, self.message
 
     def shown(self) -> Document:
-        """As the public sees it."""
+        """Return the violation as it appears in API responses."""
         return {
             "policy_id": self.policy,
             "policy_name": self.title,
@@ -87,7 +87,7 @@ class Violation(NamedTuple):
 
 
 def _short(value: Any) -> Any:
-    """A value to look at; a body or a script is cut."""
+    """Return a value for display, truncating long ones such as a body or a script."""
     text = str(value)
     return value if len(text) <= VALUE_SHOWN else f"{text[:VALUE_SHOWN]}…"
 
@@ -101,11 +101,11 @@ class _Rule(NamedTuple):
 
 
 class Policy:
-    """One policy, compiled.
+    """A compiled policy.
 
     Args:
-        name: its id.
-        fields: where the values of a document stand.
+        name: the policy's id.
+        fields: the index of the document fields that conditions refer to.
     """
 
     def __init__(self, name: str, spec: PolicySpec, fields: Fields):
@@ -114,37 +114,43 @@ class Policy:
         self.title = spec.name or name
         self.times = Times(spec)
         self._tags = tuple(map(split_tag, spec.tags))
-        self._places = frozenset(one for one in spec.namespaces if _PATTERN_SIGNS.isdisjoint(one))
-        self._patterns = tuple(one for one in spec.namespaces if one not in self._places)
+        self._places = frozenset(
+            namespace for namespace in spec.namespaces if _PATTERN_SIGNS.isdisjoint(namespace)
+        )
+        self._patterns = tuple(
+            namespace for namespace in spec.namespaces if namespace not in self._places
+        )
         self.rules = []
         for number, rule in enumerate(spec.rules, 1):
             field = _shown_field(list(rule.condition.fields()) if rule.condition else [])
             name = rule.title or f"rule {number}"
             message = rule.message or rule.description or f"{name} does not hold"
             holds = compiled(rule.condition, fields)
-            place = fields.place(field) if field else -1
-            self.rules.append(_Rule(name, message, holds, field, place))
+            index = fields.place(field) if field else -1
+            self.rules.append(_Rule(name, message, holds, field, index))
 
     def covers(self, namespace: str, tags: Mapping[str, str]) -> bool:
-        """Whether it is about what is in a namespace and has these tags."""
+        """Return whether the policy applies to a resource with this namespace and these tags."""
         is_there = (
             not self.spec.namespaces
             or namespace in self._places
-            or any(fnmatchcase(namespace, one) for one in self._patterns)
+            or any(fnmatchcase(namespace, pattern) for pattern in self._patterns)
         )
         if not is_there or not self._tags:
             return is_there
-        return any(has_tag(tags, one) for one in self._tags)
+        return any(has_tag(tags, tag) for tag in self._tags)
 
 
 def _shown_field(paths: list[str]) -> str:
-    """The field that is named where a rule does not hold: the first that has no part asked, too.
+    """Return the field to name in a violation: the first with no subfield also in `paths`.
 
     >>> _shown_field(["webhook", "webhook.url", "timeout"]), _shown_field([])
     ('webhook.url', '')
     """
-    whole = (path for path in paths if not any(one.startswith(f"{path}.") for one in paths))
-    return next(whole, "")
+    leaves = (
+        path for path in paths if not any(candidate.startswith(f"{path}.") for candidate in paths)
+    )
+    return next(leaves, "")
 
 
 _Test = tuple[Holds, Policy, _Rule]
@@ -153,7 +159,7 @@ _Test = tuple[Holds, Policy, _Rule]
 def _holds(holds: Holds, values: Sequence[Any]) -> bool:
     try:
         return holds(values)
-    except TooLong:  # nobody knows, so nobody gets around a pattern by a long text
+    except TooLong:  # count it as violated, so that a long text cannot bypass a pattern
         return False
 
 
@@ -173,11 +179,11 @@ class _Exception(NamedTuple):
 
 
 class Policies:
-    """See the module; compiled once for each change of one.
+    """All enabled policies, compiled. It is rebuilt whenever a policy changes.
 
     Args:
-        policies: by their ids.
-        exceptions: of all policies, in their namespaces.
+        policies: the policies with their ids.
+        exceptions: the exceptions to all policies, with their namespaces.
     """
 
     def __init__(
@@ -199,50 +205,54 @@ class Policies:
             if spec.approved_by
         ]
         self._tests: dict[tuple[object, ...], list[_Test]] = {}
-        """The rules for what is of a type, in a namespace, and has some tags."""
+        """Cache of the applicable rules, by subject type, namespace and tags."""
 
     def are_about(self, kind: str) -> bool:
-        """Whether there are any about a kind of thing."""
+        """Return whether any policy applies to a kind of resource."""
         return kind in self._of
 
     def covering(self, subject: Subject) -> list[Policy]:
-        """The policies that apply to a subject by its type, namespace and tags."""
+        """Return the policies that apply to a subject by its type, namespace and tags."""
         policies = self._of.get(subject.type, ())
         return [policy for policy in policies if policy.covers(subject.namespace, subject.tags)]
 
     def judge(self, subject: Subject, at: Instant) -> tuple[list[Violation], list[Violation]]:
-        """What denies a document, and what warns of it, at an instant."""
+        """Return the denials and the warnings that policies give a document at a given time."""
         denials: list[Violation] = []
         warnings: list[Violation] = []
-        for policy, found in self.broken(subject):
-            if found.excepted_until <= at and policy.times.holds(at):
+        for policy, violation in self.broken(subject):
+            if violation.excepted_until <= at and policy.times.holds(at):
                 denies = policy.spec.action is Action.DENY
-                (denials if denies else warnings).append(found)
+                (denials if denies else warnings).append(violation)
         return denials, warnings
 
     def judge_change(
         self, after: Subject, before: Subject | None, at: Instant
     ) -> tuple[list[Violation], list[Violation]]:
-        """The same as `judge`, without the violations that `before` had already."""
+        """Return the policy denials and warnings for an edit, except those `before` already had."""
         denials, warnings = self.judge(after, at)
         if before is None or not (denials or warnings):
             return denials, warnings
-        known = {violation.key for found in self.judge(before, at) for violation in found}
+        existing = {
+            violation.key for violations in self.judge(before, at) for violation in violations
+        }
         return (
-            [violation for violation in denials if violation.key not in known],
-            [violation for violation in warnings if violation.key not in known],
+            [violation for violation in denials if violation.key not in existing],
+            [violation for violation in warnings if violation.key not in existing],
         )
 
     def broken(self, subject: Subject) -> list[tuple[Policy, Violation]]:
-        """What of a document breaks which of them, whenever they hold and whatever is excepted."""
+        """Return all policy violations of a document, ignoring active hours and exceptions."""
         tests = self._about(subject)
         if not tests:
             return []
         values = self._fields[subject.type].of(subject.document())
         try:
-            found = [(policy, rule) for holds, policy, rule in tests if not holds(values)]
+            violated = [(policy, rule) for holds, policy, rule in tests if not holds(values)]
         except TooLong:
-            found = [(policy, rule) for holds, policy, rule in tests if not _holds(holds, values)]
+            violated = [
+                (policy, rule) for holds, policy, rule in tests if not _holds(holds, values)
+            ]
         return [
             (
                 policy,
@@ -257,23 +267,27 @@ class Policies:
                     excepted_until=self._excepted_until(policy.name, rule.name, subject),
                 ),
             )
-            for policy, rule in found
+            for policy, rule in violated
         ]
 
     def _about(self, subject: Subject) -> list[_Test]:
-        """The rules that are asked of something."""
+        """Return the policy rules that apply to a subject."""
         key = subject.type, subject.namespace, frozenset(subject.tags.items())
-        known = self._tests.get(key)
-        if known is None:
+        cached = self._tests.get(key)
+        if cached is None:
             if len(self._tests) >= PLACES_KEPT:
                 self._tests.clear()
-            known = self._tests[key] = [
+            cached = self._tests[key] = [
                 (rule.holds, policy, rule)
                 for policy in self.covering(subject)
                 for rule in policy.rules
             ]
-        return known
+        return cached
 
     def _excepted_until(self, policy: str, rule: str, subject: Subject) -> Instant:
-        ends = [one.until_us for one in self._exceptions if one.covers(policy, rule, subject)]
+        ends = [
+            exception.until_us
+            for exception in self._exceptions
+            if exception.covers(policy, rule, subject)
+        ]
         return max(ends, default=0)

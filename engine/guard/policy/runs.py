@@ -1,4 +1,7 @@
-"""Which fire times of a job policies deny: judged once a change of the job, or of a policy."""
+"""Determines which fire times of a job are denied by policies.
+
+A job is evaluated once for each change to the job or to a policy.
+"""
 
 from __future__ import annotations
 
@@ -21,13 +24,13 @@ KEPT_MAX: Final = 1 << 21
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Denial(Pause):
-    """Fire times that a policy or a suspension denies; a scheduler treats them as paused."""
+    """Fire times that a policy or a suspension denies. The scheduler treats them as paused."""
 
     reason: str
 
 
 class _Verdict(NamedTuple):
-    """A rule that a job breaks; it is excepted up to an instant."""
+    """A policy rule that a job violates, and the time until which it has an exception."""
 
     policy: Policy
     reason: str
@@ -35,11 +38,12 @@ class _Verdict(NamedTuple):
 
 
 class RunPolicies:
-    """See the module.
+    """Caches which jobs violate the policies that stop runs.
 
     Args:
-        book: has the policies.
-        due: the jobs that will fire, soonest first; they are judged ahead, a few at a time.
+        book: provides the compiled policies.
+        due: returns the jobs that will fire, soonest first. They are evaluated in advance, a few at
+            a time.
         suspensions: returns why jobs are suspended, by id. All their fire times are denied.
     """
 
@@ -56,31 +60,31 @@ class RunPolicies:
         self._noted: deque[JobId] = deque()
         self._policies = Policies(())
         self._passed: dict[JobId, JobSpec] = {}
-        """Jobs that break no rule, as they were judged."""
+        """Jobs that violate no rule, each with the spec that was evaluated."""
         self._broke: dict[JobId, tuple[JobSpec, list[_Verdict]]] = {}
 
     def __bool__(self) -> bool:
-        """Whether any policy or suspension has to be checked before jobs run."""
+        """Return whether any policy or suspension has to be checked before jobs run."""
         policies = self._book.policies
         if policies is not self._policies:
-            # Those who judge take them the other way round, perhaps in another thread: nothing that
-            # was judged by the old ones is kept for these.
+            # Evaluation, possibly in another thread, reads these in the reverse order. A result
+            # from the old policies is therefore never cached for the new ones.
             self._policies, self._broke, self._passed = policies, {}, {}
             self._waiting = iter(self._due() if policies.are_about(EXECUTION) else ())
         return policies.are_about(EXECUTION) or bool(self._suspensions())
 
     def forget(self) -> None:
-        """Have all jobs judged anew: nobody noted here what was written under another leader."""
+        """Discard all cached results, because edits made under another leader were not noted."""
         self._policies = Policies(())
 
     def note(self, job: JobId) -> None:
-        """Have a job judged ahead that is new, or was edited."""
+        """Queue a new or edited job to be evaluated before it is due."""
         self._noted.append(job)
 
     def judge_some(
         self, find: Callable[[JobId], Job | None], has_time: Callable[[], bool] = lambda: True
     ) -> bool:
-        """Judge jobs before they are due, while there is time; whether others wait for it."""
+        """Evaluate policies for upcoming jobs while there is time. Return whether more remain."""
         while has_time():
             job_id = self._noted.popleft() if self._noted else next(self._waiting, None)
             if job_id is None:
@@ -93,9 +97,9 @@ class RunPolicies:
         return True
 
     def denials(self, job: Job, first: Instant, last: Instant) -> list[Denial]:
-        """What denies fire times of a job from `first` to `last`.
+        """Return the denials that cover a job's fire times from `first` to `last`.
 
-        Ask first whether there is any policy: `if policies`.
+        Callers must first check that there is any policy, with `if policies`.
         """
         if (suspensions := self._suspensions()) and workflow_id(job.id) in suspensions:
             return [_denial(job, "", suspensions[workflow_id(job.id)], first, None)]
@@ -104,7 +108,7 @@ class RunPolicies:
         return _denials(job, self._verdicts(job), first, last)
 
     def denial_of_change(self, job: Job, changed: Job, at: Instant) -> str:
-        """Why policies forbid one run to send a changed request; empty if they do not."""
+        """Return why policies forbid a run to send a modified request, or "" if they allow it."""
         policies = self._book.policies
         for type_ in (JOB, EXECUTION):
             after, before = (_subject(version)._replace(type=type_) for version in (changed, job))
@@ -113,7 +117,7 @@ class RunPolicies:
         return ""
 
     def inherited_denials(self, job: Job, workflows: Sequence[Job], at: Instant) -> list[Denial]:
-        """The denials of a step's job at an instant by policies that select only its workflows."""
+        """Return the denials of a step's job by policies that select only its workflows."""
         names = tuple(workflow.name for workflow in workflows)
         subjects = [
             subject._replace(tags=workflow.spec.tags, workflows=(*subject.workflows, *names))
@@ -130,17 +134,17 @@ class RunPolicies:
 
     def _verdicts(self, job: Job) -> list[_Verdict]:
         passed, broke, policies = self._passed, self._broke, self._policies
-        known = broke.get(job.id)
-        if known is not None and known[0] is job.spec:
-            return known[1]
-        found = [] if job.spec.runs_elsewhere else _judge(policies, _subjects(job))
-        if len(passed) >= KEPT_MAX:  # most are of jobs that are gone
+        cached = broke.get(job.id)
+        if cached is not None and cached[0] is job.spec:
+            return cached[1]
+        violations = [] if job.spec.runs_elsewhere else _judge(policies, _subjects(job))
+        if len(passed) >= KEPT_MAX:  # most entries belong to deleted jobs
             passed.clear()
-        if found:
-            broke[job.id] = job.spec, found
+        if violations:
+            broke[job.id] = job.spec, violations
         else:
             passed[job.id] = job.spec
-        return found
+        return violations
 
 
 def _subject(job: Job) -> Subject:
@@ -148,7 +152,7 @@ def _subject(job: Job) -> Subject:
 
 
 def _subjects(job: Job) -> list[Subject]:
-    """A job and, if it is a workflow, its own steps."""
+    """Return the policy subjects of a job: itself and, for a workflow, its own steps."""
     return [_subject(job), *step_subjects(job.spec, type_=EXECUTION).values()]
 
 

@@ -1,4 +1,4 @@
-"""The tests that policies carry: each a document, and whether the policy denies it."""
+"""Runs the tests in a policy. Each is a document and whether the policy should deny it."""
 
 from __future__ import annotations
 
@@ -18,72 +18,75 @@ from engine.model.written import ALWAYS, noted
 
 _URL: Final = "http://example.org/"
 _REST: Final = {"name": "sample", "schedule": "@daily"}
-"""What a job cannot do without, and a test need not say."""
+"""Defaults for the required job fields that a policy test may omit."""
 
 
 def violations(name: str, spec: PolicySpec, test: PolicyTest) -> list[Violation]:
-    """What of a test's document the policy does not let pass.
+    """Return the violations of a policy by one of its test documents.
 
-    It is taken to be about what the test leaves open: the namespace, tags, and the time.
+    If the test omits the namespace, tags or time, the policy is assumed to apply.
 
     Raises:
-        InvalidDocument: the document is of no job.
+        InvalidDocument: the test document is not a valid job.
     """
     document = test.document
     subject = _job(document) if spec.is_about_jobs else _thing(spec.type, document)
-    open_ones: Document = {"action": Action.DENY, "enabled": True, "type": subject.type}
-    open_ones |= {"stops_runs": False}
+    overrides: Document = {"action": Action.DENY, "enabled": True, "type": subject.type}
+    overrides |= {"stops_runs": False}
     if "namespace" not in document:
-        open_ones["namespaces"] = ()
+        overrides["namespaces"] = ()
     if "tags" not in document:
-        open_ones["tags"] = ()
-    at: Instant = 0
+        overrides["tags"] = ()
+    test_time_us: Instant = 0
     if test.at:
-        at = instant_of(test.at)
+        test_time_us = instant_of(test.at)
     else:
-        open_ones |= {"hours": "", "days": ()}
-    policies = Policies([(name, spec.model_copy(update=open_ones))])
-    return policies.judge(subject, at)[0]
+        overrides |= {"hours": "", "days": ()}
+    policies = Policies([(name, spec.model_copy(update=overrides))])
+    return policies.judge(subject, test_time_us)[0]
 
 
 def faults(name: str, spec: PolicySpec) -> list[Problem]:
-    """The tests of a policy that come out otherwise than they say."""
-    found = []
-    for place, test in enumerate(spec.tests):
-        here = f"tests.{place}"
+    """Return a problem for each test of a policy that does not have its expected result."""
+    problems = []
+    for index, test in enumerate(spec.tests):
+        path = f"tests.{index}"
         try:
             broken = violations(name, spec, test)
         except InvalidDocument as error:
-            found += [replace(one, field=f"{here}.document.{one.field}") for one in error.problems]
+            problems += [
+                replace(problem, field=f"{path}.document.{problem.field}")
+                for problem in error.problems
+            ]
             continue
         if bool(broken) is test.denied:
             continue
         reason = "is not denied" if test.denied else f"is denied: {broken[0].message}"
-        found.append(Problem(here, reason, "mend the rule, or the test"))
-    return found
+        problems.append(Problem(path, reason, "fix the rule or the test"))
+    return problems
 
 
 def _thing(kind: str, document: Mapping[str, Any]) -> Subject:
-    place = str(document.get("namespace", ""))
-    return Subject(kind, place, str(document.get("name", "")), lambda: document)
+    namespace = str(document.get("namespace", ""))
+    return Subject(kind, namespace, str(document.get("name", "")), lambda: document)
 
 
 def _job(document: Mapping[str, Any]) -> Subject:
-    """A job as it would be judged, of which a test may say only a part."""
-    whole = {**_REST, **{name: one for name, one in document.items() if name != "kind"}}
+    """Return the policy subject for a test's job document, which may be incomplete."""
+    complete = {**_REST, **{name: value for name, value in document.items() if name != "kind"}}
     webhook = document.get("webhook") or {}
     lacks_url = "dispatch" not in document and isinstance(webhook, Mapping) and "url" not in webhook
     if lacks_url:
-        whole["webhook"] = {"url": _URL, **webhook}
-    spec, enabled = parse_job(whole)
+        complete["webhook"] = {"url": _URL, **webhook}
+    spec, enabled = parse_job(complete)
     subject = job_subject(structs.replace(spec, written=noted(document, spec)), enabled)
-    shown = {
-        name: one
-        for name, one in subject.document().items()
+    visible = {
+        name: value
+        for name, value in subject.document().items()
         if name in document or name not in ALWAYS
     }
     if lacks_url:
-        del shown["webhook"]["url"]
-        if not shown["webhook"]:
-            del shown["webhook"]
-    return subject._replace(document=lambda: shown)
+        del visible["webhook"]["url"]
+        if not visible["webhook"]:
+            del visible["webhook"]
+    return subject._replace(document=lambda: visible)

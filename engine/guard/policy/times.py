@@ -1,4 +1,4 @@
-"""When a policy holds: some hours of some days, on the clock of its zone."""
+"""The hours and days during which a policy is in force, in its own time zone."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ LOOKED_BACK_US: Final = 400 * DAY_US
 
 
 class Times:
-    """See the module."""
+    """The recurring time windows during which a policy is in force."""
 
     def __init__(self, spec: PolicySpec):
         self.is_always = not (spec.hours or spec.days)
@@ -28,17 +28,17 @@ class Times:
         self._span = span_of(spec.hours) if spec.hours else (0, 1440)
 
     def holds(self, at: Instant) -> bool:
-        """Whether it holds at an instant."""
+        """Return whether the policy is in force at a given time."""
         return self.is_always or any(True for _ in self.spans(at, at))
 
     def spans(self, first: Instant, last: Instant) -> Iterator[Span]:
-        """The spans in which it holds, from that of `first` or the next to that of `last`.
+        """Yield the time spans in which the policy is in force that overlap `first` to `last`.
 
-        What is more than a year before `last` is not looked at.
+        Times more than about a year before `last` are ignored.
         """
         first = max(first, last - LOOKED_BACK_US)
         begin, end = self._span
-        day = day_at(self._zone, first) - 1  # of the day before one may last over midnight
+        day = day_at(self._zone, first) - 1  # the previous day's span may extend past midnight
         while True:
             start = landing(self._zone, day * DAY_US + begin * _MINUTE_US)
             if start > last:
