@@ -1,9 +1,9 @@
-"""What becomes of the rows of a time that was wrong, when the log's time is set back.
+"""Corrects history rows that were written with a wrong time when the log's time is set back.
 
-Rows are else never changed. Here a skip that came of the wrong time alone is taken back, since its
-fire times are decided anew; and what was stamped by it is stamped anew, or it would stand before
-everything that happens until then. Whoever writes the audit's row of it, from the log or from a
-peer, does both, so that all nodes have equal rows.
+History rows are otherwise never changed. Skips caused only by the wrong time are deleted, because
+their fire times are decided again. Timestamps from the wrong time are corrected, or those rows
+would appear newer than everything that happens until then. Every node does both when it writes the
+audit row for the reset, from the log or from a peer, so all nodes have the same rows.
 """
 
 from __future__ import annotations
@@ -25,23 +25,23 @@ from engine.history.sqlfiles import sql
 
 ACTION: Final = "set_time_back"
 LEAP_US: Final = 10_000_000
-"""Two entries stamped further apart: the log leapt over the time between them, or was idle."""
+"""A longer gap between two log entries means that the log's time jumped, or the log was idle."""
 FAR_US: Final = 24 * 3600 * 1_000_000
-"""What was stamped further ahead is wrong in any case; the rest will have been soon."""
+"""A timestamp further ahead than this is certainly wrong. Nearer ones will soon be in the past."""
 
 
 def amend(db: duckdb.DuckDBPyConnection, batches: Mapping[str, pa.Table]) -> None:
-    """Set earlier rows right where these tell that the time was set back; in their transaction."""
+    """Correct earlier rows if the new batches record a time reset, in the same transaction."""
     audit = batches.get("audit")
     if audit is None:
         return
     names = ("raft_index", "recorded_at", "action", "outcome", "detail")
     columns = [audit.column(name).to_pylist() for name in names]
-    for index, at, action, outcome, detail in zip(*columns, strict=True):
+    for index, recorded_at, action, outcome, detail in zip(*columns, strict=True):
         if action == ACTION and outcome == "accepted":
-            given = {"index": index, "at": from_datetime(at.replace(tzinfo=UTC))}
-            changed = db.execute(sql("take_back_skips"), given).fetchall()
-            changed += _stamp_right(db, **given, ahead_us=orjson.loads(detail)["value"])
+            parameters = {"index": index, "at": from_datetime(recorded_at.replace(tzinfo=UTC))}
+            changed = db.execute(sql("take_back_skips"), parameters).fetchall()
+            changed += _stamp_right(db, **parameters, ahead_us=orjson.loads(detail)["value"])
             if changed:
                 export_again(db, min(row[0] for row in changed))
                 derive_anew(db)
@@ -50,12 +50,12 @@ def amend(db: duckdb.DuckDBPyConnection, batches: Mapping[str, pa.Table]) -> Non
 def _stamp_right(
     db: duckdb.DuckDBPyConnection, index: int, at: Instant, ahead_us: int
 ) -> list[tuple[int]]:
-    """What was stamped by a time `ahead_us` ahead gets the time at which it happened."""
-    given = {"at": at, "index": index}
-    before, after, first = db.execute(sql("stamps_around"), given).fetchall()[0]
+    """Correct the timestamps of rows that were written while the time was `ahead_us` ahead."""
+    parameters = {"at": at, "index": index}
+    before, after, first = db.execute(sql("stamps_around"), parameters).fetchall()[0]
     if before is None or after is None or after - before <= LEAP_US:
-        first, at = 0, at + FAR_US  # the log lived through this time: perhaps it is the clock
-    given |= {"ahead": ahead_us, "at": at, "first": first or 0}
+        first, at = 0, at + FAR_US  # the log did not jump, so the clock may be wrong instead
+    parameters |= {"ahead": ahead_us, "at": at, "first": first or 0}
     changed: list[tuple[int]] = []
     for table in STORED:
         changes = [
@@ -64,7 +64,7 @@ def _stamp_right(
             for name in ("recorded_at", "started_at", "completed_at")
             if name in table.names
         ]
-        if "logged_at" in table.names:  # the proof holds the time that the entry had
+        if "logged_at" in table.names:  # audit proofs cover the entry's original time
             changes.append(
                 "logged_at = if(recorded_at > make_timestamp($at), "
                 "coalesce(logged_at, recorded_at), logged_at)"
@@ -72,9 +72,9 @@ def _stamp_right(
         if "lateness_ms" in table.names:
             changes.append("lateness_ms = NULL")
         changed += db.execute(
-            f"UPDATE {table.name} SET {', '.join(changes)} "  # noqa: S608  # our own names
+            f"UPDATE {table.name} SET {', '.join(changes)} "  # noqa: S608  # trusted table names
             "WHERE recorded_at > make_timestamp($at) AND raft_index >= $first "
             "AND raft_index < $index RETURNING raft_index",
-            given,
+            parameters,
         ).fetchall()
     return changed

@@ -1,4 +1,7 @@
-"""A result of people's SQL as JSON rows, CSV, Arrow or Parquet; made inside the worker."""
+"""Encodes the result of a user's SQL query as JSON, CSV, Arrow or Parquet.
+
+This runs inside the SQL worker.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,10 @@ FORMATS: Final = ("json", "csv", "arrow", "parquet")
 
 
 def encode(table: pa.Table, kind: str) -> bytes:
-    """The rows in the form `kind`; JSON is an array of arrays, instants as RFC 3339 in UTC."""
+    """Encode a result table in the format `kind`.
+
+    JSON is an array of row arrays, with timestamps as RFC 3339 in UTC.
+    """
     sink = io.BytesIO()
     if kind == "arrow":
         with pa.ipc.new_stream(sink, table.schema) as writer:
@@ -36,7 +42,7 @@ def encode(table: pa.Table, kind: str) -> bytes:
 
 
 def _flat(table: pa.Table) -> pa.Table:
-    """The table with nested and binary columns as JSON text, which CSV can carry."""
+    """Return the table with nested and binary columns converted to JSON text for CSV."""
     arrays = []
     for column in table.columns:
         kind = column.type
@@ -51,7 +57,7 @@ def _flat(table: pa.Table) -> pa.Table:
     return pa.Table.from_arrays(arrays, names=table.column_names)
 
 
-def _plain(value: Any) -> Any:  # one line for each kind of value
+def _plain(value: Any) -> Any:  # one branch for each type of value
     if value is None or isinstance(value, str | bool):
         return value
     if isinstance(value, int):

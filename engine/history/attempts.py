@@ -1,4 +1,4 @@
-"""The attempts of one execution with their steps, from the node's tables and from depots."""
+"""Reads the attempts of a run and their steps from local tables and cold storage."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from engine.model.job import Document
 def labels_of(
     db: duckdb.DuckDBPyConnection, ids: Sequence[ExecutionId]
 ) -> dict[tuple[ExecutionId, int | None], Document]:
-    """What experiments did, by execution and attempt. None stands for the whole execution."""
+    """Return the effects of chaos experiments by run and attempt; None means the whole run."""
     rows = db.execute(sql("labels"), {"ids": list(ids)}).fetchall()
     return {(row[0], row[1]): {"experiment": row[2], "effect": row[3]} for row in rows}
 
@@ -29,25 +29,26 @@ def labels_of(
 def attempts(
     db: duckdb.DuckDBPyConnection, execution_id: ExecutionId, since: Instant, until: Instant
 ) -> list[Document]:
-    """Those that are over and in the node's tables, in their order."""
+    """Return a run's finished attempts from the node's own tables, in order."""
     rows, labels = _found(db, execution_id, since, until, ""), labels_of(db, [execution_id])
     return [_document(row, labels.get((execution_id, row[0]))) for row in rows]
 
 
 def attempts_detail(
-    history: Readable, execution_id: ExecutionId, wanted: int, since: Instant, until: Instant
+    history: Readable, execution_id: ExecutionId, expected: int, since: Instant, until: Instant
 ) -> Document:
-    """All of them as `attempts_detail`; where some cannot be read, `attempts_missing` says why.
+    """Return all attempts of a run under the key `attempts_detail`.
 
-    No depot is asked where the tables have as many as are `wanted`.
+    If some cannot be read, `attempts_missing` gives the reason. Cold storage is not queried if the
+    local tables already have the expected number of attempts.
     """
     with history.cursor() as db, one_moment(db):
-        gone = moved(db)
+        archived = moved(db)
         rows = _found(db, execution_id, since, until, "")
         labels = labels_of(db, [execution_id])
     missing = ""
-    days = [day for name, day in history.elsewhere.days().items() if name in gone]
-    if days and len(rows) < wanted:
+    days = [day for name, day in history.elsewhere.days().items() if name in archived]
+    if days and len(rows) < expected:
         try:
             with history.elsewhere.at_hand(days, since, until) as paths, history.cursor() as db:
                 if paths:
@@ -58,8 +59,8 @@ def attempts_detail(
             missing = str(error)
     in_order = sorted(rows, key=lambda row: row[0])
     documents = [_document(row, labels.get((execution_id, row[0]))) for row in in_order]
-    found: Document = {"attempts_detail": documents}
-    return found | ({"attempts_missing": missing} if missing else {})
+    detail: Document = {"attempts_detail": documents}
+    return detail | ({"attempts_missing": missing} if missing else {})
 
 
 def _found(
@@ -89,7 +90,7 @@ def _document(row: tuple[Any, ...], label: Document | None) -> Document:
 
 
 def steps_of(trace: str, started_us: Instant | None) -> list[Document]:
-    """The steps of a trace; `at` is None when the attempt's start is unknown.
+    """Parse the steps of an attempt's trace. `at` is None if the attempt's start is unknown.
 
     >>> steps_of('[["auth",1500,{}]]', 0)
     [{'kind': 'auth', 'at': '1970-01-01T00:00:00.001500Z', 'offset_ms': 1.5, 'detail': {}}]

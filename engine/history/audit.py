@@ -1,4 +1,4 @@
-"""Questions about the audit: what was done, by whom, to what, from where."""
+"""Queries the audit log: what was done, by whom, to which resource and from where."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from engine.model.job import Document
 from engine.proof.record import REDACTED_COPY, SIGNING
 
 PAGE: Final = 5_000
-"""So many records of an export are in memory at once."""
+"""Number of audit records that an export holds in memory at once."""
 _COLUMNS: Final = (
     "raft_index, raft_pos, epoch_us(recorded_at), actor, action, target, outcome, detail::VARCHAR, "
     "namespace, ip_address, times, changes::VARCHAR, person"
@@ -33,9 +33,9 @@ FROM job_versions WHERE list_contains($ids, job_id) GROUP BY job_id
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Wanted:
-    """Which records; what is empty or None bounds nothing.
+    """Filter for audit records. Fields that are empty or None match everything.
 
-    `resource` is what a record is about, `words` must each stand somewhere in it.
+    `resource` is the record's target. Each of `words` must appear somewhere in the record.
     """
 
     user: str = ""
@@ -49,7 +49,7 @@ class Wanted:
     words: tuple[str, ...] = ()
 
     def condition(self) -> tuple[str, dict[str, Any]]:
-        """The SQL condition, and its values."""
+        """Return the filter as a SQL condition and its parameter values."""
         parts: list[str] = []
         values: dict[str, Any] = {}
         for column, value in (
@@ -66,15 +66,15 @@ class Wanted:
         if not self.action:
             parts.append(f"action NOT IN ('{SIGNING}', '{REDACTED_COPY}')")
         if self.resource:
-            # A command about several things names them in its details.
+            # A command that affects several resources names them in its details.
             parts.append(_or_its_copy("target = $resource OR contains(detail::VARCHAR, $quoted)"))
             values |= {"resource": self.resource, "quoted": orjson.dumps(self.resource).decode()}
         if self.success is not None:
             parts.append(f"outcome {'=' if self.success else '<>'} 'accepted'")
-        for name, sign, at in (("since", ">=", self.since_us), ("until", "<", self.until_us)):
-            if at is not None:
+        for name, sign, time_us in (("since", ">=", self.since_us), ("until", "<", self.until_us)):
+            if time_us is not None:
                 parts.append(f"recorded_at {sign} make_timestamp(${name}::BIGINT)")
-                values[name] = at
+                values[name] = time_us
         for number, word in enumerate(self.words):
             has_word = (
                 "contains(lower(concat_ws(' ', actor, {}, target, namespace, ip_address, "
@@ -86,50 +86,54 @@ class Wanted:
 
 
 def _or_its_copy(condition: str, of_copy: str = "") -> str:
-    """A condition that a blanked record also meets through its redacted copy."""
-    copied = f"SELECT {_COPY_OF} FROM {_COPIES} AND ({of_copy or condition})"  # noqa: S608  # our own text
+    """Extend a SQL condition so that a blanked record also matches via its redacted copy."""
+    # trusted SQL
+    copied = f"SELECT {_COPY_OF} FROM {_COPIES} AND ({of_copy or condition})"  # noqa: S608
     return f"({condition} OR NOT {HAS_CONTENTS} AND {ID} IN ({copied}))"
 
 
 def latest(
-    history: Readable, wanted: Wanted, before: Place | None, most: int
+    history: Readable, criteria: Wanted, before: Place | None, most: int
 ) -> tuple[int, list[Document]]:
-    """How many records there are, and the latest of them that stand before a place."""
-    condition, values = wanted.condition()
+    """Return the number of matching audit records, and the latest ones before a position."""
+    condition, values = criteria.condition()
     earlier = "true"
     if before is not None:
         index, position = int(before.entry), int(before.position)
         earlier = f"NOT {BEHIND.format(index, position - 1)}"
     with history.cursor() as db:
-        counted = db.execute(f"SELECT count(*) FROM audit WHERE {condition}", values).fetchone()  # noqa: S608  # our own text
+        # trusted SQL
+        counted = db.execute(f"SELECT count(*) FROM audit WHERE {condition}", values).fetchone()  # noqa: S608
         rows = db.execute(
-            f"SELECT {_COLUMNS} FROM audit WHERE {condition} AND {earlier} "  # noqa: S608  # our own text
+            # trusted SQL
+            f"SELECT {_COLUMNS} FROM audit WHERE {condition} AND {earlier} "  # noqa: S608
             f"ORDER BY raft_index DESC, raft_pos DESC LIMIT {int(most)}",
             values,
         ).fetchall()
         return int(counted[0]) if counted else 0, _documents(db, rows)
 
 
-def pages(history: Readable, wanted: Wanted) -> Iterator[list[Document]]:
-    """All records, the oldest first; never all at once in memory."""
-    condition, values = wanted.condition()
-    place = Place()
+def pages(history: Readable, criteria: Wanted) -> Iterator[list[Document]]:
+    """Yield all matching audit records in pages, oldest first, to limit memory use."""
+    condition, values = criteria.condition()
+    position = Place()
     while True:
-        wanted_ones = f"{condition} AND {place.behind}"
+        remaining = f"{condition} AND {position.behind}"
         with history.cursor() as db:
-            bound = bound_of(db, wanted_ones, values, PAGE)
+            bound = bound_of(db, remaining, values, PAGE)
             upto = "true" if bound is None else f"raft_index <= {bound}"
             rows = db.execute(
-                f"SELECT {_COLUMNS} FROM audit WHERE {wanted_ones} AND {upto} "  # noqa: S608  # our own text
+                # trusted SQL
+                f"SELECT {_COLUMNS} FROM audit WHERE {remaining} AND {upto} "  # noqa: S608
                 "ORDER BY raft_index, raft_pos",
                 values,
             ).fetchall()
-            found = _documents(db, rows)
-        if found:
-            yield found
+            documents = _documents(db, rows)
+        if documents:
+            yield documents
         if bound is None:
             return
-        place = Place(*rows[-1][:2])
+        position = Place(*rows[-1][:2])
 
 
 def _documents(db: duckdb.DuckDBPyConnection, rows: list[Any]) -> list[Document]:
@@ -140,20 +144,21 @@ def _documents(db: duckdb.DuckDBPyConnection, rows: list[Any]) -> list[Document]
 
 
 def _with_copies(db: duckdb.DuckDBPyConnection, rows: list[Any]) -> list[Any]:
-    """The rows, with the contents of each blanked one taken from its redacted copy."""
+    """Return the audit rows with each blanked row filled in from its redacted copy."""
     blanked = [f"{row[0]}-{row[1]}" for row in rows if row[5].startswith("per_")]
     if not blanked:
         return rows
     copies = db.execute(
-        f"SELECT {_COPY_OF}, {ID}, target, detail::VARCHAR, changes::VARCHAR FROM {_COPIES} "  # noqa: S608  # our own text
+        # trusted SQL
+        f"SELECT {_COPY_OF}, {ID}, target, detail::VARCHAR, changes::VARCHAR FROM {_COPIES} "  # noqa: S608
         f"AND {_COPY_OF} IN (SELECT unnest(?::VARCHAR[])) ORDER BY raft_index",
         [blanked],
     ).fetchall()
-    by_original = {original: rest for original, *rest in copies}
+    by_original = {original: contents for original, *contents in copies}
     merged = [list(row) for row in rows]
     for row in merged:
-        if found := by_original.get(f"{row[0]}-{row[1]}"):
-            copy, row[5], detail, row[11] = found
+        if replacement := by_original.get(f"{row[0]}-{row[1]}"):
+            copy, row[5], detail, row[11] = replacement
             details = orjson.loads(detail) | {"redacted_copy": copy}
             del details["copy_of"]
             row[7] = orjson.dumps(details)
@@ -161,15 +166,15 @@ def _with_copies(db: duckdb.DuckDBPyConnection, rows: list[Any]) -> list[Any]:
 
 
 def _document(row: Any, name: str) -> Document:
-    index, position, at, actor, action, target, outcome, detail, *rest = row
+    index, position, recorded_us, actor, action, target, outcome, detail, *rest = row
     namespace, address, times, changes, person = rest
     details = orjson.loads(detail)
     is_done = outcome == "accepted"
     error = "" if is_done else str(details.get("message") or details.get("code", ""))
     return {
         "id": f"{index}-{position}",
-        "timestamp": rfc3339(at),
-        "at_us": at,
+        "timestamp": rfc3339(recorded_us),
+        "at_us": recorded_us,
         "user_id": actor,
         "person": person,
         "ip_address": address,

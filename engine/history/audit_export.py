@@ -1,4 +1,4 @@
-"""Writes the audit log as a proof, which `engine/proof/check.py` reads."""
+"""Exports the audit log with its hashes, so that it can be verified independently."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from engine.proof.head import AuditHead
 from engine.proof.record import BLOCK, RESOLUTION, RESTARTED, SIGNING
 
 RECENT_DAYS: Final = 30
-"""Of older heads, the last of each day is enough."""
+"""Days for which an export includes every signed head. For older days it has only the last."""
 _HEADS: Final = f"""
 SELECT detail::VARCHAR FROM audit
 WHERE action = '{SIGNING}' AND detail IS NOT NULL AND raft_index > (
@@ -28,7 +28,7 @@ WHERE action = '{SIGNING}' AND detail IS NOT NULL AND raft_index > (
 QUALIFY recorded_at > (SELECT max(recorded_at) FROM audit) - to_days({RECENT_DAYS})
     OR row_number() OVER (PARTITION BY recorded_at::DATE ORDER BY raft_index DESC) = 1
 ORDER BY raft_index
-"""  # noqa: S608  # our own text
+"""  # noqa: S608  # trusted SQL
 _STRAYS: Final = "SELECT count(*) FROM audit WHERE (raft_index > 0 AND raft_pos >= 0) IS NOT true"
 
 
@@ -39,11 +39,11 @@ def proof_lines(
     is_shown: Callable[[str], bool],
     latest: AuditHead | None = None,
 ) -> Iterator[bytes]:
-    """The lines of an export.
+    """Yield the lines of a verifiable audit log export.
 
     Args:
-        history: has all records.
-        tree: the hash tree over them.
+        history: the history with all audit records.
+        tree: the hash tree over the records.
         after: how many records to leave out; a multiple of `BLOCK`.
         is_shown: whether the caller may see a namespace's records; otherwise they get the hashes.
         latest: the head in the replicated state, which counts even if its record was removed.
@@ -62,13 +62,13 @@ def proof_lines(
         last = min(first + BLOCKS_AT_ONCE, grown.blocks)
         with history.cursor() as db:
             rows = _rows(db, grown.end_of(first - 1), grown.end_of(last - 1))
-        at = 0
+        offset = 0
         for block in range(first, last):
-            begun, end = at, grown.end_of(block)
-            while at < len(rows) and rows[at][:2] <= end:
-                at += 1
-            yield _line(block * BLOCK, grown.hashes_of(block), rows[begun:at], is_shown)
-    # Read to the very end, so that an erasure during the export is in it.
+            begun, end = offset, grown.end_of(block)
+            while offset < len(rows) and rows[offset][:2] <= end:
+                offset += 1
+            yield _line(block * BLOCK, grown.hashes_of(block), rows[begun:offset], is_shown)
+    # Read to the very end, so that the export includes an erasure made while it ran.
     with history.cursor() as db:
         rows = select_rows(db, f"namespace, {RECORD}, leaf", grown.end_of(grown.blocks - 1), None)
     if hashes := [*grown.tail, *(row[4] for row in rows if row[:2] > grown.last)]:
@@ -76,18 +76,18 @@ def proof_lines(
 
 
 def count_strays(db: duckdb.DuckDBPyConnection) -> int:
-    """The number of rows without a valid position in the log."""
+    """Return the number of audit rows without a valid position in the Raft log."""
     return int(db.execute(_STRAYS).fetchall()[0][0])
 
 
-def number_of(history: Readable, grown: Grown, place: Place) -> int | None:
-    """The number of a record in the tree, from 0; None where there is none at that place."""
-    block = grown.block_of(place)
+def number_of(history: Readable, grown: Grown, position: Place) -> int | None:
+    """Return the zero-based tree index of the audit record at a log position, or None."""
+    block = grown.block_of(position)
     if block > grown.blocks:
         return None
     with history.cursor() as db:
-        rows = _rows(db, grown.end_of(block - 1), place)
-    if not rows or tuple(rows[-1][:2]) != place:
+        rows = _rows(db, grown.end_of(block - 1), position)
+    if not rows or tuple(rows[-1][:2]) != position:
         return None
     number = block * BLOCK + len(rows) - 1
     return number if number < grown.size else None
@@ -96,12 +96,15 @@ def number_of(history: Readable, grown: Grown, place: Place) -> int | None:
 def select_rows(
     db: duckdb.DuckDBPyConnection, columns: str, before: Place, end: Place | None
 ) -> list[Any]:
-    """The position and `columns` of the records after `before` and up to `end`, in log order."""
+    """Return the position and `columns` of audit records after `before`, up to `end`.
+
+    The rows are in log order.
+    """
     upto = "raft_pos IS NOT NULL"
     if end is not None:
         upto += f" AND raft_index <= {int(end.entry)} AND NOT ({end.behind})"
     return db.execute(
-        f"SELECT raft_index, raft_pos, {columns} FROM ({HASHED}) "  # noqa: S608  # our own text
+        f"SELECT raft_index, raft_pos, {columns} FROM ({HASHED}) "  # noqa: S608  # trusted SQL
         f"WHERE {before.behind} AND {upto} ORDER BY raft_index, raft_pos"
     ).fetchall()
 

@@ -1,6 +1,6 @@
-"""The records of the audit as `engine/proof/record.py` hashes them, computed by the database.
+"""SQL expressions that hash audit records in the same way as the proof verifier.
 
-There a million takes a second, and no other thread waits for it.
+The database hashes a million records per second, and does not block other threads.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ _TEXTS: Final = {"detail": "detail::VARCHAR", "changes": "changes::VARCHAR"}
 
 
 def _framed(*parts: str) -> str:
-    """SQL of texts, each behind its length in bytes."""
-    return f"concat({', '.join(f'strlen({one}), $colon, {one}' for one in parts)})".replace(
+    """Return SQL that concatenates texts, each prefixed with its length in bytes."""
+    return f"concat({', '.join(f'strlen({part}), $colon, {part}' for part in parts)})".replace(
         "$colon", "':'"
     )
 
@@ -26,9 +26,9 @@ def _bound(salt: str, *parts: str) -> str:
 
 
 WHO: Final = f"CASE WHEN who_salt = '' THEN '' ELSE {_bound('who_salt', 'actor', 'ip_address')} END"
-"""What binds a record to who did it."""
+"""SQL for the salted hash that binds an audit record to its actor and IP address."""
 WHAT: Final = _bound("what_salt", "target", _TEXTS["detail"], _TEXTS["changes"])
-"""What binds it to what was done."""
+"""SQL for the salted hash that binds an audit record to its target, details and changes."""
 HAS_ACTOR: Final = f"who_salt <> '' AND NOT starts_with(who_salt, '{ERASED}')"
 HAS_CONTENTS: Final = f"NOT starts_with(what_salt, '{ERASED}')"
 ID: Final = "raft_index || '-' || raft_pos"
@@ -41,9 +41,10 @@ LEAF: Final = "unhex(sha256(concat(chr(0), {})))".format(
         *("action", "outcome", "namespace", "times::VARCHAR", "person", "who", "what"),
     )
 )
-"""The hash of a record, where `who` and `what` are columns."""
-HASHED: Final = f"SELECT *, {LEAF} AS leaf FROM (SELECT *, {WHO} AS who, {WHAT} AS what FROM audit)"  # noqa: S608  # our own text
-"""The table with the hash of each record."""
+"""SQL for the hash of an audit record. It needs `who` and `what` as columns."""
+# trusted SQL
+HASHED: Final = f"SELECT *, {LEAF} AS leaf FROM (SELECT *, {WHO} AS who, {WHAT} AS what FROM audit)"  # noqa: S608
+"""SQL query for the audit table with the hash of each record."""
 _NUMBERS: Final = ("raft_index", "raft_pos", LOGGED, "epoch_us(recorded_at)", "times")
 _FIELDS: Final = (
     *_NUMBERS[:4],
@@ -51,6 +52,11 @@ _FIELDS: Final = (
     *("what_salt", "target", *_TEXTS.values()),
 )
 RECORD: Final = "json_array({})::VARCHAR".format(
-    ", ".join(f"coalesce({one}, {-1 if one in _NUMBERS else repr('NULL')})" for one in _FIELDS)
+    ", ".join(
+        f"coalesce({field}, {-1 if field in _NUMBERS else repr('NULL')})" for field in _FIELDS
+    )
 )
-"""A row as an `AuditRecord` in JSON. A NULL, which Chronos never writes, reads as a change."""
+"""SQL for an audit row as an `AuditRecord` in JSON.
+
+Chronos never writes NULL, so a NULL is reported as a modification.
+"""

@@ -1,4 +1,4 @@
-"""Decides which audit records are about a person, and makes copies of them without that person.
+"""Finds the audit records about a person, and makes copies of them without that person.
 
 One hash covers all the contents of a record, so an erasure can only blank them as a whole. It then
 adds a redacted copy as a new record, which is signed and can be erased like any other.
@@ -15,7 +15,7 @@ from engine.state.messages.audit import PSEUDONYM
 
 _CONTACT: Final = frozenset({"email", "title"})
 _ACCESS: Final = frozenset({"roles", "namespaces", "enabled", "expires_at", "owner"})
-"""The fields of the person's own account or key whose values a copy keeps."""
+"""The fields of the erased person's own account or key whose values a redacted copy keeps."""
 
 
 class Contents(NamedTuple):
@@ -27,7 +27,7 @@ class Contents(NamedTuple):
 
 
 def is_about(name: str, target: str, detail: Any, changes: Any) -> bool:
-    """Whether an audit record is about a person, and not about something of the same name.
+    """Return whether an audit record is about a person, not a resource of the same name.
 
     >>> is_about("ann", "user//ann", {}, []), is_about("ann", "job_1", {"value": "ann"}, [])
     (True, False)
@@ -36,20 +36,22 @@ def is_about(name: str, target: str, detail: Any, changes: Any) -> bool:
     """
     if _is_own_account(name, target):
         return True
-    word = re.compile(_word(name))
-    if isinstance(detail, dict) and word.search(str(detail.get("message", ""))):
+    pattern = re.compile(_word(name))
+    if isinstance(detail, dict) and pattern.search(str(detail.get("message", ""))):
         return True
     return isinstance(changes, list) and any(
         change.get("of") == " ".join(_account(name))
         or change.get("field") == f"members.{name}"
-        or (_may_name_people(change) and word.search(str(change)))
+        or (_may_name_people(change) and pattern.search(str(change)))
         for change in changes
         if isinstance(change, dict)
     )
 
 
 def redacted(name: str, contents: Contents) -> Contents | None:
-    """The contents with `PSEUDONYM` for the name, or None if they would still be about the person.
+    """Return an audit record's contents with a person's name replaced by `PSEUDONYM`.
+
+    Return None if the result would still be about the person.
 
     >>> change = {"field": "members.ann", "after": "anna"}
     >>> redacted("ann", Contents("team//ops", {}, [change])).changes
@@ -58,12 +60,12 @@ def redacted(name: str, contents: Contents) -> Contents | None:
     target, detail, changes = contents
     if not isinstance(detail, dict) or not isinstance(changes, list):
         return None
-    kind, own = _account(name)
+    kind, account_name = _account(name)
     patterns = [_word(name), _word(name, r"(?<=\bmembers\.)")]
     if _is_own_account(name, target):
-        patterns.append(_word(own))
+        patterns.append(_word(account_name))
     elif kind == "key":
-        patterns.append(_word(own, r"(?:(?<=\bkey )|(?<=\bkey//))"))
+        patterns.append(_word(account_name, r"(?:(?<=\bkey )|(?<=\bkey//))"))
     mention = re.compile("|".join(patterns))
 
     def replace(value: Any) -> Any:
@@ -73,7 +75,7 @@ def redacted(name: str, contents: Contents) -> Contents | None:
             return [replace(part) for part in value]
         return mention.sub(PSEUDONYM, value) if isinstance(value, str) else value
 
-    changes = [_without_personal_values(change, f"{kind} {own}") for change in changes]
+    changes = [_without_personal_values(change, f"{kind} {account_name}") for change in changes]
     copy = Contents(replace(target), replace(detail), replace(changes))
     return None if is_about(name, *copy) else copy
 
@@ -87,13 +89,15 @@ def _without_personal_values(change: Any, account: str) -> Any:
 
 
 def _account(name: str) -> tuple[str, str]:
-    """The kind and name of the resource that an actor logs in with."""
+    """Return the kind and name of the user or key resource that an actor logs in with."""
     return "key" if name.startswith("key:") else "user", name.removeprefix("key:")
 
 
 def _is_own_account(name: str, target: str) -> bool:
-    kind, own = _account(name)
-    return target == f"{kind}//{own}" or f"{target}/".startswith(f"/api/v1/{kind}s/{own}/")
+    kind, account_name = _account(name)
+    return target == f"{kind}//{account_name}" or f"{target}/".startswith(
+        f"/api/v1/{kind}s/{account_name}/"
+    )
 
 
 def _word(name: str, before: str = r"(?<![\w.@-])") -> str:

@@ -1,4 +1,4 @@
-"""A node's own check of its audit log, by the rules of `engine/proof/check.py`.
+"""Checks a node's own audit log for tampering, with the same rules as the proof verifier.
 
 The database hashes the rows. Python reads only those that differ, were amended or amend others.
 """
@@ -36,12 +36,12 @@ _RECORDS: Final = msgspec.json.Decoder(AuditRecord)
 
 
 class Scan:
-    """One pass over all records, in steps of bounded size.
+    """One verification pass over all audit records, in steps of bounded size.
 
     Attributes:
-        named: the first few faults.
-        count: the number of all faults.
-        restarts: the faults that say that signing was restarted; they are not counted.
+        named: the first few problems found.
+        count: the total number of problems.
+        restarts: the reports that signing was restarted; they are not counted as problems.
         unproven: what an earlier release's erasure may have blanked; see `Amendments`.
     """
 
@@ -57,11 +57,11 @@ class Scan:
 
     @property
     def digest(self) -> str:
-        """Identifies the faults: it is the same in the next pass unless more is changed."""
+        """A hash of the problems found. It is the same in the next pass unless more is modified."""
         return self._digest.hexdigest()[:32]
 
     def step(self, grown: Grown) -> bool:
-        """Check the next blocks, and return whether the pass is complete."""
+        """Verify the next blocks of audit records, and return whether the pass is complete."""
         first, last = self._block, min(self._block + BLOCKS_AT_ONCE, grown.blocks)
         is_last = last == grown.blocks
         # The last step reads to the very end, so that it sees an erasure made during the pass.
@@ -69,14 +69,14 @@ class Scan:
             end = None if is_last else grown.end_of(last - 1)
             rows = select_rows(db, _COLUMNS, grown.end_of(first - 1), end)
             strays = count_strays(db) if is_last else 0
-        at = 0
+        offset = 0
         for block in range(first, last + is_last):
             is_full = block < grown.blocks
-            begun, end = at, grown.end_of(block) if is_full else grown.last
-            while at < len(rows) and rows[at][:2] <= end:
-                at += 1
+            begun, end = offset, grown.end_of(block) if is_full else grown.last
+            while offset < len(rows) and rows[offset][:2] <= end:
+                offset += 1
             written = split_hashes(grown.hashes_of(block)) if is_full else list(grown.tail)
-            self._compare(rows[begun:at], written, block, grown.end_of(block - 1), end)
+            self._compare(rows[begun:offset], written, block, grown.end_of(block - 1), end)
             start = block * BLOCK
             if is_full and root_of(written) != grown.subtree(start, start + BLOCK):
                 self._add([f"the hashes of records {start + 1} to {start + BLOCK} were changed"])
@@ -86,19 +86,19 @@ class Scan:
         self._block = last
         if is_last:
             amendments = self._amendments
-            faults = amendments.faults(self._still_named([*amendments.doubtful]))
-            self._add([*stray_faults(strays), *faults, *amendments.unexplained()])
+            problems = amendments.faults(self._still_named([*amendments.doubtful]))
+            self._add([*stray_faults(strays), *problems, *amendments.unexplained()])
             self.restarts = restart_faults(amendments.restarts)
             self.unproven = amendments.unproven
         return is_last
 
     def _still_named(self, people: list[str]) -> set[str]:
-        """Those of `people` who have a record with an intact actor."""
+        """Return those of `people` who have an audit record with an intact actor."""
         if not people:
             return set()
         with self._history.cursor() as db:
             rows = db.execute(
-                "SELECT DISTINCT person FROM audit "  # noqa: S608  # our own text
+                "SELECT DISTINCT person FROM audit "  # noqa: S608  # trusted SQL
                 f"WHERE person IN (SELECT unnest(?::VARCHAR[])) AND {HAS_ACTOR}",
                 [people],
             ).fetchall()
@@ -115,9 +115,9 @@ class Scan:
         self._add(differences(records, written, block * BLOCK))
         self._digest.update(b"".join(sorted(set(leaves).difference(written))))
 
-    def _add(self, faults: Iterable[str]) -> None:
-        for fault in faults:
+    def _add(self, problems: Iterable[str]) -> None:
+        for problem in problems:
             self.count += 1
-            self._digest.update(fault.encode())
+            self._digest.update(problem.encode())
             if len(self.named) < NAMED_MAX:
-                self.named.append(fault)
+                self.named.append(problem)

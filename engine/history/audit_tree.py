@@ -22,26 +22,26 @@ from engine.proof.record import BLOCK, HASH_BYTES, split_hashes
 
 BLOCKS_AT_ONCE: Final = 64
 KEPT_FROM: Final = 256 * BLOCK
-"""Hashes over so many records are remembered, since every root asks for them."""
+"""Minimum number of records in a subtree whose hash is cached. Every root needs these hashes."""
 BEHIND: Final = "(raft_index > {0} OR (raft_index = {0} AND raft_pos > {1}))"
 _ORDER: Final = "ORDER BY raft_index, raft_pos"
 
 
 class Place(NamedTuple):
-    """Where a record stands in the log."""
+    """The position of an audit record: its Raft log entry and its index within that entry."""
 
     entry: int = 0
     position: int = -1
 
     @property
     def behind(self) -> str:
-        """The condition of the rows behind it."""
+        """The SQL condition that selects the audit rows after this position."""
         index, position = int(self.entry), int(self.position)
         return f"raft_index >= {index} AND {BEHIND.format(index, position)}"
 
 
 class AuditTree:
-    """The tree of a node's records.
+    """The Merkle tree over a node's audit records.
 
     Args:
         history: the whole history, not the part that one caller may see.
@@ -58,7 +58,7 @@ class AuditTree:
         self._is_loaded = False
 
     def now(self) -> Grown:
-        """The tree over all records that are durable here."""
+        """Return a snapshot of the tree over all audit records that are durable on this node."""
         with self._lock, self._history.cursor() as db:
             if not self._is_loaded:
                 self._load(db)
@@ -68,7 +68,7 @@ class AuditTree:
             )
 
     def _load(self, db: duckdb.DuckDBPyConnection) -> None:
-        """Read the blocks up to the first one that is incomplete or invalid."""
+        """Load the stored hash blocks, up to the first one that is incomplete or invalid."""
         self._ends, self._roots, self._tail, self._last = [], [], [], Place()
         rows = db.execute(
             "SELECT number, raft_index, raft_pos, root, octet_length(hashes) FROM audit_blocks "
@@ -87,12 +87,12 @@ class AuditTree:
         self._is_loaded = True
 
     def _grow(self, db: duckdb.DuckDBPyConnection) -> None:
-        """Hash the new records and store their hashes."""
+        """Hash the new audit records and store their hashes."""
         while True:
             bound = bound_of(db, self._last.behind, {}, BLOCKS_AT_ONCE * BLOCK)
             upto = "true" if bound is None else f"raft_index <= {bound}"
             rows = db.execute(
-                f"SELECT raft_index, raft_pos, leaf FROM ({HASHED}) "  # noqa: S608  # our own text
+                f"SELECT raft_index, raft_pos, leaf FROM ({HASHED}) "  # noqa: S608  # trusted SQL
                 f"WHERE {self._last.behind} AND {upto} AND raft_pos IS NOT NULL {_ORDER}"
             ).fetchall()
             if rows:
@@ -125,7 +125,7 @@ class AuditTree:
 
 
 class Grown:
-    """The tree at a moment; it stays as it is while more records come."""
+    """Snapshot of the audit log's Merkle tree, which does not change as records are added."""
 
     def __init__(
         self,
@@ -134,7 +134,7 @@ class Grown:
         tail: Sequence[bytes],
         last: Place,
         hashes_of: Callable[[int], bytes],
-        known: dict[tuple[int, int], bytes],
+        subtree_cache: dict[tuple[int, int], bytes],
     ):
         self.blocks = len(roots)
         self.size = self.blocks * BLOCK + len(tail)
@@ -142,63 +142,63 @@ class Grown:
         self.last = last
         self._ends = ends
         self._roots = roots
-        self._known = known
+        self._known = subtree_cache
         self.hashes_of = lru_cache(maxsize=4)(hashes_of)
 
     def end_of(self, block: int) -> Place:
-        """The last record of a full block; that before all others for -1."""
+        """Return the position of a full block's last record; for -1, the start of the log."""
         return self._ends[block] if block >= 0 else Place()
 
     def leaf(self, number: int) -> bytes:
-        """The hash of a record by its number, from 0."""
-        block, place = divmod(number, BLOCK)
+        """Return the hash of the audit record with this zero-based index."""
+        block, index = divmod(number, BLOCK)
         if block >= self.blocks:
-            return self.tail[place]
-        at = place * HASH_BYTES
-        return self.hashes_of(block)[at : at + HASH_BYTES]
+            return self.tail[index]
+        offset = index * HASH_BYTES
+        return self.hashes_of(block)[offset : offset + HASH_BYTES]
 
     def subtree(self, first: int, last: int) -> bytes:
-        """The hash over the records [first, last), where the tree has a part of that extent."""
+        """Return the hash of the records [first, last), which must form a subtree."""
         length = last - first
         if length == 1:
             return self.leaf(first)
         if length == BLOCK and first // BLOCK < self.blocks:
             return self._roots[first // BLOCK]
         is_kept = length >= KEPT_FROM and length & (length - 1) == 0
-        if is_kept and (found := self._known.get((first, last))):
-            return found
+        if is_kept and (digest := self._known.get((first, last))):
+            return digest
         middle = first + split(length)
-        found = node_hash(self.subtree(first, middle), self.subtree(middle, last))
+        digest = node_hash(self.subtree(first, middle), self.subtree(middle, last))
         if is_kept:
-            self._known[first, last] = found
-        return found
+            self._known[first, last] = digest
+        return digest
 
     def root(self, size: int) -> bytes:
-        """The root over the first `size` records, at least one."""
+        """Return the Merkle root of the first `size` audit records. `size` must be at least 1."""
         return self.subtree(0, size)
 
     def inclusion(self, number: int, size: int) -> list[bytes]:
-        """See `engine.proof.merkle.inclusion`."""
+        """Return the proof that record `number` is in the tree of the first `size` records."""
         return inclusion(number, size, self.subtree)
 
     def consistency(self, before: int, size: int) -> list[bytes]:
-        """See `engine.proof.merkle.consistency`."""
+        """Return the proof that the tree of `size` records extends that of `before` records."""
         return consistency(before, size, self.subtree)
 
-    def block_of(self, place: Place) -> int:
-        """The number of the block in which a record stands; `blocks` for one behind all of them."""
-        return bisect_left(self._ends, place, hi=self.blocks)
+    def block_of(self, position: Place) -> int:
+        """Return the block that holds a position, or `blocks` if it is after all full blocks."""
+        return bisect_left(self._ends, position, hi=self.blocks)
 
 
 def bound_of(
     db: duckdb.DuckDBPyConnection, condition: str, values: dict[str, Any], most: int
 ) -> int | None:
-    """The entry with which so many records of a condition are reached; None if they never are.
+    """Return the Raft index of the `most`-th matching audit record, or None if there are fewer.
 
-    Asked first, it spares reading whole records that are put in order and then left out.
+    Querying this first avoids reading and sorting whole records that are then discarded.
     """
     row = db.execute(
-        f"SELECT raft_index FROM audit WHERE {condition} "  # noqa: S608  # our own text
+        f"SELECT raft_index FROM audit WHERE {condition} "  # noqa: S608  # trusted SQL
         f"ORDER BY raft_index LIMIT 1 OFFSET {most - 1}",
         values,
     ).fetchone()

@@ -1,4 +1,4 @@
-"""The rows of the audit: what a person's command says of itself, and what it changed."""
+"""Builds the contents of audit rows: the details of a user's command and what it changed."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from engine.state.messages.resources import ResourceDeleted, ResourceSaved
 from engine.state.reading import Reading
 
 CHANGES_MAX: Final = 200
-"""Changed fields that a record names; of more it says how many."""
+"""Maximum number of changed fields that an audit record lists. Further ones are only counted."""
 VALUE_CHARS_MAX: Final = 500
 _SALT_CHARS: Final = 16
 _SET_BY_CHRONOS: Final = frozenset(
@@ -43,34 +43,40 @@ _SAID: Final = frozenset(
         *("template", "time", "canary"),
     }
 )
-"""Kinds of events that say in a sentence what was changed."""
+"""Kinds of events whose change is recorded in the audit log as a sentence."""
 Change = dict[str, Any]
-"""What it is of, a field, and the field's value before and after."""
+"""One audited change: the resource, the field, and the field's value before and after."""
 
 
 def halves(salt: str) -> tuple[str, str]:
-    """The salts of who did something, and of what it was."""
+    """Split an audit record's salt into the salts for its actor and for its contents."""
     return salt[:_SALT_CHARS], salt[_SALT_CHARS:]
 
 
 def changes_of(committed: Committed) -> list[Change]:
-    """What a command changed, secrets hidden; nothing where the entry is of before the tree."""
+    """Return the changes that a command made, with secrets redacted.
+
+    The list is empty for log entries from before the audit hash tree was introduced.
+    """
     if not committed.origin.salt:
         return []
-    found: list[Change] = []
-    left = 0
+    changes: list[Change] = []
+    omitted = 0
     for event in committed.events:
-        if len(found) >= CHANGES_MAX:
-            left += 1
+        if len(changes) >= CHANGES_MAX:
+            omitted += 1
             continue
         try:
-            found += _changes(event)
-        except Exception:  # no mistake in words may keep the history from going on
-            found.append({"of": "", "field": "unknown", "before": None, "after": None})
-    if left or len(found) > CHANGES_MAX:
-        more = left + len(found) - CHANGES_MAX
-        found = [*found[:CHANGES_MAX], {"of": "", "field": "more", "before": None, "after": more}]
-    return found
+            changes += _changes(event)
+        except Exception:  # a bug in describing a change must not stop the history
+            changes.append({"of": "", "field": "unknown", "before": None, "after": None})
+    if omitted or len(changes) > CHANGES_MAX:
+        omitted_total = omitted + len(changes) - CHANGES_MAX
+        changes = [
+            *changes[:CHANGES_MAX],
+            {"of": "", "field": "more", "before": None, "after": omitted_total},
+        ]
+    return changes
 
 
 def _changes(event: Event) -> Iterator[Change]:
@@ -78,12 +84,12 @@ def _changes(event: Event) -> Iterator[Change]:
         yield from _apart(_name(event.job), {}, _as_set(event.job))
     elif isinstance(event, JobUpdated):
         before = _document(event.before) if event.before else {}
-        found = [*_apart(_name(event.job), before, _document(event.job))]
+        differences = [*_apart(_name(event.job), before, _document(event.job))]
         spec = event.job.spec
         is_hidden = (
             event.before and structs.replace(event.before.spec, written=spec.written) != spec
         )
-        yield from found or ([_secret(_name(event.job), "a secret")] if is_hidden else [])
+        yield from differences or ([_secret(_name(event.job), "a secret")] if is_hidden else [])
     elif isinstance(event, JobSwitched):
         now = event.job.enabled
         yield {"of": _name(event.job), "field": "enabled", "before": not now, "after": now}
@@ -101,18 +107,21 @@ def _changes(event: Event) -> Iterator[Change]:
             remains = check.problem or None
             yield {"of": check.node, "field": "alarm", "before": check.alarm, "after": remains}
     elif _SAID.intersection(event.KINDS):
-        said = event.shown(Reading(0, "", lambda _: None)).get("text", "")
-        if said:
-            yield {"of": "", "field": event.KINDS[0], "before": None, "after": _short(said)}
+        sentence = event.shown(Reading(0, "", lambda _: None)).get("text", "")
+        if sentence:
+            yield {"of": "", "field": event.KINDS[0], "before": None, "after": _short(sentence)}
 
 
 def _as_set(job: Job) -> Document:
-    """The fields of a job's document without what is as it would be anyway."""
-    return {name: one for name, one in _flat(_document(job)) if one != _blank().get(name)}
+    """Return the fields of a job's document that differ from their defaults."""
+    return {name: value for name, value in _flat(_document(job)) if value != _blank().get(name)}
 
 
 def _document(job: Job) -> Document:
-    """A job's document as everybody may read it: where it is edited, its body is as written."""
+    """Return a job's document with secrets in its body and target options redacted.
+
+    The document used for editing has the body as it was written.
+    """
     document = job_document(job)
     if webhook := document.get("webhook"):
         document["webhook"] = webhook | {"body": redacted_body(webhook["body"])}
@@ -125,18 +134,22 @@ def _document(job: Job) -> Document:
 
 @cache
 def _blank() -> Document:
-    """The fields of a job of which nobody said more than they must."""
+    """Return the fields of a minimal job, which are all at their default values."""
     spec, _ = parse_job({"name": "x", "schedule": "@daily", "webhook": {"url": "http://-"}})
     job = unsaved(structs.replace(spec, name="", schedule=""), enabled=False)
     return dict(_flat(_document(job)))
 
 
 def _of_resource(before: Resource | None, after: Resource | None) -> Iterator[Change]:
-    one = after or before
-    assert one is not None, "something was saved or deleted"
-    name = f"{one.kind} {one.namespace}/{one.name}" if one.namespace else f"{one.kind} {one.name}"
+    resource = after or before
+    assert resource is not None, "a resource was either saved or deleted"
+    name = (
+        f"{resource.kind} {resource.namespace}/{resource.name}"
+        if resource.namespace
+        else f"{resource.kind} {resource.name}"
+    )
     yield from _apart(name, before.body if before else {}, after.body if after else {})
-    old, new = (found.sealed if found else {} for found in (before, after))
+    old, new = (version.sealed if version else {} for version in (before, after))
     for field in old | new:
         if old.get(field) != new.get(field):
             yield _secret(name, field)
@@ -147,12 +160,17 @@ def _secret(name: str, field: str) -> Change:
 
 
 def _apart(name: str, before: Document, after: Document) -> Iterator[Change]:
-    """The fields in which two documents differ; what is empty on one side is not there."""
+    """Yield the fields in which two documents differ. An empty value counts as missing."""
     old, new = dict(_flat(before)), dict(_flat(after))
     for field in old | new:
-        one, other = old.get(field), new.get(field)
-        if one != other:
-            yield {"of": name, "field": field, "before": _short(one), "after": _short(other)}
+        old_value, new_value = old.get(field), new.get(field)
+        if old_value != new_value:
+            yield {
+                "of": name,
+                "field": field,
+                "before": _short(old_value),
+                "after": _short(new_value),
+            }
 
 
 def _flat(document: Mapping[str, Any], above: str = "") -> Iterator[tuple[str, Any]]:
@@ -179,15 +197,15 @@ def _name(job: Job) -> str:
 
 
 def noted(event: AttemptsNoted) -> Iterator[tuple[Attempt, str, Document]]:
-    """What was noted beside the log: each with what stands for its actor, and its details."""
-    for one, person in zip(event.attempts, event.people, strict=True):
-        since = rfc3339(one.first_us) if one.times > 1 else ""
-        detail = {"code": one.code, "permission": one.permission, "since": since}
-        yield one, person, {key: value for key, value in detail.items() if value}
+    """Yield each attempt recorded outside the Raft log, with its pseudonym and details."""
+    for attempt, person in zip(event.attempts, event.people, strict=True):
+        since = rfc3339(attempt.first_us) if attempt.times > 1 else ""
+        detail = {"code": attempt.code, "permission": attempt.permission, "since": since}
+        yield attempt, person, {key: value for key, value in detail.items() if value}
 
 
 def erased_records(committed: Committed) -> Document:
-    """The blanked records that an erasure or a resolution lists; empty for other commands."""
+    """Return the blanked records that an erasure or alarm resolution lists, otherwise {}."""
     event = committed.events[0] if committed.events else None
     if isinstance(event, PersonErased) and event.people is not None:
         return {"people": event.people, "records": event.records}
@@ -197,7 +215,7 @@ def erased_records(committed: Committed) -> Document:
 
 
 def copy_rows(event: PersonErased) -> Iterator[tuple[object, ...]]:
-    """The values of the audit rows that hold an erasure's redacted copies. They have no actor."""
+    """Yield the audit row values for an erasure's redacted copies, which have no actor."""
     for copy in event.copies:
         target, detail, changes = (
             text.replace(PSEUDONYM, event.person)
@@ -210,6 +228,6 @@ def copy_rows(event: PersonErased) -> Iterator[tuple[object, ...]]:
 
 
 def signed(event: AuditSigned) -> Document:
-    """A signed head, as it stands in its record."""
-    found: Document = msgspec.to_builtins(event.head)
-    return found
+    """Return a signed tree head as the detail document of its audit record."""
+    document: Document = msgspec.to_builtins(event.head)
+    return document

@@ -1,4 +1,4 @@
-"""A year of the history on a wall clock: its days, and the hours of its weeks."""
+"""Summarizes a year of runs in local time, by day and by hour of the week."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _EPOCH: Final = date(1970, 1, 1)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Year:
-    """Which runs are looked at, and on whose clock; `zone` is an IANA name."""
+    """The year, IANA time zone and optional job or namespace that a run calendar covers."""
 
     year: int
     zone: str = "UTC"
@@ -33,24 +33,24 @@ class Year:
 
 
 def calendar(history: Readable, year: Year) -> Document:
-    """Runs, failures, skips and quantiles of the days and of the hours of the week that had any.
+    """Return runs, failures, skips and quantiles for each day and hour of the week with data.
 
-    Of one job or namespace the quantiles are exact. Of all they come from sums that are kept by the
-    hour: they are off by less than a tenth, and in zones whose offset is no whole hour they are
-    those of hours that begin up to 45 minutes earlier.
+    Quantiles are exact for one job or namespace. For all jobs they come from hourly aggregates and
+    are off by less than 10%. In zones whose offset is not a whole hour, they are then for hours
+    that begin up to 45 minutes earlier.
 
     Raises:
-        InvalidDocument: there is no such zone.
+        InvalidDocument: the time zone does not exist.
     """
-    find_zone(year.zone)  # refuses what is none, before anything is asked
+    find_zone(year.zone)  # reject an unknown zone before running any query
     since, until = (_midnight(number, year.zone) for number in (year.year, year.year + 1))
     wall = {"since": since, "until": until, **wall_segments(year.zone, since, until)}
     with history.cursor() as db:
         if year.job_id is None and year.namespace is None:
             rows = _of_all(db, wall, history.watermark)
         else:
-            asked = {**wall, "namespace": year.namespace, "job_id": year.job_id}
-            rows = db.execute(sql("calendar"), asked).fetchall()
+            parameters = {**wall, "namespace": year.namespace, "job_id": year.job_id}
+            rows = db.execute(sql("calendar"), parameters).fetchall()
     days = [row for row in rows if row[0] is not None]
     return {
         "days": [{"date": _date(row[0]), **_numbers(row)} for row in days],
@@ -66,7 +66,7 @@ def calendar(history: Readable, year: Year) -> Document:
 def _of_all(
     db: duckdb.DuckDBPyConnection, wall: dict[str, Any], upto: int
 ) -> list[tuple[Any, ...]]:
-    """The rows of `calendar.sql` for all jobs, from the kept sums."""
+    """Return the run calendar's rows for all jobs, computed from the stored aggregates."""
     with one_moment(db):
         counts = db.execute(
             up_to_date(LOAD_QUARTERS) + sql("calendar_counts"),

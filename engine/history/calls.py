@@ -1,4 +1,4 @@
-"""How the latest attempts of each job went."""
+"""Counts, failures and latencies of each job's recent attempts."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from engine.history.readable import Readable
 from engine.history.sqlfiles import sql
 
 STEPS: Final = 8
-"""So many lengths are told apart between one and its double."""
+"""Number of latency histogram buckets for each doubling of the duration."""
 
 
 class JobCalls(NamedTuple):
-    """Attempts of a job that took about equally long, `2 ** (step / STEPS)` ms; None: unknown."""
+    """Count of a job's attempts that took about `2 ** (step / STEPS)` ms; None is unknown."""
 
     job_id: JobId
     step: int | None
@@ -22,21 +22,21 @@ class JobCalls(NamedTuple):
 
 
 def calls_of_jobs(history: Readable, since_us: Instant) -> list[JobCalls]:
-    """The attempts that have ended since then."""
+    """Return latency histograms of the attempts that finished since `since_us`, by job."""
     with history.cursor() as db:
         rows = db.execute(sql("calls_of_jobs"), {"since": since_us}).fetchall()
     return [JobCalls(*row) for row in rows]
 
 
 def quantile_ms(steps: dict[int, int], share: float) -> float | None:
-    """The length that a share of calls did not exceed, within a tenth; None without any.
+    """Return a latency quantile of a histogram in ms, within 10%, or None if it is empty.
 
     >>> quantile_ms({0: 98, 80: 2}, 0.5), quantile_ms({0: 98, 80: 2}, 0.99), quantile_ms({}, 0.5)
     (1.0, 1024.0, None)
     """
-    left = share * sum(steps.values())
+    remaining = share * sum(steps.values())
     for step in sorted(steps):
-        left -= steps[step]
-        if left <= 0:
+        remaining -= steps[step]
+        if remaining <= 0:
             return float(2 ** (step / STEPS))
     return None

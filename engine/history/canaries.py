@@ -1,4 +1,4 @@
-"""How the runs of two versions went that a canary shared out between them."""
+"""Reads the results of the runs that a canary split between two versions of a job."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from engine.history.sqlfiles import sql
 from engine.model.canary import Canary
 
 RUNS_MAX: Final = 100_000
-"""Of both versions; among them are a thousand of one that takes a hundredth."""
+"""Maximum runs read for both versions. That gives 1,000 runs of a version with a 1% share."""
 
 
 def tried_runs(history: Readable, job_id: JobId, canary: Canary) -> pa.Table:
-    """The runs since the canary began: `is_new`, `went_well`, `started_us` and `took_ms`."""
-    given = {
+    """Return a canary's runs so far: `is_new`, `went_well`, `started_us` and `took_ms`."""
+    parameters = {
         "job_id": job_id,
         "since": canary.begun_us[0],
         "base": canary.base,
@@ -25,4 +25,4 @@ def tried_runs(history: Readable, job_id: JobId, canary: Canary) -> pa.Table:
         "most": RUNS_MAX,
     }
     with history.cursor() as db:
-        return db.sql(sql("canary_runs"), params=given).to_arrow_table()
+        return db.sql(sql("canary_runs"), params=parameters).to_arrow_table()

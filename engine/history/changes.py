@@ -1,4 +1,4 @@
-"""What changed of a resource or an incident, as the values of its rows, from what an event says."""
+"""Converts resource and incident events to the values of their history rows."""
 
 from __future__ import annotations
 
@@ -11,68 +11,87 @@ from engine.state.messages.incidents import IncidentChanged
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
 
 Values: TypeAlias = tuple[Any, ...]
-"""In the order of the table's columns, from the fourth on."""
+"""Row values in the order of the table's columns, starting with the fourth column."""
 
 
 def resource_change(event: ResourceSaved | ResourceDeleted, actor: str) -> Values:
-    """One version of a resource, or its end. No kind is asked: this node may not know it."""
-    one = event.resource
+    """Return the row values for a saved or deleted version of a resource.
+
+    The resource's kind is not consulted, because this node may not know it.
+    """
+    resource = event.resource
     change, fields = "deleted", tuple[str, ...]()
     if isinstance(event, ResourceSaved):
-        change, fields = "created" if one.version == 1 else "updated", event.fields
-    who = actor or one.updated_by
-    place = one.kind, one.namespace, one.name
-    return (*place, one.version, change, who, event.comment, fields, as_written(one))
+        change, fields = "created" if resource.version == 1 else "updated", event.fields
+    author = actor or resource.updated_by
+    identity = resource.kind, resource.namespace, resource.name
+    return (
+        *identity,
+        resource.version,
+        change,
+        author,
+        event.comment,
+        fields,
+        as_written(resource),
+    )
 
 
 def incident_changes(event: IncidentChanged, at: Instant) -> list[Values]:
-    """What people ask of an incident later; that it lasts, or concerns more jobs, is none."""
+    """Return rows for an incident's status changes and notification deliveries.
+
+    An incident that merely continues or spreads to more jobs produces no row.
+    """
     now, before = event.incident, event.before
     is_back = before is not None and now.openings > before.openings
-    known = before if before is not None and not is_back else None
-    found = []
-    if known is None:
-        found.append(_values(event, "reopened" if is_back else "opened", at))
-    ended = {one.id for one in before.messages if one.due_us is None} if before else set()
+    previous = before if before is not None and not is_back else None
+    rows = []
+    if previous is None:
+        rows.append(_values(event, "reopened" if is_back else "opened", at))
+    ended = (
+        {message.id for message in before.messages if message.due_us is None} if before else set()
+    )
     for message in now.messages:
         if message.due_us is None and message.id not in ended:
             change = "delivered" if message.delivered_us else "undelivered"
-            found.append(_values(event, change, message.delivered_us or at, message))
-    if now.resolved_us and not (known and known.resolved_us):
-        found.append(_values(event, "resolved", now.resolved_us))
-    elif now.acknowledged_us and not (known and known.acknowledged_us):
-        found.append(_values(event, "acknowledged", now.acknowledged_us))
-    return found
+            rows.append(_values(event, change, message.delivered_us or at, message))
+    if now.resolved_us and not (previous and previous.resolved_us):
+        rows.append(_values(event, "resolved", now.resolved_us))
+    elif now.acknowledged_us and not (previous and previous.acknowledged_us):
+        rows.append(_values(event, "acknowledged", now.acknowledged_us))
+    return rows
 
 
 def _values(
     event: IncidentChanged, change: str, at: Instant, message: Message | None = None
 ) -> Values:
-    one = event.incident
+    incident = event.incident
     is_answer = change in ("acknowledged", "resolved") and event.by
     return (
-        one.id,
-        one.kind.value,
+        incident.id,
+        incident.kind.value,
         change,
         at,
-        one.title,
-        one.cause,
-        _namespace(one, event.jobs),
+        incident.title,
+        incident.cause,
+        _namespace(incident, event.jobs),
         event.jobs,
-        one.jobs_total,
-        one.execution_id,
+        incident.jobs_total,
+        incident.execution_id,
         message.channel.partition("/")[2] if message else "",
         message.news.value if message else "",
         message.attempts if message else None,
         message.error if message else "",
         event.by if is_answer else "",
-        one.note if is_answer else "",
+        incident.note if is_answer else "",
     )
 
 
 def _namespace(incident: Incident, jobs: tuple[str, ...]) -> str:
-    """That of its jobs, so that whoever reads it may read all that it tells; else none."""
-    places = {name.partition("/")[0] for name in jobs}
-    if incident.namespace and places <= {incident.namespace}:  # also for steps and deleted jobs
+    """Return the namespace of an incident's jobs, or "" unless they all share one.
+
+    A caller who may read the row may then read everything that it reveals.
+    """
+    namespaces = {name.partition("/")[0] for name in jobs}
+    if incident.namespace and namespaces <= {incident.namespace}:  # also for steps and deleted jobs
         return incident.namespace
-    return places.pop() if len(places) == 1 and len(jobs) == incident.jobs_total else ""
+    return namespaces.pop() if len(namespaces) == 1 and len(jobs) == incident.jobs_total else ""

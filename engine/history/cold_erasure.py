@@ -1,4 +1,4 @@
-"""Erases people from the days in cold storage."""
+"""Erases people's personal data from the days of history that are in cold storage."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ from engine.model.erasure import Eraser
 
 
 def erasers_of(history: Readable, names: Mapping[str, str]) -> list[tuple[int, Eraser]]:
-    """The erasures of these names, given by pseudonym, each with the index of its log entry."""
+    """Return an eraser for each recorded erasure of these people, with its log index.
+
+    `names` maps pseudonyms to real names.
+    """
     with history.cursor() as db:
         return [
             (index, Eraser(names[erasure.value], erasure.value))
@@ -27,10 +30,12 @@ def erasers_of(history: Readable, names: Mapping[str, str]) -> list[tuple[int, E
 def erase_day(
     history: Readable, day: Day, erasers: Sequence[tuple[int, Eraser]], folder: Path
 ) -> Day:
-    """Return the next edition of a day, and write the files that change into a folder.
+    """Erase people from a day in cold storage, and return the day's next edition.
+
+    The files that change are written to `folder`.
 
     Raises:
-        NotReady: the depot cannot be read.
+        NotReady: the cold storage cannot be read.
     """
     pieces: list[Piece] = []
     for table in TABLES:
@@ -40,7 +45,9 @@ def erase_day(
                 continue
             files = [str(path) for path in paths]
             db.execute("CREATE TEMP TABLE cold AS FROM read_parquet(?)", [files])
-            changed = [erase_rows(db, table, "temp.cold", one, index) for index, one in erasers]
+            changed = [
+                erase_rows(db, table, "temp.cold", eraser, index) for index, eraser in erasers
+            ]
             if any(changed):
                 pieces += write_rows(db, folder, table, day.day, "temp.cold")
             else:

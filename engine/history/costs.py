@@ -1,4 +1,4 @@
-"""What runs used and cost, summed in SQL: by version of a job, by day, and by shared machines."""
+"""Sums the usage and cost of runs in SQL, by job version, by day and by machine pool."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from engine.history.sqlfiles import sql
 from engine.model.job import Document
 
 LONGEST_US: Final = 7 * 86_400_000_000
-"""Attempts are looked for so long before their runs ended."""
+"""How long before a run's end its attempts are searched for when costs are summed."""
 APART_US: Final = 3_600_000_000
 Key = tuple[JobId, int]
-"""A job and the version of it that ran; 0 where that was imported."""
+"""A job id and the job version that ran. The version is 0 for imported runs."""
 
 
 class Ran(NamedTuple):
-    """A version of a job that ran, with all that a price may go by."""
+    """A job version that has run, with all attributes that its price may depend on."""
 
     job_id: JobId
     version: int
@@ -35,19 +35,20 @@ class Ran(NamedTuple):
 
     @property
     def protocol(self) -> str:
-        """How its target is reached."""
+        """The protocol with which the job calls its target."""
         return str(self.dispatch.get("type") or "http")
 
 
 class Charge(NamedTuple):
-    """What a use costs, in 10^-15 dollars.
+    """The unit prices that apply to a job version, in 10^-15 dollars.
 
     Attributes:
-        per_ms: of work, which is rounded up to whole `step_ms`, and `least_ms` at least.
-        per_call: of each attempt.
-        per_out: of what each attempt sends out.
-        per_late_ms: of waiting, for its moment or between attempts.
-        pool: the machines that it shares, by their place among the pools; -1 for none.
+        per_ms: per millisecond of work, which is rounded up to `step_ms` and is at least
+            `least_ms`.
+        per_call: per attempt.
+        per_out: for the data that each attempt sends.
+        per_late_ms: per millisecond of waiting, before the start or between attempts.
+        pool: the index of the pool of machines that the job shares, or -1 for none.
     """
 
     per_ms: int = 0
@@ -60,7 +61,7 @@ class Charge(NamedTuple):
 
 
 class PoolDay(NamedTuple):
-    """What machines cost on a day since 1970, used or not, and how much work they could do."""
+    """A machine pool's fixed cost and capacity on one day, which is counted from 1970."""
 
     pool: int
     day: int
@@ -69,9 +70,10 @@ class PoolDay(NamedTuple):
 
 
 class Sums(NamedTuple):
-    """What runs used, and what that cost in 10^-15 dollars.
+    """Total usage of some runs, and its cost in 10^-15 dollars.
 
-    `machines` is what of `compute` and `retries` is a share of machines that are paid anyway.
+    `machines` is the part of `compute` and `retries` that is a share of machines that are paid for
+    whether used or not.
     """
 
     runs: int = 0
@@ -88,17 +90,17 @@ class Sums(NamedTuple):
 
     @property
     def total(self) -> int:
-        """All that the runs cost."""
+        """The total cost of the runs."""
         return self.compute + self.invocations + self.egress + self.retries + self.waiting
 
     def and_also(self, other: Sums) -> Sums:
-        """Both together."""
-        return Sums(*(one + two for one, two in zip(self, other, strict=True)))
+        """Return the sum of these totals and another set of totals."""
+        return Sums(*(left + right for left, right in zip(self, other, strict=True)))
 
 
 @dataclass(frozen=True, slots=True)
 class Costs:
-    """The same sums three times: by version of a job, by day since 1970, and by pool."""
+    """Cost totals grouped in three ways: by job version, by day since 1970, and by pool."""
 
     jobs: Mapping[Key, Sums]
     days: Mapping[int, Sums]
@@ -108,7 +110,7 @@ class Costs:
 def ran_in(
     history: Readable, since: Instant, until: Instant, jobs: Sequence[JobId] | None = None
 ) -> list[Ran]:
-    """The versions that ran and ended in a window; of all jobs, or of some."""
+    """Return the job versions with runs that finished in a window, for all or some jobs."""
     values = {"since": since, "until": until, "jobs": jobs}
     with history.cursor() as db:
         rows = db.execute(sql("cost_versions"), values).fetchall()
@@ -129,7 +131,10 @@ def ran_in(
 
 
 def step_runs(history: Readable, since: Instant, workflows: Sequence[JobId]) -> list[ExecutionId]:
-    """The runs that steps of these workflows started; the SQL form of `governing_workflows`."""
+    """Return the ids of the runs that were started by steps of these workflows.
+
+    This is the SQL equivalent of `governing_workflows`.
+    """
     values = {"since": since, "workflows": workflows}
     with history.cursor() as db:
         return [row[0] for row in db.execute(sql("cost_step_runs"), values).fetchall()]
@@ -145,16 +150,16 @@ def sums_of(
     *,
     executions: Sequence[ExecutionId] | None = None,
 ) -> Costs:
-    """What the runs cost that ended in a window; those without a charge are left out.
+    """Sum the cost of the runs that finished in a window, omitting those without a price.
 
     Args:
-        history: where they are looked up.
-        since: microseconds UTC.
-        until: the first instant that is not in it.
-        shift: what to add for the wall clock whose days count.
-        charges: by version of a job.
-        pools: what shared machines cost, by day.
-        executions: only these.
+        history: the history to query.
+        since: the start of the window, in microseconds UTC.
+        until: the exclusive end of the window.
+        shift: the offset to add to UTC for the time zone in which days are counted.
+        charges: the prices, by job version.
+        pools: the cost of shared machines, by day.
+        executions: if given, only these runs are counted.
     """
     if since >= until or not charges:
         return Costs({}, {}, {})
@@ -176,26 +181,26 @@ def sums_of(
     with history.cursor() as db:
         rows: list[tuple[Any, ...]] = db.execute(query, values).fetchall()
     for job_id, version, day, pool, *numbers in rows:
-        found = Sums(*map(int, numbers))
+        sums = Sums(*map(int, numbers))
         if job_id is not None:
-            jobs[job_id, version] = found
+            jobs[job_id, version] = sums
         elif day is not None:
-            days[day] = found
+            days[day] = sums
         else:
-            by_pool[pool] = found
+            by_pool[pool] = sums
     return Costs(jobs, days, by_pool)
 
 
 def _charged(charges: Mapping[Key, Charge]) -> dict[str, list[Any]]:
-    """Each charge once, and which of them each version has."""
-    places = {charge: place for place, charge in enumerate(dict.fromkeys(charges.values()))}
+    """Return query parameters with each distinct price once, and each version's index to it."""
+    indexes = {charge: index for index, charge in enumerate(dict.fromkeys(charges.values()))}
     return {
         "jobs": [job_id for job_id, _ in charges],
         "versions": [version for _, version in charges],
-        "charges": [places[charge] for charge in charges.values()],
-        **_columns(Charge._fields, [*places]),
+        "charges": [indexes[charge] for charge in charges.values()],
+        **_columns(Charge._fields, [*indexes]),
     }
 
 
 def _columns(names: Sequence[str], rows: Sequence[tuple[Any, ...]]) -> dict[str, list[Any]]:
-    return {name: [row[place] for row in rows] for place, name in enumerate(names)}
+    return {name: [row[index] for row in rows] for index, name in enumerate(names)}

@@ -1,4 +1,4 @@
-"""Writes every CSV export, so that a spreadsheet never runs a cell as a formula.
+"""Writes all CSV exports, escaping cells that a spreadsheet would run as formulas.
 
 Text that could start a formula gets a leading apostrophe. Numbers are written unchanged.
 """
@@ -15,12 +15,15 @@ from typing import Final
 import pyarrow as pa
 
 _FORMULA_STARTS: Final = ("=", "+", "-", "@", "\t", "\r", "\n", *"\uff1d\uff0b\uff0d\uff20")
-"""The last four are the full-width forms of the first four, which some locales also accept."""
+"""Characters that can start a spreadsheet formula.
+
+The last four are the full-width forms of the first four, which some locales also accept.
+"""
 _NEGATIVE_NUMBER: Final = re.compile(r"-[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?")
 
 
 def rows_to_csv(rows: Iterable[Iterable[object]], line_end: str = "\r\n") -> bytes:
-    """The rows as UTF-8, with quotes only where they are needed. None is an empty cell."""
+    """Encode rows as UTF-8 CSV, quoting only where needed. None becomes an empty cell."""
     # The writer quotes only the line breaks that its own line ending contains, so it keeps CRLF.
     lines: list[str] = []
     csv.writer(SimpleNamespace(write=lines.append)).writerows(map(_neutralize, row) for row in rows)
@@ -28,7 +31,7 @@ def rows_to_csv(rows: Iterable[Iterable[object]], line_end: str = "\r\n") -> byt
 
 
 def table_to_csv(table: pa.Table) -> bytes:
-    """A table without nested columns as UTF-8, with a header and with all text quoted."""
+    """Encode a table without nested columns as UTF-8 CSV, with a header and quoted text."""
     from pyarrow.csv import write_csv  # only the SQL worker needs it
 
     columns = [_neutralize_column(column) for column in table.columns]
@@ -48,7 +51,7 @@ def _neutralize_column(column: pa.ChunkedArray) -> pa.ChunkedArray | pa.Array:
 
 
 def _neutralize(cell: object) -> object:
-    """The cell in a form that no spreadsheet takes for a formula.
+    """Escape a CSV cell so that no spreadsheet treats it as a formula.
 
     >>> [_neutralize(cell) for cell in ("=1+1", "-1+1", "-1.5", -3, "job", None)]
     ["'=1+1", "'-1+1", '-1.5', -3, 'job', None]

@@ -1,7 +1,7 @@
-"""Opens the one DuckDB file of a node: settings, migrations, and what to do with a broken file.
+"""Opens a node's DuckDB history file, applies migrations and handles a damaged file.
 
-The engine process must never open the file by other means than DuckDB: its lock is a POSIX one,
-and closing any other descriptor of the file drops it silently.
+The engine process must only open the file through DuckDB. DuckDB uses a POSIX lock, which is
+silently released when any other descriptor of the file is closed.
 """
 
 from __future__ import annotations
@@ -21,41 +21,42 @@ from engine.history.sqlfiles import migrations
 ROW_GROUP_SIZE: Final = 40_960  # a checkpoint rewrites the growing row group: keep it small
 CHECKPOINT_THRESHOLD: Final = "32MB"
 MEMORY_LIMIT: Final = "2GB"
-FREED_KEPT: Final = "8MB"  # the rest goes back to the system
+FREED_KEPT: Final = "8MB"  # freed memory above this is returned to the OS
 VERIFIED_BYTES_MAX: Final = 64 << 20
-"""A smaller file is read whole when it is opened; of a larger one, each block when it is needed."""
+"""Largest history file that is verified in full when opened. Larger ones are verified on read."""
 
 _BROKEN: Final = (
     *("corrupt", "checksum", "not a valid duckdb", "deserializ", "serialization error"),
-    "could not read enough bytes",  # the file is shorter than it was
+    "could not read enough bytes",  # the file was truncated
 )
-_DAMAGED: Final = ".damaged"  # beside the file: what a reader found; the next start sets both aside
+_DAMAGED: Final = ".damaged"  # marker file; the next start quarantines the history
 _log = logging.getLogger(__name__)
 
 
 def open_database(
     data_dir: Path, clock: Clock, *, alone: bool = False
 ) -> tuple[duckdb.DuckDBPyConnection, list[str]]:
-    """Open `data_dir/history.duckdb`, made and migrated if need be; and the files set aside for it.
+    """Open `data_dir/history.duckdb`, creating and migrating it if needed.
 
-    A file that DuckDB cannot read is set aside, with a loud log, and a new one begun: rows come
-    back from peers and from the log.
+    Return the connection and the names of any quarantined files. If DuckDB cannot read the file, it
+    is quarantined, a critical message is logged, and a new file is created. The rows are then
+    restored from peers and from the Raft log.
 
     Args:
-        data_dir: where the file lies; made if missing.
-        clock: stamps the names of what is set aside.
-        alone: whether there are no peers, so that a damaged file is refused.
+        data_dir: the directory of the file; created if missing.
+        clock: provides the timestamp in the names of quarantined files.
+        alone: whether the node has no peers, in which case a damaged file is an error.
 
     Raises:
-        CorruptData: the file is damaged, and this node is alone.
-        Incompatible: a newer build wrote the file; start that build.
-        duckdb.Error: the file is in use by another process, or the disk refuses.
+        CorruptData: the file is damaged, and this node has no peers.
+        Incompatible: a newer build wrote the file; start that build instead.
+        duckdb.Error: the file is in use by another process, or there is a disk error.
     """
     data_dir.mkdir(parents=True, exist_ok=True)
     (data_dir / "export").mkdir(exist_ok=True)
     file = data_dir / "history.duckdb"
-    found = file.with_name(file.name + _DAMAGED)
-    damage = found.read_text(encoding="utf-8") if found.exists() else ""
+    marker = file.with_name(file.name + _DAMAGED)
+    damage = marker.read_text(encoding="utf-8") if marker.exists() else ""
     if not damage:
         try:
             return _open(file, data_dir), []
@@ -65,33 +66,34 @@ def open_database(
             damage = str(error)
     if alone:
         raise CorruptData(
-            f"{file} is damaged, and this node has no peers that could bring its rows back: "
-            f"{damage}. Put a backup in its place (chronos restore), or take {file.name}* away: "
-            "jobs and open executions are kept, and the past is what the log still holds"
+            f"{file} is damaged, and this node has no peers to restore its rows from: "
+            f"{damage}. Restore a backup (chronos restore), or remove {file.name}*. "
+            "Removing it keeps jobs and unfinished runs, but only the history that is "
+            "still in the Raft log"
         )
-    kept = set_aside(data_dir, f"{file.name}*", clock.now_us())
+    quarantined = set_aside(data_dir, f"{file.name}*", clock.now_us())
     _log.critical(
-        "the history cannot be read and starts empty; rows come back from peers and the log. "
-        "Set aside: %s. Reason: %s",
-        ", ".join(kept),
+        "the history file cannot be read and starts empty; rows are restored from peers "
+        "and the log. Quarantined: %s. Reason: %s",
+        ", ".join(quarantined),
         damage,
     )
-    return _open(file, data_dir), kept
+    return _open(file, data_dir), quarantined
 
 
 def note_damage(data_dir: Path, reason: str) -> None:
-    """Have the next start set the history aside: a reader met a block that is not as written."""
+    """Record that a corrupt block was found, so that the next start quarantines the history."""
     (data_dir / f"history.duckdb{_DAMAGED}").write_text(reason, encoding="utf-8")
 
 
 def is_damage(error: duckdb.Error) -> bool:
-    """Whether an error of an open history says that its file is not as it was written."""
+    """Return whether a DuckDB error means that the open history file is corrupt."""
     kinds = (duckdb.IOException, duckdb.SerializationException, duckdb.FatalException)
     return isinstance(error, kinds) and any(sign in str(error).lower() for sign in _BROKEN)
 
 
 def is_over(error: duckdb.Error) -> bool:
-    """Whether the open history answers nothing any more, whatever the disk does from now on."""
+    """Return whether a DuckDB error has left the open history permanently unusable."""
     return isinstance(error, duckdb.FatalException | duckdb.InternalException) or (
         "invalidated" in str(error)
     )
@@ -124,8 +126,8 @@ def _open(file: Path, data_dir: Path) -> duckdb.DuckDBPyConnection:
         connection.execute(f"SET GLOBAL checkpoint_threshold='{CHECKPOINT_THRESHOLD}'")
         connection.execute("SET GLOBAL TimeZone='UTC'")
         if replayed:
-            # A flush that failed leaves bytes that are read back and are not on the disk: rows of a
-            # log that was replayed are written once more, before the watermark counts.
+            # After a failed flush, data can be readable without being on disk. Write the rows of a
+            # replayed WAL again before the watermark is trusted.
             connection.execute("CHECKPOINT h")
         _migrate(connection)
         _verify(connection, file)
@@ -144,10 +146,13 @@ def _migrate(connection: duckdb.DuckDBPyConnection) -> None:
     connection.execute("CREATE TABLE IF NOT EXISTS migrations (number INTEGER)")
     row = connection.execute("SELECT coalesce(max(number), 0) FROM migrations").fetchone()
     done = int(row[0]) if row else 0
-    known = migrations()
-    if done > known[-1][0]:
-        raise Incompatible(f"the history has schema {done}, this build knows {known[-1][0]}")
-    for number, text in known:
+    available = migrations()
+    if done > available[-1][0]:
+        raise Incompatible(
+            f"the history has schema version {done}, but this build supports only "
+            f"{available[-1][0]}"
+        )
+    for number, text in available:
         if number > done:
             connection.execute("BEGIN")
             connection.execute(text)
@@ -156,7 +161,7 @@ def _migrate(connection: duckdb.DuckDBPyConnection) -> None:
 
 
 def _verify(connection: duckdb.DuckDBPyConnection, file: Path) -> None:
-    """Read every block of a small file, so that one that is not as written is found now."""
+    """Read every block of a small history file, so that corruption is detected at startup."""
     if file.stat().st_size > VERIFIED_BYTES_MAX:
         return
     names = connection.execute(
@@ -164,7 +169,8 @@ def _verify(connection: duckdb.DuckDBPyConnection, file: Path) -> None:
         "WHERE database_name = 'h' AND estimated_size > 0"  # an empty table has no blocks
     ).fetchall()
     for schema, name in names:
-        connection.execute(f'SELECT max(hash(row_)) FROM h."{schema}"."{name}" row_')  # noqa: S608  # our own names
+        # trusted table names
+        connection.execute(f'SELECT max(hash(row_)) FROM h."{schema}"."{name}" row_')  # noqa: S608
 
 
 def _is_broken(error: duckdb.Error) -> bool:

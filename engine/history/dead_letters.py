@@ -1,4 +1,4 @@
-"""Runs that failed for good and that nobody has run again since."""
+"""Queries dead letters: runs that failed permanently and have not been run again."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from engine.history.sqlfiles import sql
 
 
 class DeadLetter(NamedTuple):
-    """Such a run; instants are microseconds UTC."""
+    """A run that failed permanently and was not run again. Times are microseconds UTC."""
 
     id: ExecutionId
     job_id: JobId
@@ -34,8 +34,11 @@ def dead_letters(
     namespace: str | None = None,
     ids: Sequence[ExecutionId] | None = None,
 ) -> list[DeadLetter]:
-    """Those that ended in [since, until), the newest first: of a job, a namespace, or these."""
-    given = {
+    """Return the dead letters that finished in [since, until), newest first.
+
+    They can be filtered by job, namespace or run ids.
+    """
+    parameters = {
         "since": since_us,
         "until": until_us,
         "most": most,
@@ -44,4 +47,4 @@ def dead_letters(
         "ids": None if ids is None else list(ids),
     }
     with history.cursor() as db:
-        return [DeadLetter(*row) for row in db.execute(sql("dead_letters"), given).fetchall()]
+        return [DeadLetter(*row) for row in db.execute(sql("dead_letters"), parameters).fetchall()]

@@ -1,9 +1,9 @@
-"""Tables derived from the rows, kept up to date in the background.
+"""Aggregate tables derived from the history, which are updated in the background.
 
-A thread looks at what became durable since its last look and puts sums of it beside those before;
-sums and progress commit together, so nothing is counted twice. A reader joins them with what has
-come since (`part` with `after` as `progress` says), so an answer is as of now, and equal to one
-counted anew from all rows.
+A thread aggregates the rows that became durable since its last pass and appends the results.
+Aggregates and progress commit together, so nothing is counted twice. Readers combine them with the
+newer rows (`part`, with `after` set to `progress`), so a result is current and equals a recount of
+all rows.
 """
 
 from __future__ import annotations
@@ -22,33 +22,31 @@ from engine.history.rounds import pause_s
 from engine.history.sqlfiles import sql
 
 if TYPE_CHECKING:
-    from engine.history.store import History  # it starts the thread
+    from engine.history.store import History  # avoids an import cycle
 
 INTERVAL_S: Final = 10.0
-ENTRIES_MAX: Final = (
-    20_000  # in one look, so that a long catching up leaves the processor to others
-)
-UNITE_EVERY: Final = 300  # additions, before rows of one key become one again
+ENTRIES_MAX: Final = 20_000  # per step, so that a long catch-up does not hog the CPU
+UNITE_EVERY: Final = 300  # appends before rows with the same key are merged
 ANEW: Final = "anew"
-"""In the place of a table's name: all of them are made anew, since older rows were changed."""
+"""Marker stored in place of a table name to rebuild all derived tables after old rows change."""
 Values = Callable[[duckdb.DuckDBPyConnection, int, int], dict[str, Any]]
 
 
 def entries(_: duckdb.DuckDBPyConnection, after: int, upto: int) -> dict[str, Any]:
-    """The values of a `part` that asks for no more than its entries."""
+    """Return the query parameters for a derived table that needs only its entry range."""
     return {"after": after, "upto": upto}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Derived:
-    """One derived table.
+    """Definition of one aggregate table that is derived from the history.
 
     Attributes:
-        table: its name; `sql/derived_<table>.sql` gives the rows of the entries above `$after` up
-            to `$upto`.
-        values: what that is asked with.
-        united: SQL that gives one row a key, from the table; empty where no two rows share one.
-        build: what the rows depend on besides the entries; when it changes, they are made anew.
+        table: the table's name. The query `derived_<table>` returns the rows for the log entries
+            after `$after`, up to `$upto`.
+        values: returns the parameters for that query.
+        united: SQL that merges the table to one row per key; empty if keys are always unique.
+        build: what the rows depend on besides the entries. When it changes, the table is rebuilt.
     """
 
     table: str
@@ -58,39 +56,39 @@ class Derived:
 
     @property
     def name(self) -> str:
-        """The name under which progress is noted."""
+        """The name under which the derived table's progress is recorded."""
         return f"{self.table} {self.build}".strip()
 
     @property
     def part(self) -> str:
-        """The query that gives the rows of some entries."""
+        """The SQL query that returns the derived table's rows for a range of log entries."""
         return sql(f"derived_{self.table}")
 
 
 def progress(db: duckdb.DuckDBPyConnection, derived: Derived) -> int:
-    """The entry up to which a derived table goes."""
+    """Return the index of the last log entry that a derived table includes."""
     row = db.execute(
         "SELECT coalesce(max(idx), 0) FROM derived WHERE name = ?", [derived.name]
     ).fetchone()
     return int(row[0]) if row else 0
 
 
-def up_to_date(derived: Derived, where: str = "true") -> str:
-    """The head of a query: `parts` are rows of the table, and of `part` since its progress."""
+def up_to_date(derived: Derived, condition: str = "true") -> str:
+    """Return a WITH clause that defines `parts`: a derived table plus rows for newer entries."""
     return (
-        f"WITH parts AS (SELECT * FROM {derived.table} WHERE {where} "  # noqa: S608  # our own text
+        f"WITH parts AS (SELECT * FROM {derived.table} WHERE {condition} "  # noqa: S608  # trusted SQL
         f"UNION ALL BY NAME ({derived.part}))"
     )
 
 
 def derive_anew(db: duckdb.DuckDBPyConnection) -> None:
-    """Have the thread make all derived tables anew."""
+    """Make the background thread rebuild all derived tables."""
     db.execute("INSERT INTO derived VALUES (?, 0)", [ANEW])
 
 
 @contextlib.contextmanager
 def one_moment(db: duckdb.DuckDBPyConnection) -> Iterator[None]:
-    """Several statements that see, and leave, one state of the tables."""
+    """Run the enclosed DuckDB statements in one transaction."""
     db.execute("BEGIN")
     try:
         yield
@@ -102,13 +100,13 @@ def one_moment(db: duckdb.DuckDBPyConnection) -> Iterator[None]:
 
 
 class Deriving:
-    """The thread that keeps the derived tables of one node's history.
+    """Background thread that updates the derived tables of a node's history.
 
     Args:
-        history: started before this, stopped after it.
-        tables: what is derived.
-        clock: says where in a second a look begins.
-        interval_s: seconds between two looks for something new.
+        history: the history, which must be started before this thread and stopped after it.
+        tables: the derived tables to update.
+        clock: determines when within a second each pass starts.
+        interval_s: seconds between checks for new rows.
     """
 
     def __init__(
@@ -129,20 +127,20 @@ class Deriving:
         self._thread: threading.Thread | None = None
 
     def start(self) -> None:
-        """Keep the tables in the background."""
+        """Start updating the derived tables in the background."""
         self._stop.clear()
         self._thread = supervised_thread("history-derived", self._run, is_stopped=self._stop.is_set)
         self._thread.start()
 
     def stop(self) -> None:
-        """End the thread; what it had not seen is taken up after the next start."""
+        """Stop updating the derived tables. Remaining rows are processed after the next start."""
         self._stop.set()
         if self._thread is not None:
             self._thread.join()
             self._thread = None
 
     def run_once(self) -> int:
-        """Take up what is new; return the entry up to which every table then goes."""
+        """Update all derived tables, and return the last log entry that all of them include."""
         upto = self._history.watermark
         with self._working, self._history.cursor() as db:
             if db.execute("SELECT 1 FROM derived WHERE name = ?", [ANEW]).fetchone():
@@ -157,11 +155,11 @@ class Deriving:
 
     @contextlib.contextmanager
     def forgotten(self) -> Iterator[Callable[[duckdb.DuckDBPyConnection], None]]:
-        """Nothing is derived meanwhile; what it gives empties all tables in a transaction."""
+        """Pause updates, and yield a function that empties all derived tables in a transaction."""
 
         def forget(db: duckdb.DuckDBPyConnection) -> None:
             for derived in self._tables:
-                db.execute(f"DELETE FROM {derived.table}")  # noqa: S608  # our own names
+                db.execute(f"DELETE FROM {derived.table}")  # noqa: S608  # trusted table names
                 db.execute("DELETE FROM derived WHERE name = ?", [derived.name])
 
         with self._working:
@@ -170,12 +168,12 @@ class Deriving:
     def _catch_up(self, db: duckdb.DuckDBPyConnection, derived: Derived, upto: int) -> int:
         done = progress(db, derived)
         if not done:
-            db.execute(f"DELETE FROM {derived.table}")  # noqa: S608  # our own names
+            db.execute(f"DELETE FROM {derived.table}")  # noqa: S608  # trusted table names
         while done < upto and not self._stop.is_set():
             following = min(upto, done + ENTRIES_MAX)
             with one_moment(db):
                 db.execute(
-                    f"INSERT INTO {derived.table} BY NAME {derived.part}",  # our own text
+                    f"INSERT INTO {derived.table} BY NAME {derived.part}",  # trusted SQL
                     derived.values(db, done, following),
                 )
                 db.execute("INSERT INTO derived VALUES (?, ?)", [derived.name, following])
@@ -189,12 +187,13 @@ class Deriving:
 
 
 def _unite(db: duckdb.DuckDBPyConnection, derived: Derived) -> None:
-    """Make one row of each key again, and drop old progress."""
+    """Merge a derived table's rows to one per key, and delete old progress records."""
     with one_moment(db):
         if derived.united:
             db.execute(f"CREATE TEMP TABLE united AS {derived.united}")
-            db.execute(f"DELETE FROM {derived.table}")  # noqa: S608  # our own names
-            db.execute(f"INSERT INTO {derived.table} BY NAME SELECT * FROM temp.united")  # noqa: S608  # our own names
+            db.execute(f"DELETE FROM {derived.table}")  # noqa: S608  # trusted table names
+            # trusted table names
+            db.execute(f"INSERT INTO {derived.table} BY NAME SELECT * FROM temp.united")  # noqa: S608
             db.execute("DROP TABLE temp.united")
         db.execute(
             "DELETE FROM derived WHERE name = ? AND idx < ?",

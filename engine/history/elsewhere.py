@@ -1,8 +1,8 @@
-"""The days whose attempts lie in a depot and no longer in this node's tables.
+"""Local cache of the days whose attempts have moved from this node to cold storage.
 
-A depot has whole days as Parquet files, each day with a list of its files, without which they do
-not count. A node reads them from copies on its own disk, which it gets when somebody asks and keeps
-while there is room.
+Cold storage holds whole days as Parquet files. Each day has a manifest, and files count only if it
+lists them. A node downloads files to its own disk when a query needs them, and keeps them while
+there is space.
 """
 
 from __future__ import annotations
@@ -35,11 +35,14 @@ AT_ONCE: Final = 4
 PATIENCE_S: Final = 20.0
 _NAME: Final = re.compile(r"(attempts|executions)/d=\d{4}-\d\d-\d\d/[\w-]+\.parquet\Z", re.ASCII)
 Fetch = Callable[[str, str, Path], None]
-"""Copies a file of a depot, both by name, to a path; raises a ChronosError."""
+"""Function that copies a file from cold storage to a local path, or raises `ChronosError`.
+
+It receives the name of the cold storage and the name of the file.
+"""
 
 
 class Piece(Record, frozen=True):
-    """A file of a depot: rows of one table and day, recorded from `first_us` to `last_us`."""
+    """A file in cold storage: one table's rows of one day, from `first_us` to `last_us`."""
 
     name: str
     table: str
@@ -51,12 +54,12 @@ class Piece(Record, frozen=True):
 
 
 class Day(Record, frozen=True):
-    """What a depot has of a day (UTC).
+    """The manifest of one day (UTC) of history in cold storage.
 
-    `attempts` is how many there were, and `digest` stands for which; `upto` is the last entry of
-    the log that is among them. Where some have outlived their time since, there is another
-    `edition`, and `judged` stands for the rules by which they went. `erased` is the log entry of
-    the latest erasure that was applied to the files.
+    `attempts` is the number of attempts and `digest` identifies them. `upto` is the last log entry
+    that they include. If retention has removed some since, the day has a new `edition`, and
+    `judged` is a hash of the retention rules that were applied. `erased` is the log entry of the
+    latest erasure that was applied to the files.
     """
 
     day: str
@@ -70,24 +73,25 @@ class Day(Record, frozen=True):
     erased: int = 0
 
     def of(self, table: str) -> list[Piece]:
-        """The files of a table."""
+        """Return the day's files for one table."""
         return [piece for piece in self.pieces if piece.table == table]
 
 
 class TooMuch(ChronosError):
-    """More is wanted at once than a node may have of old attempts."""
+    """A query needs more attempts from cold storage than a node may cache at once."""
 
 
 class Elsewhere:
-    """See the module.
+    """A node's index of the days in cold storage, and its cache of their files.
 
     Args:
-        export_dir: the node's `export/`; all of it is kept there, where people's SQL may read.
+        export_dir: the node's `export/` directory. The cache is kept there so that users' SQL can
+            read it.
 
     Attributes:
-        fetch: gets a file; set by who knows the depots.
-        faults: why nothing moves, by depot.
-        bytes_max: so large the copies may be together.
+        fetch: downloads a file; set by the component that manages cold storage.
+        faults: for each failing cold storage, why no data is being moved to it.
+        bytes_max: the maximum total size of the cached files.
     """
 
     def __init__(self, export_dir: Path):
@@ -101,24 +105,27 @@ class Elsewhere:
         self._days: dict[str, Day] | None = None
 
     def days(self) -> dict[str, Day]:
-        """What is known of depots, oldest day first."""
+        """Return the manifests of the days known to be in cold storage, oldest first."""
         if self._days is None:
-            found = [
+            manifests = [
                 msgspec.json.decode(file.read_bytes(), type=Day)
                 for file in sorted((self.folder / DAYS).glob("*.json"))
             ]
-            self._days = {day.day: day for day in found}
+            self._days = {day.day: day for day in manifests}
         return self._days
 
     def learn(self, day: Day) -> None:
-        """Remember what a depot has of a day, and delete copies of what it no longer has.
+        """Store a day's manifest, and delete cached files that it no longer lists.
 
         Raises:
-            CorruptData: a list names other files than those of a depot.
+            CorruptData: the manifest lists a file name that is not valid in cold storage.
         """
         for name in (f"attempts/d={day.day}/0.parquet", *(piece.name for piece in day.pieces)):
             if not _NAME.match(name):
-                raise CorruptData(f"the list of {day.day} in the depot {day.depot} names {name!r}")
+                raise CorruptData(
+                    f"the manifest of {day.day} in the cold storage {day.depot} lists an "
+                    f"invalid file: {name!r}"
+                )
         file = self.folder / DAYS / f"{day.day}.json"
         file.parent.mkdir(parents=True, exist_ok=True)
         spare = file.with_suffix(".tmp")
@@ -127,17 +134,19 @@ class Elsewhere:
         leave_empty(self.folder / NONE, day.day)
         self._days = dict(sorted({**self.days(), day.day: day}.items()))
         with self._lock:
-            known = {self.path(piece) for piece in day.pieces}
-            for path in {*self.folder.glob(f"*/d={day.day}/*.parquet")} - known:
+            listed = {self.path(piece) for piece in day.pieces}
+            for path in {*self.folder.glob(f"*/d={day.day}/*.parquet")} - listed:
                 if not self._used[path]:
                     path.unlink()
 
     def alarms(self) -> list[str]:
-        """What somebody should look at."""
-        return [f"the depot {name} gets nothing new: {why}" for name, why in self.faults.items()]
+        """Return an alarm message for each cold storage to which no data can be moved."""
+        return [
+            f"the depot {name} gets nothing new: {reason}" for name, reason in self.faults.items()
+        ]
 
     def path(self, piece: Piece) -> Path:
-        """Where the copy of a file is, if it is here."""
+        """Return the local cache path of a cold storage file, whether or not it exists."""
         return self.folder / piece.name
 
     @contextlib.contextmanager
@@ -149,13 +158,13 @@ class Elsewhere:
         table: Table = ATTEMPTS,
         patience_s: float | None = PATIENCE_S,
     ) -> Iterator[list[Path]]:
-        """Copies of the files with the rows of these days within a time, while they are read.
+        """Download the files for a time range of these days, and keep them while they are read.
 
-        What came within `patience_s` stays for whoever asks again.
+        Files that arrive within `patience_s` stay cached for a retry.
 
         Raises:
-            TooMuch: they are larger than what may be here.
-            NotReady: the depot cannot be read.
+            TooMuch: the files are larger than the cache.
+            NotReady: the cold storage cannot be read.
         """
         pieces = [
             (day.depot, piece)
@@ -166,7 +175,7 @@ class Elsewhere:
         size = sum(piece.size for _, piece in pieces)
         if size > self.bytes_max:
             raise TooMuch(
-                f"needs {size / 1e9:,.1f} GB of old attempts, and a node reads "
+                f"needs {size / 1e9:,.1f} GB of old attempts, but a node can read only "
                 f"{self.bytes_max / 1e9:,.1f} GB at once"
             )
         paths = [self.path(piece) for _, piece in pieces]
@@ -183,10 +192,10 @@ class Elsewhere:
     def _get_all(self, pieces: Sequence[tuple[str, Piece]], patience_s: float | None) -> None:
         threads = ThreadPoolExecutor(AT_ONCE, "depot")
         try:
-            list(threads.map(lambda one: self._get(*one), pieces, timeout=patience_s))
+            list(threads.map(lambda entry: self._get(*entry), pieces, timeout=patience_s))
         except TimeoutError:
-            reason = f"old attempts did not come from their depot within {patience_s:g} s"
-            raise NotReady(f"{reason}; ask again in a moment") from None
+            reason = f"old attempts did not arrive from cold storage within {patience_s:g} s"
+            raise NotReady(f"{reason}; try again in a moment") from None
         finally:
             threads.shutdown(wait=False)
 
@@ -201,41 +210,44 @@ class Elsewhere:
                 try:
                     self.fetch(depot, piece.name, spare)
                     if sha256_of(spare) != piece.sha256:
-                        raise NotReady(f"{piece.name} in the depot {depot} is damaged")
+                        raise NotReady(f"{piece.name} in the cold storage {depot} is damaged")
                     spare.replace(path)
                 finally:
                     spare.unlink(missing_ok=True)
             os.utime(path)
 
     def _make_room(self) -> None:
-        """Delete the copies that nobody has read for longest, until the others fit."""
+        """Delete the least recently used cached files until the rest fit within the size limit."""
         with self._lock:
-            found = sorted(
+            cached = sorted(
                 (stat.st_mtime, stat.st_size, path)
                 for path in self.folder.glob("*/d=*/*.parquet")
                 if (stat := path.stat())
             )
-            size = sum(one for _, one, _ in found)
-            for _, own, path in found:
+            size = sum(file_size for _, file_size, _ in cached)
+            for _, file_size, path in cached:
                 if size <= self.bytes_max:
                     break
                 if not self._used[path]:
                     path.unlink()
-                    size -= own
+                    size -= file_size
 
 
 def days_elsewhere(export_dir: Path) -> list[str]:
-    """The days whose attempts are in no exported file, as a process beside the node sees it."""
-    here = {folder.name for folder in days(export_dir, ATTEMPTS.name)}
-    known = sorted((export_dir / FOLDER / DAYS).glob("*.json"))
-    return [file.stem for file in known if f"d={file.stem}" not in here]
+    """Return the days whose attempts are only in cold storage, by reading the export folder.
+
+    This works in a process other than the node.
+    """
+    exported = {folder.name for folder in days(export_dir, ATTEMPTS.name)}
+    manifests = sorted((export_dir / FOLDER / DAYS).glob("*.json"))
+    return [file.stem for file in manifests if f"d={file.stem}" not in exported]
 
 
 def sha256_of(path: Path) -> str:
-    """The digest of a file."""
+    """Return the SHA-256 digest of a file, in hexadecimal."""
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()
 
 
 def _nowhere(depot: str, name: str, path: Path) -> None:
-    raise NotReady(f"{name} is in the depot {depot}, which this node cannot read yet")
+    raise NotReady(f"{name} is in the cold storage {depot}, which this node cannot read yet")

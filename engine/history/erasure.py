@@ -1,6 +1,7 @@
-"""Erases a person from the history. `engine/model/erasure.py` decides what is replaced.
+"""Erases a person's name from the history tables.
 
-An audit record keeps its hash: the hash that was made with a salt takes the place of that salt.
+An erased audit record keeps its hash, because each salt is replaced by the hash that was made with
+it.
 """
 
 from __future__ import annotations
@@ -25,18 +26,18 @@ from engine.proof.record import ERASED, ERASURE, RESOLUTION, SIGNING, TIME_SET
 from engine.state.messages.audit import RedactedCopy
 
 RECORDS_MAX: Final = 10_000
-"""The most records that one erasure lists; more need another erasure."""
+"""Maximum number of audit records in one erasure. More records need another erasure."""
 COPY_CHARS_MAX: Final = 1 << 20
-"""Likewise for the total size of its redacted copies."""
+"""Maximum total size of the redacted copies in one erasure, in characters."""
 PAGE: Final = 2_000
 _IS_EVIDENCE: Final = (
     f"outcome = 'accepted' AND action IN ('{ERASURE}', '{RESOLUTION}', '{SIGNING}', '{TIME_SET}')"
 )
-"""Verification reads these records, so they keep their contents."""
+"""SQL condition for the audit records that verification reads, which are never blanked."""
 
 
 class Plan(NamedTuple):
-    """The audit records that an erasure will change; as in `ErasePerson`."""
+    """The audit records that an erasure will change, with the fields of `ErasePerson`."""
 
     people: tuple[str, ...] = ()
     records: tuple[str, ...] = ()
@@ -50,7 +51,7 @@ class _Record(NamedTuple):
 
 
 def keys_of(history: Readable, person: str) -> list[str]:
-    """The names of a person's API keys, including deleted ones."""
+    """Return the names of a person's API keys, including deleted ones."""
     with history.cursor() as db:
         rows = db.execute(
             "SELECT DISTINCT name FROM resource_versions "
@@ -64,7 +65,7 @@ def plan(history: Readable, name: str) -> Plan:
     """Find the audit records that still name a person."""
     with history.cursor() as db:
         people = db.execute(
-            "SELECT DISTINCT person FROM audit "  # noqa: S608  # our own text
+            "SELECT DISTINCT person FROM audit "  # noqa: S608  # trusted SQL
             f"WHERE actor = ? AND person <> '' AND {HAS_ACTOR} ORDER BY person",
             [name],
         ).fetchall()
@@ -96,11 +97,11 @@ def _copy_of(record: _Record, name: str) -> RedactedCopy | None:
 
 
 def count_mentions(history: Readable, names: list[str]) -> int:
-    """The number of audit records that are by or about any of these people and keys."""
+    """Return the number of audit records that are by or about any of these people and keys."""
     with history.cursor() as db:
         about = [record.id for name in names for record in _records_about(db, name)]
         rows = db.execute(
-            "SELECT count(*) FROM audit "  # noqa: S608  # our own text
+            "SELECT count(*) FROM audit "  # noqa: S608  # trusted SQL
             f"WHERE list_contains(?, actor) OR {ID} IN (SELECT unnest(?::VARCHAR[]))",
             [names, about],
         ).fetchall()
@@ -108,7 +109,7 @@ def count_mentions(history: Readable, names: list[str]) -> int:
 
 
 def erasures(db: duckdb.DuckDBPyConnection, after: int = 0) -> Iterator[tuple[int, Erasure]]:
-    """The erasures in the audit log after an entry, each with the index of its entry."""
+    """Yield the erasures recorded in the audit log after an entry, with their log indexes."""
     for index, detail in db.execute(
         "SELECT raft_index, detail::VARCHAR FROM audit "
         "WHERE raft_index > ? AND action = ? AND outcome = 'accepted' ORDER BY raft_index",
@@ -121,12 +122,12 @@ def erasures(db: duckdb.DuckDBPyConnection, after: int = 0) -> Iterator[tuple[in
 
 
 def erase(db: duckdb.DuckDBPyConnection, names: Mapping[str, str], after: int = 0) -> None:
-    """Carry out the erasures that are recorded after an entry, within the caller's transaction.
+    """Apply the erasures recorded after a log entry, within the caller's transaction.
 
-    Each changes only the rows up to its own entry, since a new user may have the name later.
+    Each changes only the rows up to its own entry, because a new user may have the name later.
 
     Args:
-        db: has the records of the erasures.
+        db: the history database, which contains the erasure records.
         names: the erased names by pseudonym. Without its name, an erasure changes only the audit
             records that it lists.
         after: the index of a log entry.
@@ -143,32 +144,36 @@ def erase(db: duckdb.DuckDBPyConnection, names: Mapping[str, str], after: int = 
 def _erase_audit(
     db: duckdb.DuckDBPyConnection, index: int, erasure: Erasure, name: str | None
 ) -> None:
-    given = {"person": erasure.value, "index": index}
+    parameters = {"person": erasure.value, "index": index}
     records, people = list(erasure.records), [erasure.value, *(erasure.people or ())]
     if erasure.people is None and name is not None:
         accepted = _accepted_records(db, index, erasure.value)
-        records = [one.id for one in _records_about(db, name)] if accepted is None else accepted
+        records = (
+            [record.id for record in _records_about(db, name)] if accepted is None else accepted
+        )
     _update(
         db,
         AUDIT,
         f"what_salt = '{ERASED}' || {WHAT}, target = $person, detail = '{{}}', changes = '[]'",
         f"{ID} IN (SELECT unnest($records::VARCHAR[])) AND {HAS_CONTENTS}",
-        given | {"records": records},
+        parameters | {"records": records},
     )
-    whose = "actor = $name" if erasure.people is None else "list_contains($people, person)"
+    actor_condition = (
+        "actor = $name" if erasure.people is None else "list_contains($people, person)"
+    )
     _update(
         db,
         AUDIT,
         f"actor = $person, ip_address = '', who_salt = if(who_salt = '', '', '{ERASED}' || {WHO})",
-        f"({whose} AND {HAS_ACTOR} OR actor = $name AND who_salt = '')",
-        given | {"name": name} | ({} if erasure.people is None else {"people": people}),
+        f"({actor_condition} AND {HAS_ACTOR} OR actor = $name AND who_salt = '')",
+        parameters | {"name": name} | ({} if erasure.people is None else {"people": people}),
     )
 
 
 def _accepted_records(db: duckdb.DuckDBPyConnection, index: int, person: str) -> list[str] | None:
-    """The contents that a resolution attributes to an erasure without a list; None if none does.
+    """Return the records that a resolution attributes to an erasure without a list, or None.
 
-    Repeating that erasure, as a restore does, must not blank any others.
+    Repeating that erasure, as a restore does, must not blank any other records.
     """
     for (detail,) in db.execute(
         "SELECT detail::VARCHAR FROM audit "
@@ -181,7 +186,9 @@ def _accepted_records(db: duckdb.DuckDBPyConnection, index: int, person: str) ->
             continue
         if blanks is not None:
             return [
-                one.record for one in blanks if (one.part, one.pseudonym) == ("contents", person)
+                blank.record
+                for blank in blanks
+                if (blank.part, blank.pseudonym) == ("contents", person)
             ]
     return None
 
@@ -203,8 +210,9 @@ def _erase_tables(db: duckdb.DuckDBPyConnection, eraser: Eraser, index: int) -> 
 def _update(
     db: duckdb.DuckDBPyConnection, table: Table, changes: str, rows: str, values: dict[str, Any]
 ) -> None:
-    """Change rows up to the entry `$index`, and have the table exported again if there are any."""
-    statement = f"UPDATE {table.name} SET {changes} WHERE raft_index <= $index AND {rows}"  # noqa: S608  # our own text
+    """Update rows up to the log entry `$index`, and export the table again if any changed."""
+    # trusted SQL
+    statement = f"UPDATE {table.name} SET {changes} WHERE raft_index <= $index AND {rows}"  # noqa: S608
     if db.execute(statement, values).fetchall()[0][0]:
         renew_later(db, table.name)
 
@@ -229,14 +237,16 @@ def _erase_column(
     text = f'"{column.name}"::VARCHAR'
     needle = eraser.escaped.decode() if column.type == "JSON" else eraser.name
     rows = f"{source} WHERE raft_index <= $index AND contains({text}, $needle)"
-    given = {"index": index, "needle": needle}
-    if not db.execute(f"SELECT 1 FROM {rows} LIMIT 1", given).fetchall():  # noqa: S608  # our own names
+    parameters = {"index": index, "needle": needle}
+    # trusted table names
+    if not db.execute(f"SELECT 1 FROM {rows} LIMIT 1", parameters).fetchall():  # noqa: S608
         return set()
     db.execute(
-        "CREATE OR REPLACE TEMP TABLE mentions AS SELECT row_number() OVER () AS n, * FROM "  # noqa: S608  # our own names
+        # trusted table names
+        "CREATE OR REPLACE TEMP TABLE mentions AS SELECT row_number() OVER () AS n, * FROM "  # noqa: S608
         f"(SELECT {text} AS old, list(DISTINCT recorded_at::DATE::VARCHAR) AS days "
         f"FROM {rows} GROUP BY old)",
-        given,
+        parameters,
     )
     db.execute("CREATE OR REPLACE TEMP TABLE replacements (old VARCHAR, new VARCHAR)")
     days: set[str] = set()
@@ -255,7 +265,8 @@ def _erase_column(
             db.execute("INSERT INTO temp.replacements FROM page")
             db.unregister("page")
     db.execute(
-        f'UPDATE {source} SET "{column.name}" = r.new FROM temp.replacements r '  # noqa: S608  # our own names
+        # trusted table names
+        f'UPDATE {source} SET "{column.name}" = r.new FROM temp.replacements r '  # noqa: S608
         f"WHERE raft_index <= ? AND {text} = r.old",
         [index],
     )
@@ -269,19 +280,23 @@ def _erased(text: str, column: Column, eraser: Eraser) -> str:
     try:
         value = msgspec.json.decode(text)
         erased = eraser.erase(value, column.name)
-    except (msgspec.DecodeError, RecursionError):  # from outside, and nested too deeply
+    except (msgspec.DecodeError, RecursionError):  # external data that is nested too deeply
         return text
     return text if erased is value else msgspec.json.encode(erased).decode()
 
 
 def _records_about(db: duckdb.DuckDBPyConnection, name: str) -> Iterator[_Record]:
-    """The audit records whose contents are about a person."""
+    """Yield the audit records whose contents are about a person."""
     db.execute(
-        f"SELECT {ID}, namespace, target, detail::VARCHAR, changes::VARCHAR FROM audit "  # noqa: S608  # our own text
+        # trusted SQL
+        f"SELECT {ID}, namespace, target, detail::VARCHAR, changes::VARCHAR FROM audit "  # noqa: S608
         "WHERE (contains(target, $own) OR contains(detail::VARCHAR, $text) "
         f"OR contains(changes::VARCHAR, $text)) AND {HAS_CONTENTS} AND NOT ({_IS_EVIDENCE}) "
         "ORDER BY raft_index, raft_pos",
-        {"own": (own := name.removeprefix("key:")), "text": orjson.dumps(own).decode()[1:-1]},
+        {
+            "own": (account_name := name.removeprefix("key:")),
+            "text": orjson.dumps(account_name).decode()[1:-1],
+        },
     )
     while rows := db.fetchmany(PAGE):
         for record, namespace, target, detail, changes in rows:

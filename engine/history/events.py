@@ -1,4 +1,4 @@
-"""Events of triggers as rows, and what the history knows of them."""
+"""Stores the events that triggers receive as history rows, and queries them."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ if TYPE_CHECKING:
     from engine.history.store import History
 
 EVENT_MAX: Final = 8_192
-"""The data of a larger event is not kept here; what its run was sent has what was used of it."""
+"""Size above which an event's data is not stored. Its run's request has the parts it used."""
 
 
 class _Head(msgspec.Struct, gc=False):
-    """What a row says of an event beside its text; the rest of that is passed over."""
+    """The attributes of an event that have their own history columns. Others are ignored."""
 
     id: str
     source: str
@@ -33,7 +33,7 @@ _heads: Final = msgspec.json.Decoder(_Head)
 
 
 class SeenEvent(NamedTuple):
-    """An event at a trigger; `status` is that of its run, if that is over."""
+    """An event that a trigger received. `status` is that of its run, once that has finished."""
 
     at_us: Instant
     event_id: str
@@ -47,28 +47,33 @@ class SeenEvent(NamedTuple):
 
 
 def event_rows(fact: EventsTaken | EventsLeft) -> Iterator[tuple[Any, ...]]:
-    """What a row says of each event, behind its place in the log."""
+    """Yield the history row values for each event, without the log position columns."""
     trigger = fact.batch.trigger if isinstance(fact, EventsTaken) else fact.trigger
     _, namespace, name = trigger.split("/", 2)
-    whose = name, namespace, fact.job.id if fact.job else "", fact.job.name if fact.job else ""
+    identity = name, namespace, fact.job.id if fact.job else "", fact.job.name if fact.job else ""
     if isinstance(fact, EventsTaken):
-        for one in fact.events:
-            yield (*whose, *_values(one.event, one.key, one.mark, fact.batch.id, ""))
+        for accepted in fact.events:
+            yield (
+                *identity,
+                *_values(accepted.event, accepted.key, accepted.mark, fact.batch.id, ""),
+            )
     else:
-        for left in fact.events:
-            yield (*whose, *_values(left.event, "", left.mark, "", left.reason))
+        for ignored in fact.events:
+            yield (*identity, *_values(ignored.event, "", ignored.mark, "", ignored.reason))
 
 
 def _values(text: str, key: str, mark: int, run: ExecutionId, reason: str) -> tuple[Any, ...]:
     event = _heads.decode(text)
     if len(text) > EVENT_MAX:
-        whole = orjson.loads(text)
-        text = orjson.dumps({name: whole[name] for name in whole if name not in DATA}).decode()
+        attributes = orjson.loads(text)
+        text = orjson.dumps(
+            {name: attributes[name] for name in attributes if name not in DATA}
+        ).decode()
     return event.id, event.source, event.type, key, mark, run, reason, text
 
 
 def taken_before(history: History, marks: Collection[int]) -> dict[int, ExecutionId]:
-    """The runs of those of these events that a trigger took, by their marks."""
+    """Return the run id, by event mark, for each of these events that a trigger has accepted."""
     if not (marks := history.marks.among(marks)):
         return {}
     with history.cursor() as db:
@@ -76,7 +81,7 @@ def taken_before(history: History, marks: Collection[int]) -> dict[int, Executio
 
 
 def latest_events(history: Readable, namespace: str, trigger: str, most: int) -> list[SeenEvent]:
-    """The latest events that a trigger took or left, the newest first."""
-    given = {"namespace": namespace, "trigger": trigger, "most": most}
+    """Return the latest events that a trigger accepted or ignored, newest first."""
+    parameters = {"namespace": namespace, "trigger": trigger, "most": most}
     with history.cursor() as db:
-        return [SeenEvent(*row) for row in db.execute(sql("latest_events"), given).fetchall()]
+        return [SeenEvent(*row) for row in db.execute(sql("latest_events"), parameters).fetchall()]

@@ -37,16 +37,16 @@ EXEMPT: Final = {
         "computed again from the remaining runs",
     ),
 }
-"""The tables that retention leaves alone, and why."""
+"""The history tables that retention does not delete from, each with the reason."""
 
 OWNER_ID: Final = "split_part(job_id, '.', 1)"
-"""A row's job, or the workflow of a step; the SQL form of `workflow_id`."""
+"""SQL for a row's job id, or a step's workflow id. It is the SQL form of `workflow_id`."""
 OWNER_NAME: Final = (
     f"namespace || '/' || left(job_name, length(job_name) - length(job_id) + length({OWNER_ID}))"
 )
-"""The same as `namespace/name`; the SQL form of `owner_name`."""
+"""SQL for a row's job or workflow as `namespace/name`. It is the SQL form of `owner_name`."""
 JOB_REFERENCES: Final = f"[job_id, namespace || '/' || job_name, {OWNER_ID}, {OWNER_NAME}]"
-"""Everything by which a rule can name the job of a row."""
+"""SQL list of all the names by which a retention rule can refer to a row's job."""
 
 _NO_JOB: Final = "'' AS job_id, '' AS job_name"
 _JOURNAL_ROWS: Final = f"""
@@ -59,12 +59,13 @@ LEFT JOIN (
         arg_max(job_name, raft_index) AS name
     FROM job_versions GROUP BY job_id
 ) AS job USING (owner)
-"""  # noqa: S608  # our own text
+"""  # noqa: S608  # trusted SQL
 _UNDELIVERED_ROWS: Final = (
-    f"SELECT rowid AS row_id, raft_index, recorded_at, namespace, {_NO_JOB} FROM undelivered"  # noqa: S608  # our own text
+    # trusted SQL
+    f"SELECT rowid AS row_id, raft_index, recorded_at, namespace, {_NO_JOB} FROM undelivered"  # noqa: S608
 )
 _EVENT_RUN: Final = "coalesce(event ->> '$.data.execution_id', '')"
-"""The run that an event is about, if any."""
+"""SQL for the id of the run that an event is about, or an empty string."""
 _INCIDENT_JOBS: Final = """
 SELECT incident.id, coalesce(job.namespace, incident.namespace) AS namespace,
     coalesce(job.job_id, '') AS job_id, coalesce(job.job_name, '') AS job_name
@@ -84,14 +85,14 @@ class Condition(NamedTuple):
 
 
 def condition(sql: str, values: Mapping[str, Any]) -> Condition:
-    """A condition with only the values that it uses, because DuckDB rejects all others."""
+    """Return a SQL condition with only the values it uses, because DuckDB rejects others."""
     return Condition(sql, {name: values[name] for name in re.findall(r"\$(\w+)", sql)})
 
 
 def protected_runs(is_held: str) -> str:
-    """A query for the ids of held or open workflow runs, and of their steps at any depth.
+    """Return SQL for the ids of unfinished or legally held workflow runs and their steps.
 
-    The open runs are the parameter `$open_runs`.
+    Steps are included at any depth. The unfinished runs are given in the parameter `$open_runs`.
     """
     return f"""
         WITH RECURSIVE protected(run) AS (
@@ -102,23 +103,24 @@ def protected_runs(is_held: str) -> str:
             WHERE execution_id <> ''
         )
         FROM protected
-    """  # noqa: S608  # our own text
+    """  # noqa: S608  # trusted SQL
 
 
 def held_runs(is_held: str) -> str:
-    """A query for the ids of the finished runs that are held, or are steps of `protected_runs`."""
-    return f"SELECT id FROM executions WHERE {is_held} OR id IN ({protected_runs(is_held)})"  # noqa: S608  # our own text
+    """Return SQL for the ids of finished runs under legal hold or in `protected_runs`."""
+    # trusted SQL
+    return f"SELECT id FROM executions WHERE {is_held} OR id IN ({protected_runs(is_held)})"  # noqa: S608
 
 
 def expired_rows(is_old: str, is_held: str) -> dict[Table, str]:
-    """The condition of each table that follows the retention of runs.
+    """Return the SQL expiry condition for each table that follows the retention of runs.
 
     Rows must be deleted in this order, because the first conditions read the later tables.
 
     Args:
-        is_old: whether a row is past its retention. Like `is_held`, it reads the columns
+        is_old: SQL for whether a row is past its retention. Like `is_held`, it reads the columns
             `raft_index`, `recorded_at`, `namespace`, `job_id` and `job_name`.
-        is_held: whether a legal hold protects a row.
+        is_held: SQL for whether a legal hold protects a row.
     """
     expired = f"({is_old}) AND NOT {is_held}"
     protected = protected_runs(is_held)
@@ -126,7 +128,8 @@ def expired_rows(is_old: str, is_held: str) -> dict[Table, str]:
     held = held_runs(is_held)
 
     def events(rows: str) -> str:
-        is_expired = f"rowid IN (SELECT row_id FROM ({rows}) WHERE {expired})"  # noqa: S608  # our own text
+        # trusted SQL
+        is_expired = f"rowid IN (SELECT row_id FROM ({rows}) WHERE {expired})"  # noqa: S608
         return f"{is_expired} AND {_EVENT_RUN} NOT IN ({held})"
 
     def with_their_run(table: Table) -> str:
@@ -138,11 +141,13 @@ def expired_rows(is_old: str, is_held: str) -> dict[Table, str]:
                     FROM {table.name} WHERE run_id NOT IN (SELECT id FROM executions)
                 ) WHERE {expired}
             )) AND run_id NOT IN ({protected})
-        """  # noqa: S608  # our own text
+        """  # noqa: S608  # trusted SQL
 
     return {
-        REPLAY_CHANGES: f"execution_id IN (SELECT id FROM executions WHERE {runs})",  # noqa: S608  # our own text
-        INJECTIONS: f"execution_id IN (SELECT id FROM executions WHERE {runs})",  # noqa: S608  # our own text
+        # trusted SQL
+        REPLAY_CHANGES: f"execution_id IN (SELECT id FROM executions WHERE {runs})",  # noqa: S608
+        # trusted SQL
+        INJECTIONS: f"execution_id IN (SELECT id FROM executions WHERE {runs})",  # noqa: S608
         WORKFLOW_RECORDS: with_their_run(WORKFLOW_RECORDS),
         # The step that started a held job has the output of that run.
         WORKFLOW_STEPS: f"{with_their_run(WORKFLOW_STEPS)} AND execution_id NOT IN ({held})",
@@ -155,11 +160,14 @@ def expired_rows(is_old: str, is_held: str) -> dict[Table, str]:
 
 
 def expired_incidents(is_old: str, is_held: str) -> dict[Table, str]:
-    """The conditions for resolved incidents and anomalies, whose rows are removed together.
+    """Return the SQL expiry conditions for resolved incidents and anomalies.
+
+    All rows of an incident or anomaly are removed together.
 
     Args:
-        is_old: whether a row is past its retention; it reads `raft_index` and `recorded_at`.
-        is_held: as in `expired_rows`.
+        is_old: SQL for whether a row is past its retention; it reads `raft_index` and
+            `recorded_at`.
+        is_held: SQL for whether a legal hold protects a row, as in `expired_rows`.
     """
 
     def resolved(table: Table, is_change: str, state: str, jobs: str) -> str:
@@ -171,7 +179,7 @@ def expired_incidents(is_old: str, is_held: str) -> dict[Table, str]:
             AND id NOT IN (
                 SELECT id FROM {table.name} WHERE execution_id IN ({held_runs(is_held)})
             )
-        """  # noqa: S608  # our own text
+        """  # noqa: S608  # trusted SQL
 
     opens_or_resolves = "change IN ('opened', 'reopened', 'resolved')"
     return {

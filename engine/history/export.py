@@ -1,9 +1,9 @@
-"""Writes what became durable as Parquet segments, every few seconds, and keeps them few.
+"""Exports durable history rows as Parquet segments every few seconds, and compacts them.
 
-A segment appears whole (written aside, then renamed). `progress.json` says up to which entry the
-segments go, and of what moment they are; after a crash, what lies beyond it is thrown away and
-written again, so nothing is there twice. The layout is a promise to outside readers: see
-`docs/reference/schema.md`.
+A segment is written to a temporary file and then renamed, so it appears atomically. `progress.json`
+records the last exported log entry and the time of the export. After a crash, segments beyond that
+entry are deleted and written again, so no row appears twice. External readers rely on the layout,
+which is documented in the schema reference.
 """
 
 from __future__ import annotations
@@ -32,31 +32,32 @@ from engine.history.segments import Segment, days, read_day, segment_path
 from engine.history.sizes import Size, sizes_of
 
 if TYPE_CHECKING:
-    from engine.history.store import History  # it starts the exporter
+    from engine.history.store import History  # avoids an import cycle
 
 INTERVAL_S: Final = 2.0
-JOBS_EVERY_US: Final = 30 * SECOND_US  # last runs change without a change of the job
+JOBS_EVERY_US: Final = 30 * SECOND_US  # a job's last run changes without an edit
 JOBS_EARLY_US: Final = 60 * SECOND_US  # after a start the state is still being restored
 JOBS_EARLY_EVERY_US: Final = 4 * SECOND_US
-JOBS_REST: Final = 9  # times as long as it takes: many jobs cost no more than a tenth of a core
+JOBS_REST: Final = 9  # pause after a jobs export, as a multiple of its duration: 10% CPU
 PRUNE_EVERY_US: Final = 3600 * SECOND_US
 PRUNE_RETRY_US: Final = 20 * SECOND_US
-ALARM_FAILURES: Final = 3  # in a row, so that a start or an election raises no alarm
-MERGE_AT: Final = 16  # small segments of one day, before they become one
+ALARM_FAILURES: Final = 3  # consecutive, so that a restart or an election raises no alarm
+MERGE_AT: Final = 16  # number of small segments in a day that triggers a merge
 SMALL_BYTES: Final = 16 * 1024 * 1024
-CLOSED_BYTES_MAX: Final = 512 * 1024 * 1024  # of a closed day, to become one file
+# a finished day up to this size is merged into one file
+CLOSED_BYTES_MAX: Final = 512 * 1024 * 1024
 PROGRESS: Final = "progress.json"
 AGAIN: Final = "export again"
-"""A name in the table `derived`: from which entry on older rows were changed."""
+"""Marker in the `derived` table for the first log entry whose exported rows have changed."""
 
 
 class Exporter:
-    """The thread that exports one node's history.
+    """Background thread that exports a node's history to Parquet files.
 
     Args:
-        history: started before this, stopped after it.
-        clock: says of what moment the segments are.
-        interval_s: seconds between two looks for something new.
+        history: the history, which must be started before this thread and stopped after it.
+        clock: provides the time that is recorded with each export.
+        interval_s: seconds between checks for new rows.
     """
 
     def __init__(self, history: History, *, clock: Clock, interval_s: float = INTERVAL_S) -> None:
@@ -76,21 +77,21 @@ class Exporter:
         self._settled = Settled(history.data_dir / "retention.json")
 
     def start(self) -> None:
-        """Tidy what a crash left, then export in the background."""
+        """Clean up after any crash, then start exporting the history in the background."""
         self._index = self._recover()
         self._stop.clear()
         self._thread = supervised_thread("history-export", self._run, is_stopped=self._stop.is_set)
         self._thread.start()
 
     def stop(self) -> None:
-        """End the thread, after one last export."""
+        """Stop the export thread after one last export."""
         self._stop.set()
         if self._thread is not None:
             self._thread.join()
             self._thread = None
 
     def run_once(self) -> int:
-        """Export what is new; return the index up to which the segments now go."""
+        """Export new history rows, and return the last log index that the segments include."""
         as_of = self._clock.now_us()
         upto = self._history.watermark
         today = to_datetime(as_of).date().isoformat()
@@ -113,7 +114,7 @@ class Exporter:
         return self._index
 
     def prune(self) -> int:
-        """Delete the rows that are past their retention or quota, and return how many.
+        """Delete the history rows that are past their retention or quota, and return how many.
 
         Raises:
             NotReady: legal holds cannot be evaluated; nothing is deleted.
@@ -129,14 +130,17 @@ class Exporter:
         return removed
 
     def _measure(self) -> dict[str, Size]:
-        """See how much text there is of the namespaces that may have only so much."""
+        """Measure the size of the stored text of each namespace that has a history quota."""
         with self._history.cursor() as cursor:
-            found = sizes_of(cursor, self._history.bytes_max())
-        self._history.sizes = {name: size.bytes for name, size in found.items()}
-        return found
+            sizes = sizes_of(cursor, self._history.bytes_max())
+        self._history.sizes = {name: size.bytes for name, size in sizes.items()}
+        return sizes
 
     def prune_if_due(self) -> None:
-        """Prune once an hour. While legal holds cannot be evaluated, retry and raise an alarm."""
+        """Prune the history hourly.
+
+        If legal holds cannot be evaluated, retry and raise an alarm.
+        """
         history, now = self._history, self._clock.monotonic_us()
         bounded = history.bytes_max()
         if now >= self._prune_at:
@@ -154,7 +158,7 @@ class Exporter:
             else:
                 self._prune_failures, history.retention_fault = 0, ""
                 report_item_success("retention", "legal holds")
-        if bounded.keys() != history.sizes.keys():  # a quota is new
+        if bounded.keys() != history.sizes.keys():  # a quota was added or removed
             self._measure()
 
     def _run(self) -> None:
@@ -169,12 +173,14 @@ class Exporter:
         self, cursor: duckdb.DuckDBPyConnection, table: Table, after: int, upto: int
     ) -> None:
         condition = f"raft_index > {int(after)} AND raft_index <= {int(upto)}"
-        found = cursor.execute(
-            f"SELECT DISTINCT recorded_at::DATE::VARCHAR FROM {table.name} WHERE {condition}"  # noqa: S608  # our own names
+        row_days = cursor.execute(
+            # trusted table names
+            f"SELECT DISTINCT recorded_at::DATE::VARCHAR FROM {table.name} WHERE {condition}"  # noqa: S608
         ).fetchall()
-        for (day,) in sorted(found):
+        for (day,) in sorted(row_days):
             source = (
-                f"SELECT {', '.join(table.names)} FROM {table.name} "  # noqa: S608  # our own names
+                # trusted table names
+                f"SELECT {', '.join(table.names)} FROM {table.name} "  # noqa: S608
                 f"WHERE {condition} AND recorded_at::DATE = DATE '{day}' "
                 "ORDER BY raft_index, raft_pos"
             )
@@ -182,7 +188,7 @@ class Exporter:
             _copy(cursor, source, path)
 
     def _begin_again(self) -> None:
-        """Where exported rows were changed, go back to the entry before them."""
+        """If exported rows have changed, rewind the export to the log entry before them."""
         with self._history.cursor() as cursor:
             row = cursor.execute("SELECT min(idx) FROM derived WHERE name = ?", [AGAIN]).fetchone()
             if row is None or row[0] is None:
@@ -192,14 +198,16 @@ class Exporter:
                 segment
                 for table in STORED
                 for folder in days(root, table.name)
-                for found in read_day(folder)
-                for segment in found
+                for group in read_day(folder)
+                for segment in group
             ]
             index = min(self._index, row[0] - 1)
-            while begun := [one.first for one in segments if one.first <= index < one.last]:
+            while begun := [
+                segment.first for segment in segments if segment.first <= index < segment.last
+            ]:
                 index = min(begun) - 1
             self._index = index
-            self._note_progress(progress(root)[1])  # what lies beyond it no longer counts
+            self._note_progress(progress(root)[1])  # segments beyond this index are now ignored
             for segment in segments:
                 if segment.first > index:
                     segment.path.unlink(missing_ok=True)
@@ -234,26 +242,28 @@ class Exporter:
     ) -> None:
         files = ", ".join(_quoted(str(segment.path)) for segment in chosen)
         source = (
-            f"SELECT {', '.join(table.names)} FROM read_parquet([{files}]) "  # noqa: S608  # our own names
+            # trusted table names
+            f"SELECT {', '.join(table.names)} FROM read_parquet([{files}]) "  # noqa: S608
             "ORDER BY raft_index, raft_pos"
         )
         path = segment_path(
             self._history.export_dir, table.name, folder.name[2:], chosen[0].first, chosen[-1].last
         )
         _copy(cursor, source, path)
-        for segment in chosen:  # at once: an outside reader must not see a row twice
+        for segment in chosen:  # immediately, so external readers see no duplicates
             segment.path.unlink(missing_ok=True)
 
     def _export_jobs(self) -> None:
-        """Write the jobs when one changed, and look now and then whether they differ anyway.
+        """Export the jobs after a job changed, and periodically in case their runs changed them.
 
-        Where only runs changed them and some are under way, the next round does it.
+        If only runs changed them and some runs are in progress, the export waits for the next
+        round.
         """
         source = self._history.jobs_source
         if source is None or source.changes == self._jobs_seen:
             return
         now = self._clock.monotonic_us()
-        changes, seen = self._history.job_changes, source.changes
+        changes, source_changes = self._history.job_changes, source.changes
         early = now - self._begun_at < JOBS_EARLY_US and len(source) != self._jobs_count
         wait_us = JOBS_EARLY_EVERY_US if early else JOBS_EVERY_US
         if changes != self._job_changes:
@@ -261,13 +271,13 @@ class Exporter:
         if now - self._jobs_at < max(wait_us, JOBS_REST * self._jobs_took_us):
             return
         if changes == self._job_changes and not self._gave_way and self._history.has_news:
-            self._gave_way = True  # to runs that are under way: they change these rows anyway
+            self._gave_way = True  # wait for runs in progress, which will change these rows anyway
             return
         self._gave_way = False
         count = len(source)
         write_jobs(self._history.export_dir, source)
         self._jobs_took_us = self._clock.monotonic_us() - now
-        self._jobs_seen, self._jobs_at, self._job_changes = seen, now, changes
+        self._jobs_seen, self._jobs_at, self._job_changes = source_changes, now, changes
         self._jobs_count = count
 
     def _note_progress(self, as_of: Instant) -> None:
@@ -279,8 +289,8 @@ class Exporter:
     def _recover(self) -> int:
         root = self._history.export_dir
         index = progress(root)[0]
-        for left in root.glob("**/*.tmp"):
-            left.unlink(missing_ok=True)
+        for leftover in root.glob("**/*.tmp"):
+            leftover.unlink(missing_ok=True)
         for deleted in root.glob(f"*/{GONE}*"):
             shutil.rmtree(deleted)
         for table in STORED:
@@ -289,18 +299,18 @@ class Exporter:
                 for segment in (*live, *superseded):
                     if segment.first > index or segment in superseded:
                         segment.path.unlink(missing_ok=True)
-        with self._history.cursor() as cursor:  # before anybody asks for columns that are new
+        with self._history.cursor() as cursor:  # before any query needs newly added columns
             renew(cursor, root, STORED, _copy)
         return index
 
 
 def export_again(db: duckdb.DuckDBPyConnection, first: int) -> None:
-    """Have the exporter write the rows of entry `first`, and all since, once more."""
+    """Make the exporter write the rows of log entry `first` and all later ones again."""
     db.execute("INSERT INTO derived VALUES (?, ?)", [AGAIN, first])
 
 
 def progress(export_dir: Path) -> tuple[int, Instant]:
-    """The entry up to which the segments go and the moment that they show; zeros if none."""
+    """Return the last exported log index and the time of that export, or zeros if none."""
     with contextlib.suppress(OSError, orjson.JSONDecodeError, KeyError):
         noted = orjson.loads((export_dir / PROGRESS).read_bytes())
         return int(noted["index"]), int(noted["as_of_us"])

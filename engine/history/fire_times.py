@@ -1,4 +1,4 @@
-"""What the history holds of one fire time of a job, and of the job at that time."""
+"""Queries the history for what happened at a job's fire time, and for the job at that time."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from engine.history.sqlfiles import sql
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Decided:
-    """How a fire time, or the stretch that it fell into, was decided; microseconds UTC."""
+    """The recorded outcome of a fire time, or of a range with it. Times are microseconds UTC."""
 
     trigger: str
     id: ExecutionId
@@ -35,7 +35,7 @@ class Decided:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class JobChange:
-    """A change of a job: created, updated, enabled, disabled or deleted; its document after it."""
+    """A change to a job (created, updated, enabled, disabled or deleted) and the result."""
 
     change: str
     version: int
@@ -47,7 +47,10 @@ class JobChange:
 
 @dataclass(frozen=True, slots=True)
 class MissedStretch:
-    """Fire times that nobody could decide in time; microseconds UTC."""
+    """A range of fire times that were missed because no node decided them in time.
+
+    Times are microseconds UTC.
+    """
 
     id: ExecutionId
     job_id: JobId
@@ -63,10 +66,10 @@ class MissedStretch:
 def missed_stretches(
     history: Readable, since_us: Instant, job_id: JobId | None, most: int
 ) -> list[MissedStretch]:
-    """The stretches recorded since then, of one job or of all, the newest first."""
-    given = {"since": since_us, "job_id": job_id, "most": most}
+    """Return the missed ranges recorded since `since_us`, for one or all jobs, newest first."""
+    parameters = {"since": since_us, "job_id": job_id, "most": most}
     with history.cursor() as db:
-        return [MissedStretch(*row) for row in db.execute(sql("missed"), given).fetchall()]
+        return [MissedStretch(*row) for row in db.execute(sql("missed"), parameters).fetchall()]
 
 
 def undone_spans(
@@ -78,19 +81,20 @@ def undone_spans(
     skipped: bool,
     failed: bool,
 ) -> list[tuple[Instant, Instant]]:
-    """Where in [since, until) fire times were skipped, or failed, and no backfill made up for it.
+    """Return the spans in [since, until) with skipped or failed fire times not yet backfilled.
 
-    Each from an instant (included) to another (excluded), ascending; they may overlap.
+    Each span includes its start and excludes its end. The spans are in ascending order and may
+    overlap.
     """
-    given = {"job_id": job_id, "since": since_us, "until": until_us}
+    parameters = {"job_id": job_id, "since": since_us, "until": until_us}
     with history.cursor() as db:
-        rows = db.execute(sql("undone"), given).fetchall()
+        rows = db.execute(sql("undone"), parameters).fetchall()
     done = sorted(first for status, first, _ in rows if status == "success")
-    wanted = {"skipped": skipped, "failed": failed, "unknown": failed}
+    included = {"skipped": skipped, "failed": failed, "unknown": failed}
     return [
         part
         for status, first, last in rows
-        if wanted.get(status)
+        if included.get(status)
         for part in _without(first, last, done)
     ]
 
@@ -98,17 +102,17 @@ def undone_spans(
 def _without(
     first: Instant, last: Instant, done: Sequence[Instant]
 ) -> Iterator[tuple[Instant, Instant]]:
-    """A stretch, first and last included, without the fire times that were done."""
-    for at in done[bisect_left(done, first) : bisect_right(done, last)]:
-        if first < at:
-            yield first, at
-        first = at + 1
+    """Split the inclusive range `first` to `last` into spans without the `done` fire times."""
+    for done_us in done[bisect_left(done, first) : bisect_right(done, last)]:
+        if first < done_us:
+            yield first, done_us
+        first = done_us + 1
     if first <= last:
         yield first, last + 1
 
 
 def decided_at(history: Readable, job_id: JobId, at_us: Instant) -> list[Decided]:
-    """How a job's fire time was decided, the newest first; empty where nothing is recorded."""
+    """Return the recorded decisions about a job's fire time, newest first, if there are any."""
     names = (
         *("trigger", "id", "status", "reason", "error", "version", "attempts", "fires", "node"),
         *("scheduled_us", "until_us", "started_us", "completed_us"),
@@ -119,7 +123,7 @@ def decided_at(history: Readable, job_id: JobId, at_us: Instant) -> list[Decided
 
 
 def changes_around(history: Readable, job_id: JobId, at_us: Instant) -> list[JobChange]:
-    """The changes of a job up to an instant and the one that followed, the newest first."""
+    """Return a job's changes up to a time and the next change after it, newest first."""
     with history.cursor() as db:
         rows = db.execute(sql("job_changes"), {"job_id": job_id, "at": at_us}).fetchall()
     return [
@@ -136,7 +140,7 @@ def changes_around(history: Readable, job_id: JobId, at_us: Instant) -> list[Job
 
 
 def was_backfilled(history: Readable, backfill_id: str) -> bool:
-    """Whether a backfill was ever started under this id."""
+    """Return whether a backfill with this id was ever started."""
     with history.cursor() as db:
         row = db.execute(sql("backfill_started"), {"id": backfill_id}).fetchone()
     return bool(row and row[0])

@@ -1,8 +1,9 @@
-"""The gate before people's SQL: an allow-list over DuckDB's own syntax tree.
+"""Validates users' SQL against an allowlist, using DuckDB's own syntax tree.
 
-The statement type is not enough: `WITH d AS (DELETE ...) SELECT ...` is a SELECT to DuckDB. So the
-whole tree is walked, and what is not known to be a harmless read is refused. This is the second
-wall; the first is that the worker behind it has no rights, little memory and a timer.
+Checking the statement type is not enough, because DuckDB treats `WITH d AS (DELETE ...) SELECT ...`
+as a SELECT. The whole tree is walked, and anything not known to be a harmless read is rejected.
+This is the second line of defence. The first is that the SQL worker has no privileges, little
+memory and a time limit.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ _SELECT_ONLY: Final = "one SELECT over the published tables"
 
 
 class Checked(NamedTuple):
-    """What a statement asks for: published tables, and its parameters, in lower case."""
+    """The published tables and the parameters that a SQL statement uses, in lower case."""
 
     tables: frozenset[str]
     parameters: frozenset[str]
@@ -41,29 +42,29 @@ class Checked(NamedTuple):
 
 @cache
 def allowed_functions() -> frozenset[str]:
-    """The scalar, aggregate and window functions, macros and operators that a query may use."""
+    """Return the names of the functions, macros and operators that a user's query may use."""
     lines = files("engine.history").joinpath("allowed_functions.txt").read_text("utf-8").split("\n")
     return frozenset(name for line in lines if not line.startswith("# ") for name in line.split())
 
 
 def refuse(reason: str, hint: str = _SELECT_ONLY) -> InvalidDocument:
-    """The error that tells a person why their SQL is not run."""
+    """Return the error that explains to a user why their SQL was rejected."""
     return InvalidDocument([Problem("sql", reason, hint)])
 
 
 def check(parser: duckdb.DuckDBPyConnection, sql: str, published: frozenset[str]) -> Checked:
-    """Return the published tables and the parameters that the SQL names.
+    """Validate a user's SQL, and return the published tables and parameters that it uses.
 
     Args:
-        parser: any connection; it parses, and runs nothing of the SQL.
-        sql: what a person wrote.
-        published: names of the tables and views that may be read, lower case.
+        parser: any DuckDB connection. It only parses the SQL and does not run it.
+        sql: the user's SQL.
+        published: the lower-case names of the tables and views that may be read.
 
     Raises:
-        InvalidDocument: it is not one SELECT that only reads published tables.
+        InvalidDocument: the SQL is not a single SELECT that only reads published tables.
     """
     if len(sql.encode("utf-8", "replace")) > SQL_BYTES_MAX:
-        raise refuse(f"is longer than {SQL_BYTES_MAX} bytes", "ask a shorter question")
+        raise refuse(f"is longer than {SQL_BYTES_MAX} bytes", "shorten the query")
     try:
         row = parser.execute("SELECT json_serialize_sql(?::VARCHAR)", [sql]).fetchone()
         tree = orjson.loads(row[0]) if row else {}
@@ -81,7 +82,7 @@ def check(parser: duckdb.DuckDBPyConnection, sql: str, published: frozenset[str]
 
 
 def _mark(sql: str, offset: object) -> str:
-    """The line at a byte offset, with a caret below the offset, as DuckDB writes it."""
+    """Return the SQL line at a byte offset with a caret under it, in DuckDB's error style."""
     position = str(offset)
     if not position.isdigit() or int(position) > len(sql.encode()):
         return ""
@@ -103,7 +104,7 @@ def _plain(message: str) -> str:
 
 
 class _Walk:
-    """One pass over the syntax tree of a statement."""
+    """Walks the syntax tree of one SQL statement and rejects anything that is not allowed."""
 
     def __init__(self, sql: str, published: frozenset[str]) -> None:
         self._sql = sql
@@ -118,7 +119,7 @@ class _Walk:
         return Checked(frozenset(self._tables), frozenset(parameters - {""}))
 
     def _name(self, node: dict[str, Any]) -> str:
-        """The name of the parameter that a node is; empty of any other."""
+        """Return the name of the parameter that a syntax node is, or "" for any other node."""
         if node.get("class") != "PARAMETER":
             return ""
         name = str(node.get("identifier", ""))
@@ -148,12 +149,14 @@ class _Walk:
         if len(path) > 1 or node.get("schema_name") or node.get("catalog_name"):
             raise refuse(f"reads {'.'.join(map(str, path))}", "table names without a schema")
         if node.get("at_clause"):
-            raise refuse("asks for another version of a table", "tables as they are now")
+            raise refuse("requests another version of a table", "tables as they are now")
         if name in self._published:
             self._tables.add(name)
         elif name not in ctes:
-            known = ", ".join(sorted(self._published))
-            raise refuse(f"reads {node.get('table_name')!r}, which is not published", f"{known}")
+            table_names = ", ".join(sorted(self._published))
+            raise refuse(
+                f"reads {node.get('table_name')!r}, which is not published", f"{table_names}"
+            )
 
     def _judge_table_function(self, function: dict[str, Any]) -> None:
         name = str(function.get("function_name", "")).lower()
@@ -167,17 +170,19 @@ class _Walk:
             raise refuse(f"names {name}() with a schema", "function names without a schema")
         if name not in allowed_functions() and name not in TABLE_FUNCTIONS:
             similar = difflib.get_close_matches(name[:60], allowed_functions(), 1, 0.8)
-            hint = "".join(f"did you mean {other}()? " for other in similar) + _USE_ALLOWED
+            hint = (
+                "".join(f"did you mean {suggestion}()? " for suggestion in similar) + _USE_ALLOWED
+            )
             reason = f"calls {name}(), which is not an allowed function"
             raise refuse(reason + _mark(self._sql, node.get("query_location")), hint)
 
 
 def _nodes(tree: Any) -> Iterator[tuple[dict[str, Any], frozenset[str]]]:
-    """Every object of a syntax tree, with the names of the CTEs that are in scope there.
+    """Yield every node of a syntax tree with the names of the CTEs that are in scope there.
 
     A CTE is in scope in the query that defines it and in the CTEs after it. A recursive one is also
-    in scope to the right of its UNION. Elsewhere DuckDB would look the name up in its catalog.
-    This does not recurse, because the user chooses the depth.
+    in scope to the right of its UNION. Elsewhere DuckDB would look the name up in its catalog. This
+    does not recurse, because the user chooses the depth.
     """
     stack: list[tuple[Any, frozenset[str]]] = [(tree, frozenset())]
     while stack:
@@ -197,6 +202,6 @@ def _nodes(tree: Any) -> Iterator[tuple[dict[str, Any], frozenset[str]]]:
 
 
 def _cte_name(name: str) -> str:
-    if not _IDENTIFIER.match(name):  # else 'file.csv' could pass as the name of a CTE
+    if not _IDENTIFIER.match(name):  # otherwise 'file.csv' could pass as the name of a CTE
         raise refuse(f"names a CTE {name!r}", "letters, digits and _ for names")
     return name.lower()

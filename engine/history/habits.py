@@ -1,4 +1,4 @@
-"""What jobs usually do, and what was noted when they were changed: reads for advice."""
+"""Queries jobs' typical start times, durations and version comments, for recommendations."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ NOTED_MAX: Final = 20_000
 
 @dataclass(frozen=True, slots=True)
 class NotedVersion:
-    """A version of a job with its comment; `at_us` in microseconds UTC."""
+    """A version of a job with its comment. `at_us` is in microseconds UTC."""
 
     job_id: JobId
     job_name: str
@@ -32,53 +32,58 @@ class NotedVersion:
 
 
 class ImportedVersion(NamedTuple):
-    """What a job was, and whether an import made it that."""
+    """A job's configuration at one version, and whether an import created that version."""
 
     config: Document
     is_import: bool
 
 
 def hourly_starts(history: Readable, since_us: Instant, until_us: Instant) -> dict[int, int]:
-    """Scheduled runs that were due in the window, by hour since the epoch."""
+    """Return the number of scheduled runs due in a window, by hour since the epoch."""
     window = {"since": since_us, "until": until_us}
     with history.cursor() as db:
         return dict(db.execute(sql("hourly_starts"), window).fetchall())
 
 
 def starts_by_minute(history: Readable, since_us: Instant) -> dict[int, int]:
-    """Scheduled runs since then, by minute of the day, UTC."""
+    """Return the number of scheduled runs since `since_us`, by minute of the day in UTC."""
     with history.cursor() as db:
         return dict(db.execute(sql("starts_by_minute"), {"since": since_us}).fetchall())
 
 
 def usual_durations(history: Readable, since_us: Instant) -> dict[JobId, float]:
-    """The median duration of each job's runs since then, milliseconds."""
+    """Return the median duration of each job's runs since `since_us`, in milliseconds."""
     with history.cursor() as db:
         return dict(db.execute(sql("usual_durations"), {"since": since_us}).fetchall())
 
 
 def usual_duration_ms(history: Readable, job_id: JobId) -> float | None:
-    """The median duration of a job's latest hundred runs, milliseconds; None without any."""
+    """Return the median duration of a job's last 100 runs in ms, or None if it has none."""
     with history.cursor() as db:
         row = db.execute(sql("usual_duration"), {"job_id": job_id}).fetchone()
     return row[0] if row else None
 
 
 def noted_versions(history: Readable, prefix: str) -> list[NotedVersion]:
-    """Versions whose comment begins so, the newest first."""
-    given = {"prefix": prefix, "most": NOTED_MAX}
+    """Return the job versions whose comment starts with `prefix`, newest first."""
+    parameters = {"prefix": prefix, "most": NOTED_MAX}
     with history.cursor() as db:
-        return [NotedVersion(*row) for row in db.execute(sql("noted_versions"), given).fetchall()]
+        return [
+            NotedVersion(*row) for row in db.execute(sql("noted_versions"), parameters).fetchall()
+        ]
 
 
 def imported_versions(
     history: Readable, jobs: Collection[JobId], prefix: str
 ) -> dict[JobId, list[ImportedVersion]]:
-    """By job, its first version, and those whose comment begins so behind the one before each."""
-    found = defaultdict[JobId, list[ImportedVersion]](list)
-    given = {"jobs": list(jobs), "prefix": prefix}
+    """Return each job's first version and the versions whose comment starts with `prefix`.
+
+    Each of the latter is preceded by the version before it.
+    """
+    versions = defaultdict[JobId, list[ImportedVersion]](list)
+    parameters = {"jobs": list(jobs), "prefix": prefix}
     with history.cursor() as db:
-        for job, config, is_import in db.execute(sql("imported_versions"), given).fetchall():
+        for job, config, is_import in db.execute(sql("imported_versions"), parameters).fetchall():
             document = recorded_document(orjson.loads(config))
-            found[job].append(ImportedVersion(document, is_import))
-    return found
+            versions[job].append(ImportedVersion(document, is_import))
+    return versions

@@ -1,4 +1,4 @@
-"""Jobs that are known by their imported executions alone."""
+"""Looks up jobs that exist only as the names on imported runs."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from engine.history.sqlfiles import sql
 
 
 class ImportedName(NamedTuple):
-    """What the executions of an import call their job; the cluster has none of this id."""
+    """The job name that imported runs refer to. The cluster has no job with this id."""
 
     id: JobId
     namespace: str
@@ -22,9 +22,10 @@ class ImportedName(NamedTuple):
 def imported_names(
     db: duckdb.DuckDBPyConnection, jobs: Sequence[JobId], name: str = ""
 ) -> Iterator[ImportedName]:
-    """Those of `jobs`, and those called `name` (namespace/name), the one imported last first.
+    """Yield import-only jobs with an id in `jobs` or named `name`, latest import first.
 
-    Executions that were imported into a job of the cluster carry that job's id: they name none.
+    `name` is `namespace/name`. Runs that were imported into an existing job carry that job's id and
+    are not included.
     """
     rows = db.execute(sql("imported_jobs"), {"jobs": list(jobs), "name": name}).fetchall()
     for job_id, namespace, job_name, label in rows:

@@ -1,4 +1,4 @@
-"""The current jobs as one Parquet file: a snapshot, replaced whole when a job changed."""
+"""Exports the current jobs as one Parquet file, which is replaced whenever a job changes."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ from engine.model.targets import PROTOCOLS, read_options
 
 ROWS_AT_ONCE: Final = 2_000
 INSTANTS_KEPT: Final = 4_096
-"""Moments that are read once: jobs of one request were made at the same one."""
+"""Number of parsed timestamps to cache. Jobs created by one request share a timestamp."""
 
 
 class JobsSource(Protocol):
-    """The public documents of the current jobs, made anew each time that they are asked for."""
+    """The public documents of the current jobs, which are built each time they are iterated."""
 
     @property
     def changes(self) -> int:
-        """A number that is another one whenever a document may be."""
+        """A counter that changes whenever any job document may have changed."""
         ...
 
     def __len__(self) -> int: ...
@@ -38,9 +38,9 @@ class JobsSource(Protocol):
 
 
 def write_jobs(export_dir: Path, documents: JobsSource) -> None:
-    """Replace `export/jobs/jobs.parquet` by these public job documents.
+    """Replace `export/jobs/jobs.parquet` with these public job documents.
 
-    They are never all in memory: a document takes ten times the room of its job.
+    They are written in batches, because a document takes ten times the memory of its job.
     """
     folder = export_dir / "jobs"
     folder.mkdir(parents=True, exist_ok=True)

@@ -1,6 +1,7 @@
-"""All that happened, as events for subscriptions, in the order of the log.
+"""Provides the history as events for subscriptions, in the order of the Raft log.
 
-What other tables tell is read there, back to their first day. The journal has the rest.
+Events that other tables already record are read from those tables, back to their first day. The
+journal table stores the rest.
 """
 
 from __future__ import annotations
@@ -22,24 +23,24 @@ from engine.state.messages.executions import AttemptBegun, RetryScheduled
 from engine.state.messages.subscriptions import EventsPublished, EventsUndelivered
 
 END: Final = 2**31 - 1
-"""A position behind all rows of an entry."""
+"""A position that is after all rows of a log entry."""
 AT_ONCE: Final = 256
-"""So many events are read at a time: each may have 1 MiB."""
+"""Maximum number of events read at a time. Each can be 1 MiB."""
 ENTRIES_AT_ONCE: Final = 2_000
-"""And of so many entries, so that a long past is not looked through for each."""
+"""Maximum number of log entries read at a time, so that each read scans a bounded range."""
 
 
 class Place(NamedTuple):
-    """Where in the log a row stands."""
+    """The position of a history row: its Raft log entry and its index within that entry."""
 
     entry: int
     position: int
 
 
 class Happened(NamedTuple):
-    """An event, of which the subscriptions of a namespace hear; "" is the cluster's.
+    """An event for the subscriptions of a namespace. The namespace "" means the cluster.
 
-    With a `job_id` it is about a job whose name and namespace are not known yet.
+    If `job_id` is set, the event is about a job whose name and namespace are not filled in yet.
     """
 
     place: Place
@@ -49,27 +50,28 @@ class Happened(NamedTuple):
     job_id: str = ""
 
 
-# ---- what is written ----------------------------------------------------------------------------
+# ---- writing ---------------------------------------------------------------------------------
 
 
 def journal_rows(fact: EventsPublished) -> Iterator[tuple[Any, ...]]:
-    """What a row says of each published event, behind its place in the log."""
-    for one in fact.events:
-        yield one.namespace, orjson.loads(one.event)["type"], "", one.event
+    """Yield the journal row values for each published event, without the log position."""
+    for published in fact.events:
+        yield published.namespace, orjson.loads(published.event)["type"], "", published.event
 
 
 def undelivered_rows(fact: EventsUndelivered) -> Iterator[tuple[Any, ...]]:
-    """What a row says of each event that was given up."""
-    for one in fact.events:
-        _, namespace, name = one.subscription.split("/", 2)
-        event = orjson.loads(one.event)
-        known = (name, namespace, event["id"], event["source"], event["type"])
-        error = one.error.encode("utf-8", "replace").decode()  # half a character of an answer
-        yield (*known, one.attempts, one.status_code, error, one.event)
+    """Yield the row values for each event whose delivery was abandoned."""
+    for undelivered in fact.events:
+        _, namespace, name = undelivered.subscription.split("/", 2)
+        event = orjson.loads(undelivered.event)
+        identity = (name, namespace, event["id"], event["source"], event["type"])
+        # a response may end in a partial character
+        error = undelivered.error.encode("utf-8", "replace").decode()
+        yield (*identity, undelivered.attempts, undelivered.status_code, error, undelivered.event)
 
 
 def watched_rows(committed: Committed) -> list[tuple[Any, ...]]:
-    """What happened in an entry that is only written down while somebody wants it."""
+    """Return journal rows for the event types that are stored only while they are subscribed."""
     rows = []
     for number, fact in enumerate(committed.events):
         type_, job_id, source, data = "", "", "/cluster", {}
@@ -109,54 +111,54 @@ def _event(identity: str, type_: str, source: str, at: Instant, data: Any) -> Ev
     }
 
 
-# ---- what is read -------------------------------------------------------------------------------
+# ---- reading ---------------------------------------------------------------------------------
 
 
 def happened(history: Readable, after: Place) -> tuple[list[Happened], Place]:
-    """The next events behind a place, and the place up to which they are all there."""
+    """Return the next events after a log position, and the position up to which it has read."""
     upto = min(history.watermark, after.entry + ENTRIES_AT_ONCE)
     if upto <= after.entry:
         return [], after
-    found = [_happened(row) for row in _rows(history, "happened", after, upto)]
-    return found, _reached(found, upto)
+    events = [_happened(row) for row in _rows(history, "happened", after, upto)]
+    return events, _reached(events, upto)
 
 
 def given_up(
     history: Readable, namespace: str, subscription: str, after: Place, upto: int
 ) -> tuple[list[Happened], Place]:
-    """The next events that a subscription was not given; as `happened`."""
-    whose = {"namespace": namespace, "subscription": subscription}
-    rows = _rows(history, "given_up", after, upto, **whose)
-    found = [
+    """Return the next events that a subscription did not receive, and the position reached."""
+    filters = {"namespace": namespace, "subscription": subscription}
+    rows = _rows(history, "given_up", after, upto, **filters)
+    events = [
         Happened(Place(entry, position), at_us, namespace, orjson.loads(event))
         for entry, position, at_us, event in rows
     ]
-    return found, _reached(found, upto)
+    return events, _reached(events, upto)
 
 
 def _rows(history: Readable, query: str, after: Place, upto: int, **more: str) -> list[Any]:
-    given = {"entry": after.entry, "position": after.position, "upto": upto, "most": AT_ONCE}
+    parameters = {"entry": after.entry, "position": after.position, "upto": upto, "most": AT_ONCE}
     with history.cursor() as db:
-        return db.execute(sql(query), given | more).fetchall()
+        return db.execute(sql(query), parameters | more).fetchall()
 
 
-def _reached(found: Sequence[Happened], upto: int) -> Place:
-    return found[-1].place if len(found) == AT_ONCE else Place(upto, END)
+def _reached(events: Sequence[Happened], upto: int) -> Place:
+    return events[-1].place if len(events) == AT_ONCE else Place(upto, END)
 
 
 def _happened(row: Sequence[Any]) -> Happened:
     entry, position, at_us, namespace, type_, job_id, source, identity, subject, data, event = row
     if event is not None:
-        known = orjson.loads(event)
+        document = orjson.loads(event)
     else:
         identity = identity or f"{entry}-{position}"
-        known = _event(identity, type_, source, at_us, _with_times(orjson.loads(data)))
-        known["subject"] = subject
-    return Happened(Place(entry, position), at_us, namespace, known, job_id)
+        document = _event(identity, type_, source, at_us, _with_times(orjson.loads(data)))
+        document["subject"] = subject
+    return Happened(Place(entry, position), at_us, namespace, document, job_id)
 
 
 def _with_times(data: dict[str, Any]) -> dict[str, Any]:
-    """Each `NAME_us` as a time of that name.
+    """Convert each `NAME_us` field to an RFC 3339 timestamp called `NAME`.
 
     >>> _with_times({"started_at_us": 0, "n": 1})
     {'started_at': '1970-01-01T00:00:00Z', 'n': 1}
@@ -168,7 +170,7 @@ def _with_times(data: dict[str, Any]) -> dict[str, Any]:
 
 
 class Refusal(NamedTuple):
-    """An event that a subscription was not given."""
+    """An event that could not be delivered to a subscription."""
 
     at_us: Instant
     event_id: str
@@ -183,15 +185,15 @@ class Refusal(NamedTuple):
 def latest_undelivered(
     history: Readable, namespace: str, subscription: str, after: int, most: int
 ) -> list[Refusal]:
-    """The latest events that were given up, behind an entry, the newest first."""
-    whose = {"namespace": namespace, "subscription": subscription}
-    given = whose | {"after": after, "most": most}
+    """Return a subscription's latest undelivered events after a log entry, newest first."""
+    filters = {"namespace": namespace, "subscription": subscription}
+    parameters = filters | {"after": after, "most": most}
     with history.cursor() as db:
-        return [Refusal(*row) for row in db.execute(sql("undelivered"), given).fetchall()]
+        return [Refusal(*row) for row in db.execute(sql("undelivered"), parameters).fetchall()]
 
 
 def entry_before(history: Readable, at_us: Instant) -> int:
-    """The last entry with rows before an instant; 0 where there is none."""
+    """Return the last log entry that has rows from before a given time, or 0 if there is none."""
     with history.cursor() as db:
-        found = db.execute(sql("entry_before"), {"at": at_us}).fetchone()
-    return int(found[0]) if found and found[0] is not None else 0
+        row = db.execute(sql("entry_before"), {"at": at_us}).fetchone()
+    return int(row[0]) if row and row[0] is not None else 0

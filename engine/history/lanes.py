@@ -1,7 +1,7 @@
-"""A window of the history as lanes of marks: a Gantt that stays small whatever the history holds.
+"""Builds a Gantt chart of a history window, as lanes with a bounded number of marks.
 
-A lane with few runs shows each of them. A lane with more than its share shows one mark for all the
-runs that began in the same stretch of time, with their counts.
+A lane with few runs has one mark for each. A lane with more runs than its share has one mark, with
+counts, for all runs that started in the same time interval.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ COUNTS: Final = ("success", "failed", "skipped", "cancelled", "unknown")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Window:
-    """Which runs are looked at.
+    """Selects the runs that a timeline shows and how they are grouped into lanes.
 
     Attributes:
-        since_us: its beginning, microseconds UTC.
-        until_us: its end; the first instant that is not in it.
-        by: what a lane is: `job`, `namespace`, or `tag:<key>`.
-        tags: key and value of tags that a run's job had; the value None stands for any.
-        statuses: None for all.
+        since_us: the start of the window, in microseconds UTC.
+        until_us: the exclusive end of the window.
+        by: what a lane represents: `job`, `namespace`, or `tag:<key>`.
+        tags: the tags that a run's job must have had. A value of None matches any value.
+        statuses: the run statuses to include, or None for all.
     """
 
     since_us: Instant
@@ -45,53 +45,55 @@ class Window:
 def lanes(
     history: Readable, window: Window, *, lanes_max: int, marks_max: int
 ) -> tuple[list[Document], int]:
-    """The lanes of a window with their marks, and how many lanes there are in all."""
+    """Return the timeline lanes of a window with their marks, and the total number of lanes."""
     values = _values(window)
     head = sql("lane_runs")
     with history.cursor() as db:
         totals = {**values, "most": lanes_max}
-        found = db.execute(head + sql("lane_totals"), totals).fetchall()
-        cells = cells_of([row[3] for row in found], marks_max, window.until_us - window.since_us)
+        lane_rows = db.execute(head + sql("lane_totals"), totals).fetchall()
+        cells = cells_of(
+            [row[3] for row in lane_rows], marks_max, window.until_us - window.since_us
+        )
         rows = db.execute(
             head + sql("lane_marks"),
-            {**values, "lanes": [row[0] for row in found], "cells": cells},
+            {**values, "lanes": [row[0] for row in lane_rows], "cells": cells},
         ).fetchall()
     documents = {
-        row[0]: _lane(row, window.by, cell) for row, cell in zip(found, cells, strict=True)
+        row[0]: _lane(row, window.by, cell) for row, cell in zip(lane_rows, cells, strict=True)
     }
     for row in rows:
         documents[row[0]]["marks"].append(_mark(row))
-    return list(documents.values()), int(found[0][5]) if found else 0
+    return list(documents.values()), int(lane_rows[0][5]) if lane_rows else 0
 
 
 def cells_of(runs: Sequence[int], marks_max: int, window_us: int) -> list[int]:
-    """For lanes of so many runs, how long a mark's stretch of time is; 0 where each run is a mark.
+    """Return the time interval that one mark covers in each lane, or 0 if each run is a mark.
 
-    What a lane with few runs leaves of its share goes to the busy ones, so that the marks together
-    are no more than `marks_max`.
+    `runs` has the number of runs in each lane. The unused share of quiet lanes goes to busy ones,
+    and the total number of marks is at most `marks_max`.
 
     >>> cells_of([2, 90, 3], 15, 1_000)
     [0, 100, 0]
     """
     cells = [0] * len(runs)
-    left = marks_max
-    quiet_first = sorted(range(len(runs)), key=lambda at: runs[at])
-    for done, at in enumerate(quiet_first):
-        share = max(1, left // (len(runs) - done))
-        if runs[at] > share:
-            cells[at] = max(1, -(-window_us // share))
-        left -= min(runs[at], share)
+    remaining = marks_max
+    quiet_first = sorted(range(len(runs)), key=lambda index: runs[index])
+    for done, index in enumerate(quiet_first):
+        share = max(1, remaining // (len(runs) - done))
+        if runs[index] > share:
+            cells[index] = max(1, -(-window_us // share))
+        remaining -= min(runs[index], share)
     return cells
 
 
 def _values(window: Window) -> dict[str, Any]:
-    by, _, key = window.by.partition(":")
+    grouping, _, key = window.by.partition(":")
     pairs = {key: value for key, value in window.tags if value is not None}
     keys = [key for key, value in window.tags if value is None]
     return {
         "since": window.since_us,
         "until": window.until_us,
-        "by": by,
+        "by": grouping,
         "pointer": "/" + key.replace("~", "~0").replace("/", "~1"),
         "namespace": window.namespace,
         "statuses": None if window.statuses is None else list(window.statuses),
@@ -101,10 +103,10 @@ def _values(window: Window) -> dict[str, Any]:
     }
 
 
-def _lane(row: tuple[Any, ...], by: str, cell: int) -> Document:
+def _lane(row: tuple[Any, ...], grouping: str, cell: int) -> Document:
     return {
         "key": row[0],
-        "label": f"{row[1]}/{row[2]}" if by == "job" else row[0],
+        "label": f"{row[1]}/{row[2]}" if grouping == "job" else row[0],
         "runs": row[3],
         "failed": row[4],
         "cell_s": cell / 1e6,

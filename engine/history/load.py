@@ -1,4 +1,4 @@
-"""How much began, failed and took how long, all jobs together: sums of years, kept by the hour."""
+"""Derived tables with cluster-wide run counts, failures and durations over time."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""Which events triggers took, in little memory: one that surely is new needs no search of the rows.
+"""Bloom filter of the events that triggers have accepted, so new ones need no table scan.
 
-A Bloom filter. It says "perhaps" of each event that was taken, and of few others: of one in 80,000
-beside six million, and of one in 300 beside twenty million. What retention removes stays in it
+It matches every accepted event and few others. The false positive rate is 1 in 80,000 with six
+million events, and 1 in 300 with twenty million. Events that retention removes stay in the filter
 until the next start.
 """
 
@@ -16,36 +16,36 @@ import numpy.typing as npt
 import pyarrow as pa
 
 _BITS: Final = 28
-"""2 ** 28 bits are 32 MiB, of which only touched pages take memory."""
+"""Log2 of the Bloom filter's size in bits. That is 32 MiB, but only touched pages use memory."""
 _LOOKS: Final = 5
 
 
 class Marks:
-    """The marks in the history's rows; written by one thread at a time, and read by any."""
+    """Bloom filter of the event marks in the history. It allows one writer and any readers."""
 
     def __init__(self) -> None:
         self._bits = np.zeros(1 << _BITS - 3, np.uint8)
 
     def load(self, cursor: duckdb.DuckDBPyConnection) -> None:
-        """Add those of all rows."""
+        """Add the marks of all stored events to the Bloom filter."""
         for batch in cursor.sql("SELECT mark FROM events WHERE mark <> 0").to_arrow_reader(100_000):
             self.add(batch)
 
     def add(self, events: pa.Table | pa.RecordBatch) -> None:
-        """Add those of rows of events, before anybody can read these."""
-        places = _places(events.column("mark").to_numpy())
-        for bit in range(8):  # one after the other, as two marks may share a byte
-            self._bits[places[places & 7 == bit] >> 3] |= 1 << bit
+        """Add the marks of new event rows. Call this before the rows become readable."""
+        positions = _places(events.column("mark").to_numpy())
+        for bit in range(8):  # one bit at a time, because two marks may share a byte
+            self._bits[positions[positions & 7 == bit] >> 3] |= 1 << bit
 
     def among(self, marks: Collection[int]) -> list[int]:
-        """Those of these that may be in the rows."""
-        asked = np.fromiter(marks, np.int64, len(marks))
-        places = _places(asked)
-        found = (self._bits[places >> 3] >> (places & 7) & 1).all(axis=0)
-        return [int(mark) for mark in asked[found]]
+        """Return those of the given event marks that may be in the history."""
+        candidates = np.fromiter(marks, np.int64, len(marks))
+        positions = _places(candidates)
+        is_present = (self._bits[positions >> 3] >> (positions & 7) & 1).all(axis=0)
+        return [int(mark) for mark in candidates[is_present]]
 
 
 def _places(marks: npt.NDArray[np.int64]) -> npt.NDArray[np.int64]:
-    """Where the bits of each mark are; a mark is random in 63 bits already."""
+    """Return the Bloom filter bit positions of each mark, which is already 63 random bits."""
     low, high = marks & (1 << 31) - 1, marks >> 31 | 1
     return (low + np.arange(_LOOKS)[:, None] * high) & (1 << _BITS) - 1

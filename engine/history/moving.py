@@ -1,8 +1,8 @@
-"""Moves the attempts of whole days from this node's tables to a depot's files.
+"""Moves the attempts of whole days from this node's tables to files in cold storage.
 
-One node writes them. Each node lets its own rows go when the depot has all of them, in the
-transaction that notes the day; a crash before leaves the rows, and one behind it leaves exported
-files that go at the next start.
+One node writes the files. Each node deletes its own rows once cold storage has all of them, in the
+same transaction that marks the day as moved. A crash before the commit leaves the rows in place. A
+crash after it leaves exported files, which are removed at the next start.
 """
 
 from __future__ import annotations
@@ -23,88 +23,92 @@ if TYPE_CHECKING:
     from engine.history.store import History
 
 MOVED: Final = "moved "
-"""Begins a name in the table `derived`: the attempts of the day behind it are in a depot."""
+"""Prefix of the marker in the `derived` table for a day whose attempts are in cold storage."""
 TABLES: Final = (EXECUTIONS, ATTEMPTS)
-"""Both are in a depot, for others who read there; runs stay on the nodes, too."""
+"""The tables written to cold storage. Runs are included for external readers, and stay on nodes."""
 ROWS_MAX: Final = 200_000
-"""Of one file, about: a run's page reads one of them."""
+"""Approximate maximum rows per cold storage file. Showing a run reads one whole file."""
 OF_DAY: Final = "recorded_at >= $day::TIMESTAMP AND recorded_at < $day::TIMESTAMP + INTERVAL 1 DAY"
 _WHICH: Final = f"""
 SELECT count(*), coalesce(bit_xor(hash(raft_index, raft_pos, execution_id)), 0)::VARCHAR,
     coalesce(max(raft_index), 0)
 FROM attempts WHERE {OF_DAY}
-"""  # noqa: S608  # our own text
+"""  # noqa: S608  # trusted SQL
 _DUE: Final = f"""
 SELECT DISTINCT recorded_at::DATE::VARCHAR AS day FROM attempts
 WHERE recorded_at < make_timestamp($until) AND '{MOVED}' || day NOT IN (SELECT name FROM derived)
 ORDER BY day
-"""  # noqa: S608  # our own text
+"""  # noqa: S608  # trusted SQL
 
 
 def due(db: duckdb.DuckDBPyConnection, until: Instant) -> list[str]:
-    """The days before an instant of which the attempts are here, oldest first."""
+    """Return the days before `until` whose attempts are still on this node, oldest first."""
     return [day for (day,) in db.execute(_DUE, {"until": until}).fetchall()]
 
 
 def moved(db: duckdb.DuckDBPyConnection) -> set[str]:
-    """The days of which they are not."""
+    """Return the days whose attempts have been moved to cold storage."""
     rows = db.execute("SELECT name FROM derived WHERE starts_with(name, ?)", [MOVED]).fetchall()
     return {name.removeprefix(MOVED) for (name,) in rows}
 
 
 def write_day(db: duckdb.DuckDBPyConnection, folder: Path, day: str, depot: str) -> Day:
-    """Write the runs and attempts of a day into a folder, as a depot has them."""
+    """Write a day's runs and attempts to a folder in the cold storage layout."""
     count, digest, upto = _which(db, day)
-    found = (write_rows(db, folder, table, day, table.name) for table in TABLES)
-    pieces = tuple(chain.from_iterable(found))
+    per_table = (write_rows(db, folder, table, day, table.name) for table in TABLES)
+    pieces = tuple(chain.from_iterable(per_table))
     return Day(day=day, depot=depot, attempts=count, digest=digest, upto=upto, pieces=pieces)
 
 
 def let_go(history: History, day: Day) -> bool:
-    """Remove the attempts of a day that a depot has; False where it lacks some of them.
+    """Delete a day's local attempts. Return False instead if cold storage lacks some.
 
     Raises:
-        NotReady: rows differ, and the depot cannot be read.
+        NotReady: the local rows differ from the manifest, and the cold storage cannot be read.
     """
     with history.cursor() as db:
         count, digest, _ = _which(db, day.day)
     if count and (count, digest) != (day.attempts, day.digest) and _lacks(history, day):
         return False
     with history.changing() as db:
-        db.execute(f"DELETE FROM attempts WHERE {OF_DAY}", {"day": day.day})  # noqa: S608  # our own text
+        # trusted SQL
+        db.execute(f"DELETE FROM attempts WHERE {OF_DAY}", {"day": day.day})  # noqa: S608
         db.execute("INSERT INTO derived VALUES (?, ?)", [MOVED + day.day, day.upto])
         renew_later(db, ATTEMPTS.name, day.day)
     return True
 
 
 def _which(db: duckdb.DuckDBPyConnection, day: str) -> tuple[int, str, int]:
-    """How many attempts of a day are here, what stands for which, and the last entry of them."""
+    """Return the count, digest and last log entry of a day's attempts on this node."""
     count, digest, upto = db.execute(_WHICH, {"day": day}).fetchall()[0]
     return count, digest, upto
 
 
 def _lacks(history: History, day: Day) -> bool:
-    """Whether a node that was away for a while has attempts that the depot has not."""
+    """Return whether this node, after being away, has attempts that cold storage lacks."""
     at_hand = history.elsewhere.at_hand([day], 0, 1 << 60, patience_s=None)
     with at_hand as paths, history.cursor() as db:
-        found = db.execute(
-            f"SELECT 1 FROM (FROM attempts WHERE {OF_DAY}) ANTI JOIN read_parquet($paths) "  # noqa: S608  # our own text
+        missing = db.execute(
+            # trusted SQL
+            f"SELECT 1 FROM (FROM attempts WHERE {OF_DAY}) ANTI JOIN read_parquet($paths) "  # noqa: S608
             "USING (raft_index, raft_pos, execution_id) LIMIT 1",
             {"day": day.day, "paths": [str(path) for path in paths]},
         ).fetchone()
-    return found is not None
+    return missing is not None
 
 
 def write_rows(
     db: duckdb.DuckDBPyConnection, folder: Path, table: Table, day: str, source: str
 ) -> list[Piece]:
-    """Write a table's rows of a day, in log order, no entry of the log in two files.
+    """Write a table's rows of one day to Parquet files, in log order.
 
-    They come from `source`, which has its columns. A name says what is in the file, so that other
-    rows of the same entries are in another one.
+    No log entry is split between files. The rows come from `source`, which has the table's columns.
+    A file's name includes a hash of its content, so different rows of the same entries get a
+    different file.
     """
     ends = db.execute(
-        f"SELECT max(raft_index) FROM (SELECT raft_index, row_number() OVER "  # noqa: S608  # our own names
+        # trusted table names
+        f"SELECT max(raft_index) FROM (SELECT raft_index, row_number() OVER "  # noqa: S608
         f"(ORDER BY raft_index, raft_pos) // {ROWS_MAX} AS part FROM {source} "
         f"WHERE {OF_DAY}) GROUP BY part ORDER BY part",
         {"day": day},
@@ -115,11 +119,11 @@ def write_rows(
             f"FROM {source} WHERE {OF_DAY.replace('$day', repr(day))} "
             f"AND raft_index > {after} AND raft_index <= {upto}"
         )
-        found = db.execute(
-            "SELECT count(*), min(raft_index), epoch_us(min(recorded_at)), "  # our own text
+        summary = db.execute(
+            "SELECT count(*), min(raft_index), epoch_us(min(recorded_at)), "  # trusted SQL
             f"epoch_us(max(recorded_at)) {rows}"
         ).fetchall()[0]
-        path = segment_path(folder, table.name, day, found[1], upto)
+        path = segment_path(folder, table.name, day, summary[1], upto)
         path.parent.mkdir(parents=True, exist_ok=True)
         name = str(path).replace("'", "''")
         db.execute(
@@ -132,11 +136,11 @@ def write_rows(
             Piece(
                 name=str(path.relative_to(folder)),
                 table=table.name,
-                rows=found[0],
+                rows=summary[0],
                 size=path.stat().st_size,
                 sha256=sha256,
-                first_us=found[2],
-                last_us=found[3],
+                first_us=summary[2],
+                last_us=summary[3],
             )
         )
         after = upto

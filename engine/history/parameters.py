@@ -1,4 +1,4 @@
-"""From what a caller gives for `$name` to the values that DuckDB binds."""
+"""Converts the values that a caller gives for `$name` SQL parameters for DuckDB."""
 
 from __future__ import annotations
 
@@ -8,26 +8,28 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.model.parameter import ParameterType, Value, checked, inferred
 
 
-def bound(names: frozenset[str], given: dict[str, Any]) -> dict[str, Value]:
-    """The value of each parameter, by its name in lower case.
+def bound(names: frozenset[str], supplied: dict[str, Any]) -> dict[str, Value]:
+    """Return the value to bind for each SQL parameter, by lower-case name.
 
     Args:
-        names: the parameters that the statement names, in lower case.
-        given: a plain value, or `{"type": ..., "value": ...}`, by name in any case.
+        names: the parameters that the statement uses, in lower case.
+        supplied: a plain value or `{"type": ..., "value": ...}` for each name, in any case.
 
     Raises:
-        InvalidDocument: one is missing, unknown, or no value of its type.
+        InvalidDocument: a parameter is missing, unknown, or not a valid value of its type.
     """
-    by_name = {name.lower(): value for name, value in given.items()}
+    by_name = {name.lower(): value for name, value in supplied.items()}
     problems = [
         Problem(f"parameters.{name}", f"${name} has no value", f'"parameters": {{"{name}": ...}}')
         for name in sorted(names - by_name.keys())
     ]
-    known = ", ".join(f"${name}" for name in sorted(names)) or "no parameter"
-    for name in given:
+    used_names = ", ".join(f"${name}" for name in sorted(names)) or "no parameter"
+    for name in supplied:
         if name.lower() not in names:
-            reason = f"${name[:60]} does not stand in the statement"
-            problems.append(Problem(f"parameters.{name[:60]}", reason, f"it names {known}"))
+            reason = f"${name[:60]} does not appear in the statement"
+            problems.append(
+                Problem(f"parameters.{name[:60]}", reason, f"the statement uses {used_names}")
+            )
     values: dict[str, Value] = {}
     for name in sorted(names & by_name.keys()):
         try:
@@ -39,14 +41,14 @@ def bound(names: frozenset[str], given: dict[str, Any]) -> dict[str, Value]:
     return values
 
 
-def _value(name: str, given: Any) -> Value:
-    if not isinstance(given, dict):
-        if given is not None and not isinstance(given, str | int | float):
+def _value(name: str, supplied: Any) -> Value:
+    if not isinstance(supplied, dict):
+        if supplied is not None and not isinstance(supplied, str | int | float):
             hint = 'a text, a number, a boolean, or {"type": "date", "value": "2026-01-31"}'
             raise InvalidDocument([Problem(f"parameters.{name}", "is not a plain value", hint)])
-        return checked(name, given, inferred(given))
+        return checked(name, supplied, inferred(supplied))
     kinds = [kind.value for kind in ParameterType]
-    if given.keys() != {"type", "value"} or given["type"] not in kinds:
+    if supplied.keys() != {"type", "value"} or supplied["type"] not in kinds:
         hint = f'{{"type": one of {", ".join(kinds)}, "value": ...}}'
         raise InvalidDocument([Problem(f"parameters.{name}", "is not a typed value", hint)])
-    return checked(name, given["value"], ParameterType(given["type"]))
+    return checked(name, supplied["value"], ParameterType(supplied["type"]))

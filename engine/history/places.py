@@ -1,4 +1,4 @@
-"""Where the row of an execution stands, without reading the ids of years."""
+"""Index from a run's id to the log position of its row, to avoid scanning years of ids."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ from engine.core.ids import ExecutionId
 from engine.history.derived import Derived, progress
 
 PLACES: Final = Derived(table="places", build=f"duckdb {duckdb.__version__}")
-"""DuckDB may hash otherwise after an upgrade."""
+"""Derived table that maps run id hashes to log positions.
+
+It is rebuilt after a DuckDB upgrade, which may change the hash function.
+"""
 
 _FIND: Final = """
 SELECT raft_index, raft_pos FROM places WHERE id_hash = hash($id::VARCHAR)
@@ -20,6 +23,6 @@ SELECT raft_index, raft_pos FROM executions WHERE raft_index > $after AND id = $
 
 
 def places_of(db: duckdb.DuckDBPyConnection, execution_id: ExecutionId) -> list[tuple[int, int]]:
-    """Entries and positions of rows that may be those of an execution; compare the id, too."""
+    """Return the log positions of rows that may belong to a run. Callers must check the id."""
     values = {"id": execution_id, "after": progress(db, PLACES)}
     return db.execute(_FIND, values).fetchall()

@@ -1,4 +1,4 @@
-"""DuckDB's plan of a query as a small tree, and as text that people read."""
+"""Converts a DuckDB query plan to a compact tree and to readable text."""
 
 from __future__ import annotations
 
@@ -15,12 +15,13 @@ Node = dict[str, Any]
 
 
 def plan_document(raw: Any) -> Node:
-    """The plan of what `EXPLAIN (FORMAT json)` answers, with or without ANALYZE.
+    """Convert the output of `EXPLAIN (FORMAT json)`, with or without ANALYZE, to a document.
 
     Returns:
-        `tree`: nodes of `name`, `detail` (texts by name), `rows` (read or made; None unless it was
-        run), `rows_estimated`, `time_ms` (likewise) and `children`; `text`: the same, indented;
-        `time_ms`: in all, None unless it was run.
+        A document with `tree`, `text` and `time_ms`. Each node of `tree` has `name`, `detail`
+        (texts by name), `rows` (read or produced), `rows_estimated`, `time_ms` and `children`.
+        `text` is the same tree as indented text, and `time_ms` is the total time. `rows` and
+        `time_ms` are None unless the query was run.
     """
     analyzed = isinstance(raw, dict)
     roots = raw["operator"] if analyzed else raw

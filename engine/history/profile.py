@@ -1,4 +1,4 @@
-"""Statistics of each job by hour of its week, kept up to date as executions arrive."""
+"""Statistics of each job by hour of the week, updated as runs finish."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Sums:
-    """Count, mean, sum of squared deviations from it, smallest and largest; milliseconds."""
+    """Count, mean, sum of squared deviations, minimum and maximum of durations in ms."""
 
     count: int
     mean: float | None
@@ -31,14 +31,14 @@ class Sums:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HourOfWeek:
-    """What the scheduled runs of a job due in one hour of its week came to.
+    """Statistics of a job's scheduled runs that were due in one hour of the week.
 
     Attributes:
-        hour: 0 is Monday 00:00 on the job's clock, 167 Sunday 23:00.
-        runs: runs that ended as success, failed or unknown.
-        failed: those that did not end as success.
-        duration: of those that began.
-        lateness: of those that began; its `least` is not kept.
+        hour: 0 is Monday 00:00 in the job's time zone, and 167 is Sunday 23:00.
+        runs: the number of runs that ended as success, failed or unknown.
+        failed: the number of those that did not succeed.
+        duration: the durations of the runs that started.
+        lateness: the lateness of the runs that started; `least` is not stored.
     """
 
     hour: int
@@ -49,7 +49,7 @@ class HourOfWeek:
 
 
 def week_profile(history: Readable, job_id: JobId) -> list[HourOfWeek]:
-    """The hours of a job's week that had runs, as of the newest durable row."""
+    """Return a job's statistics for each hour of the week with runs, from all durable rows."""
     with history.cursor() as db, one_moment(db):
         values = _values(db, progress(db, WEEK_PROFILES), history.watermark, job_id)
         query = up_to_date(WEEK_PROFILES, "job_id = $job_id") + sql("profile_merge")
@@ -60,7 +60,10 @@ def week_profile(history: Readable, job_id: JobId) -> list[HourOfWeek]:
 def _values(
     db: duckdb.DuckDBPyConnection, after: int, upto: int, job_id: JobId | None = None
 ) -> dict[str, Any]:
-    """The entries, and the clocks of the jobs that ran; of each version in a temporary table."""
+    """Return the week profile query's parameters: the entry range and time zone offsets.
+
+    The time zone of each job version that ran is also stored in a temporary table.
+    """
     chosen = {"after": after, "upto": upto, "job_id": job_id}
     first, last = db.execute(sql("profile_span"), chosen).fetchall()[0]
     db.execute(sql("profile_clocks"), chosen)
@@ -76,10 +79,10 @@ def _values(
 
 def _stretches(zone: str, first: Instant, last: Instant) -> list[tuple[int, int, int]]:
     try:
-        found = find_zone(zone)
-    except InvalidDocument:  # a zone that this machine does not know any more
-        found = find_zone("UTC")
-    return found.stretches(first // SECOND_US, last // SECOND_US)
+        time_zone = find_zone(zone)
+    except InvalidDocument:  # this machine no longer knows the zone
+        time_zone = find_zone("UTC")
+    return time_zone.stretches(first // SECOND_US, last // SECOND_US)
 
 
 def _hour(row: tuple[Any, ...]) -> HourOfWeek:
@@ -95,5 +98,6 @@ def _hour(row: tuple[Any, ...]) -> HourOfWeek:
 WEEK_PROFILES: Final = Derived(
     table="week_profiles",
     values=_values,
-    united="WITH parts AS (SELECT * FROM week_profiles) " + sql("profile_merge"),  # noqa: S608  # our own text
+    # trusted SQL
+    united="WITH parts AS (SELECT * FROM week_profiles) " + sql("profile_merge"),  # noqa: S608
 )

@@ -28,18 +28,18 @@ TABLES: Final = {
     **{table.name: Table(table.name, "", (*table.columns, DAY)) for table in STORED},
     JOBS.name: JOBS,
 }
-"""The tables that are read from files. `steps` is a view of `attempts`."""
+"""The published tables that are read from files. `steps` is a view of `attempts`."""
 PUBLISHED: Final = frozenset({*TABLES, STEPS.name})
 STREAM_BATCH_ROWS: Final = 8192
 
 
 class PublishedTables:
-    """The databases of one SQL worker.
+    """The DuckDB databases in which one SQL worker runs users' queries.
 
     Args:
         export_dir: the folder of the exported segments.
-        seconds_max: time limit of a query.
-        memory_mb: memory limit of each database.
+        seconds_max: the time limit of a query.
+        memory_mb: the memory limit of each database.
     """
 
     def __init__(self, export_dir: Path, seconds_max: float, memory_mb: int) -> None:
@@ -49,7 +49,7 @@ class PublishedTables:
         self._isolated: duckdb.DuckDBPyConnection | None = None
 
     def close(self) -> None:
-        """Close the databases."""
+        """Close the SQL worker's databases."""
         self._files.close()
         if self._isolated is not None:
             self._isolated.close()
@@ -61,11 +61,12 @@ class PublishedTables:
         conditions: Mapping[str, str] | None = None,
         older: Sequence[Path] = (),
     ) -> Iterator[duckdb.DuckDBPyConnection]:
-        """A cursor with the named tables and no others.
+        """Provide a DuckDB cursor that has the named tables and no others.
 
         Args:
-            names: published tables.
-            conditions: the SQL condition for the visible rows of each table; None if all are.
+            names: the published tables to provide.
+            conditions: the SQL condition for the visible rows of each table; None if all are
+                visible.
             older: files with attempts that were fetched from cold storage.
         """
         stored = {ATTEMPTS.name if name == STEPS.name else name for name in names}
@@ -85,13 +86,13 @@ class PublishedTables:
             yield cursor
 
     def _isolated_database(self) -> duckdb.DuckDBPyConnection:
-        """The database for restricted callers. It can read only the empty files of `reach.py`."""
+        """Return the database for restricted callers. It can read only empty placeholders."""
         if self._isolated is None:
             self._isolated = self._connect(self._export_dir / FOLDER / NONE)
         return self._isolated
 
     def _select(self, name: str, older: Sequence[Path] = ()) -> str:
-        """The query for all rows of a table, from the segments that count now."""
+        """Return the query for all rows of a published table, from its current segments."""
         table = TABLES[name]
         if table is JOBS:
             file = self._export_dir / name / "jobs.parquet"
@@ -103,10 +104,11 @@ class PublishedTables:
             nulls = ", ".join(f'NULL::{column.type} AS "{column.name}"' for column in table.columns)
             return f"SELECT {nulls} WHERE false"
         files = ", ".join(_quoted(str(path)) for path in paths)
-        return f"SELECT {_columns(table)} FROM read_parquet([{files}]{options})"  # noqa: S608  # our own names
+        # trusted table names
+        return f"SELECT {_columns(table)} FROM read_parquet([{files}]{options})"  # noqa: S608
 
     def _filter(self, source: str, condition: str) -> str:
-        """The query for the rows that meet a condition, which may refer to `executions`."""
+        """Return the query for the rows that meet a condition, which may refer to `executions`."""
         query = f"FROM ({source}) WHERE {condition}"
         if EXECUTIONS.name in condition:
             return f"WITH executions AS ({self._select(EXECUTIONS.name)}) {query}"
@@ -115,12 +117,13 @@ class PublishedTables:
     def _reader(
         self, query: str, stack: ExitStack
     ) -> Callable[[Sequence[str]], pa.RecordBatchReader]:
-        """A function that streams some columns of a query, until `stack` is closed."""
+        """Return a function that streams some columns of a query until `stack` is closed."""
 
         def read(columns: Sequence[str]) -> pa.RecordBatchReader:
             cursor = stack.enter_context(self._files.cursor())
             names = ", ".join(f'"{name}"' for name in columns)
-            return cursor.sql(f"SELECT {names} FROM ({query})").to_arrow_reader(STREAM_BATCH_ROWS)  # noqa: S608  # our own text
+            # trusted SQL
+            return cursor.sql(f"SELECT {names} FROM ({query})").to_arrow_reader(STREAM_BATCH_ROWS)  # noqa: S608
 
         return read
 
@@ -136,11 +139,11 @@ def _stream(
     name = f"visible_{table.name}"
     cursor.register(name, RowStream(table.arrow, read))
     # OFFSET keeps DuckDB from passing the user's filters to the stream.
-    return f"SELECT {_columns(table)} FROM {name} OFFSET 0"  # noqa: S608  # our own names
+    return f"SELECT {_columns(table)} FROM {name} OFFSET 0"  # noqa: S608  # trusted table names
 
 
 def _columns(table: Table) -> str:
-    """The select list of a table. JSON needs a cast, because Arrow carries it as text."""
+    """Return the select list of a table. JSON needs a cast, because Arrow carries it as text."""
     return ", ".join(
         f'"{column.name}"::JSON AS "{column.name}"' if column.type == "JSON" else f'"{column.name}"'
         for column in table.columns
@@ -148,7 +151,7 @@ def _columns(table: Table) -> str:
 
 
 def _connect(folder: Path, seconds_max: float, memory_mb: int) -> duckdb.DuckDBPyConnection:
-    """An in-memory database with a locked configuration that can read one folder."""
+    """Open an in-memory database with a locked configuration that can read only one folder."""
     db = duckdb.connect(
         ":memory:",
         config={

@@ -1,7 +1,7 @@
-"""The questions that the history answers, in the shapes that the REST API gives away.
+"""History queries that return results in the formats of the REST API.
 
-Every call uses a cursor of its own, so any thread may ask at any time; readers never wait for the
-writer. Only what is over is here: open executions are in the replicated state.
+Every call uses its own cursor, so any thread may query at any time, and readers never wait for the
+writer. The history contains only finished runs; unfinished ones are in the replicated state.
 """
 
 from __future__ import annotations
@@ -45,12 +45,12 @@ _COLUMNS: Final = (
     "epoch_us(completed_at), lateness_ms, attempts, status_code, response, error, node_id, "
     "replay_of, url, method, fires"
 )
-_STARTED, _COMPLETED = 12, 13  # the places of started_at and completed_at in _COLUMNS
+_STARTED, _COMPLETED = 12, 13  # indexes of started_at and completed_at in _COLUMNS
 _NEWEST_FIRST: Final = "completed_at DESC, raft_index DESC, raft_pos DESC"
-"""By the end, not by the log: an import brings executions that ended long ago."""
+"""Sort order for runs: by end time, not log order, because imports add runs that ended long ago."""
 _CURSOR: Final = re.compile(r"[0-9]{1,18}:[0-9]{1,18}:[0-9]{1,9}")
 _WORDED: Final = ("job_name", "reason", "error")
-"""DuckDB looks for a word in each different text of these once, and in each id."""
+"""Columns that a word search covers, besides the id. DuckDB scans each distinct text once."""
 _IN_IDS: Final = re.compile(r"[ex_0-9a-f]+")
 _BEFORE: Final = (
     "completed_at <= make_timestamp(?) "
@@ -59,7 +59,7 @@ _BEFORE: Final = (
 
 
 class Queries:
-    """Reads of one node's history; see `History.wait_for` to read one's own writes."""
+    """Queries on one node's history. Use `History.wait_for` to read your own writes."""
 
     def __init__(self, history: Readable) -> None:
         self._history = history
@@ -78,46 +78,49 @@ class Queries:
         cursor: str | None = None,
         offset: int = 0,
     ) -> tuple[list[Document], str | None, int]:
-        """Finished executions, newest end first.
+        """Return a page of finished runs, most recently finished first.
 
         Args:
-            status: one status, or several, as a sequence or separated by commas.
-            since_us: only those completed at this instant or later.
-            until_us: only those completed before this instant.
-            words: all in the job's name, the reason, the error or the id; in small letters.
-            limit: rows of a page, 1 to 1000.
-            cursor: what the page before gave; it stays right while new rows come in.
-            offset: so many rows are skipped.
+            status: one status, or several as a sequence or separated by commas.
+            since_us: only runs that finished at this time or later.
+            until_us: only runs that finished before this time.
+            words: lower-case words that must each appear in the job's name, the reason, the error
+                or the id.
+            limit: the page size, from 1 to 1000.
+            cursor: the cursor from the previous page. It stays valid while new rows arrive.
+            offset: the number of rows to skip.
 
         Returns:
-            (executions, the next page's cursor or None, rows that match on all pages).
+            The runs, the next page's cursor or None, and the number of matches on all pages.
 
         Raises:
-            InvalidDocument: the cursor is none of ours.
+            InvalidDocument: the cursor is not valid.
         """
-        where, values = ["true"], list[Any]()
+        conditions, values = ["true"], list[Any]()
         for column, value in (("job_id", job_id), ("namespace", namespace)):
             if value is not None:
-                where.append(f"{column} = ?")
+                conditions.append(f"{column} = ?")
                 values.append(value)
         if job_ids is not None:
-            where.append(f"job_id IN ({', '.join('?' * len(job_ids)) or 'NULL'})")
+            conditions.append(f"job_id IN ({', '.join('?' * len(job_ids)) or 'NULL'})")
             values.extend(job_ids)
         if status:
             names = status.split(",") if isinstance(status, str) else list(status)
-            where.append(f"status IN ({', '.join('?' * len(names))})")
+            conditions.append(f"status IN ({', '.join('?' * len(names))})")
             values.extend(name.strip() for name in names)
         if since_us is not None:
-            where.append("completed_at >= make_timestamp(?)")
+            conditions.append("completed_at >= make_timestamp(?)")
             values.append(since_us)
         if until_us is not None:
-            where.append("completed_at < make_timestamp(?)")
+            conditions.append("completed_at < make_timestamp(?)")
             values.append(until_us)
         for word in words:
-            places = [*_WORDED, "id"] if _IN_IDS.fullmatch(word) else _WORDED
-            where.append(f"({' OR '.join(f'contains(lower({place}), ?)' for place in places)})")
-            values += [word] * len(places)
-        condition = " AND ".join(where)
+            columns = [*_WORDED, "id"] if _IN_IDS.fullmatch(word) else _WORDED
+            conditions.append(
+                f"({' OR '.join(f'contains(lower({column}), ?)' for column in columns)})"
+            )
+            values += [word] * len(columns)
+        condition = " AND ".join(conditions)
         page, page_values = condition, list(values)
         if cursor:
             page += f" AND {_BEFORE}"
@@ -132,21 +135,21 @@ class Queries:
                 f"ORDER BY {_NEWEST_FIRST} LIMIT ? OFFSET ?",
                 [*page_values, limit + 1, offset],
             ).fetchall()
-            more = len(rows) > limit
+            has_more = len(rows) > limit
             rows = rows[:limit]
             documents = _documents(db, rows)
-        following = _cursor(rows[-1]) if more and rows else None
+        following = _cursor(rows[-1]) if has_more and rows else None
         return documents, following, int(counted[0]) if counted else 0
 
     def execution(self, execution_id: ExecutionId) -> Document | None:
-        """One finished execution with `attempts_detail`, or None."""
+        """Return one finished run with its `attempts_detail`, or None."""
         with self._history.cursor() as db:
             rows = [
                 row
-                for place in sorted(places_of(db, execution_id))
+                for position in sorted(places_of(db, execution_id))
                 for row in db.execute(
                     f"SELECT {_COLUMNS} FROM executions WHERE raft_index = ? AND raft_pos = ?",  # noqa: S608  # values are bound
-                    place,
+                    position,
                 ).fetchall()
                 if row[2] == execution_id
             ]
@@ -156,11 +159,11 @@ class Queries:
             started, completed = rows[-1][_STARTED], rows[-1][_COMPLETED]
             since = max(0, started - CLOCKS_APART_US) if started is not None else 0
             until = completed + CLOCKS_APART_US
-        wanted = document["attempts"]
-        return document | attempts_detail(self._history, execution_id, wanted, since, until)
+        attempt_count = document["attempts"]
+        return document | attempts_detail(self._history, execution_id, attempt_count, since, until)
 
     def replays_of(self, execution_id: ExecutionId, most: int) -> list[Document]:
-        """The finished replays of an execution, oldest first, at most so many."""
+        """Return up to `most` finished replays of a run, oldest first."""
         with self._history.cursor() as db:
             rows = db.execute(sql("replays_of"), {"id": execution_id, "most": most}).fetchall()
         return [{"id": row[0], "status": row[1], "scheduled_time": rfc3339(row[2])} for row in rows]
@@ -168,16 +171,16 @@ class Queries:
     def known(
         self, label: str, ids: Sequence[ExecutionId], through: int, wait_s: float
     ) -> tuple[int, dict[ExecutionId, Instant]]:
-        """Which of these executions were imported under `label` already, and when they ended.
+        """Return which of these runs were already imported under `label`, and when they ended.
 
         Args:
-            label: of the import.
-            ids: of executions.
-            through: a log entry that must be looked at too.
-            wait_s: seconds that its rows may take to arrive.
+            label: the label of the import.
+            ids: the ids of the runs.
+            through: a log entry that the result must include.
+            wait_s: how many seconds to wait for that entry's rows.
 
         Returns:
-            (the log entry up to which the answer holds, those of `ids` that are there).
+            The log entry up to which the result is valid, and the end time of each imported run.
 
         Raises:
             NotReady: the rows of `through` did not arrive in time.
@@ -186,37 +189,37 @@ class Queries:
             raise NotReady("this node's history is behind; retry after a moment")
         watermark = self._history.watermark
         with self._history.cursor() as db:
-            found = db.execute(
+            rows = db.execute(
                 "SELECT id, epoch_us(completed_at) FROM executions "
                 "WHERE node_id = ? AND id IN (SELECT unnest(?))",
                 [imported_by(label), list(ids)],
             ).fetchall()
-        return watermark, dict(found)
+        return watermark, dict(rows)
 
     def attempts(self, execution_id: ExecutionId) -> list[Document]:
-        """The finished attempts of an execution, open or over, first one first, with steps."""
+        """Return the finished attempts of a run in order, with steps. The run may be unfinished."""
         with self._history.cursor() as db:
             return attempts(db, execution_id, 0, FOREVER_US)
 
     def last_successes(self, jobs: Collection[JobId]) -> dict[JobId, Instant]:
-        """When the last successful run of each of some jobs ended; none of over a year ago."""
+        """Return when each job's last successful run ended, ignoring runs over a year old."""
         with self._history.cursor() as db:
             return dict(db.execute(sql("last_successes"), {"jobs": list(jobs)}).fetchall())
 
     def tallies(self, since_us: Instant) -> dict[JobId, tuple[int, int]]:
-        """How many scheduled runs of each job ended since an instant, and how many failed."""
+        """Return each job's number of finished and of failed scheduled runs since `since_us`."""
         with self._history.cursor() as db:
             rows = db.execute(sql("tallies"), {"since": since_us}).fetchall()
         return {job: (runs, failed) for job, runs, failed in rows}
 
     def versions(self, job_id: JobId) -> list[Document]:
-        """The versions of a job, newest first; also of a deleted one."""
+        """Return the versions of a job, newest first, even if the job has been deleted."""
         return self._versions(job_id, None)
 
     def version(self, job_id: JobId, number: int) -> Document | None:
-        """One version of a job, or None."""
-        found = self._versions(job_id, number)
-        return found[0] if found else None
+        """Return one version of a job, or None."""
+        versions = self._versions(job_id, number)
+        return versions[0] if versions else None
 
     def _versions(self, job_id: JobId, number: int | None) -> list[Document]:
         with self._history.cursor() as db:
@@ -234,17 +237,17 @@ class Queries:
         ]
 
     def overview(self, window_us: int, now_us: Instant, *, bars: bool = True) -> Document:
-        """The finished part of the overview of the last `window_us` microseconds.
+        """Return the cluster overview for the finished runs of the last `window_us` microseconds.
 
         Args:
-            window_us: its length.
-            now_us: its end.
-            bars: whether `timeline` is wanted; else it is empty.
+            window_us: the length of the window.
+            now_us: the end of the window.
+            bars: whether to fill in `timeline`; otherwise it is empty.
 
         Returns:
             counts, runs_per_minute, success_rate (0..1 or None), lateness_ms, series (61 aligned
-            buckets, oldest first), attention and timeline, as the REST API names them. Rates
-            count from the first run of the window, if that is later than its start.
+            buckets, oldest first), attention and timeline, as the REST API names them. Rates count
+            from the first run of the window, if that is later than its start.
         """
         bucket = max(1, window_us // BUCKETS)
         start = (now_us - window_us) // bucket * bucket
@@ -300,11 +303,11 @@ class Queries:
         }
 
     def job_runs(self, job_id: JobId, most: int) -> pa.Table:
-        """The latest `most` scheduled runs of a job, oldest first; see `sql/job_runs.sql`."""
+        """Return the latest `most` scheduled runs of a job as an Arrow table, oldest first."""
         return self.runs_of_jobs([job_id], most)
 
     def job_hours(self, job_id: JobId, most: int) -> pa.Table:
-        """The latest `most` hours in which a job ran, oldest first; see `sql/job_hours.sql`."""
+        """Return the latest `most` hours in which a job ran as an Arrow table, oldest first."""
         values = {"jobs": [job_id], "most": most}
         with self._history.cursor() as db:
             table: pa.Table = db.sql(sql("job_hours"), params=values).to_arrow_table()
@@ -313,7 +316,10 @@ class Queries:
     def load_hours(
         self, job_id: JobId | None, since: Instant, until: Instant, known_by: Instant
     ) -> list[tuple[int, int, float, int, int]]:
-        """(hour since 1970, runs, busy seconds, jobs in it, jobs at all) of each busy hour."""
+        """Return the load of each hour that had runs, for one job or for all jobs.
+
+        Each row has the hour since 1970, runs, busy seconds, jobs in that hour, and jobs in total.
+        """
         values = {
             "jobs": None if job_id is None else [job_id],
             "since": since,
@@ -327,14 +333,14 @@ class Queries:
     def runs_of_jobs(
         self, job_ids: Sequence[JobId], most: int, *, with_injected: bool = False
     ) -> pa.Table:
-        """The latest `most` scheduled runs of each job, oldest first; see `sql/job_runs.sql`."""
+        """Return the latest `most` scheduled runs of each job as an Arrow table, oldest first."""
         values = {"jobs": list(job_ids), "most": most, "with_injected": with_injected}
         with self._history.cursor() as db:
             table: pa.Table = db.sql(sql("job_runs"), params=values).to_arrow_table()
         return table
 
     def job_quantiles(self, job_id: JobId) -> tuple[list[float] | None, list[float] | None]:
-        """Median, 90th, 95th and 99th percentile of a job's durations and latenesses; ms."""
+        """Return the p50, p90, p95 and p99 of a job's durations and of its lateness, in ms."""
         with self._history.cursor() as db:
             durations, latenesses = db.execute(sql("job_quantiles"), {"job_id": job_id}).fetchall()[
                 0
@@ -342,16 +348,19 @@ class Queries:
         return durations, latenesses
 
     def week_profile(self, job_id: JobId) -> list[HourOfWeek]:
-        """The hours of a job's week that had runs."""
+        """Return a job's statistics for each hour of the week that had runs."""
         return week_profile(self._history, job_id)
 
     def imported_job(self, ref: str) -> ImportedName | None:
-        """The job that only imported executions know, by its id or as namespace/name."""
+        """Return a job that exists only in imported runs, by its id or `namespace/name`."""
         with self._history.cursor() as db:
             return next(imported_names(db, [ref], ref), None)
 
     def job_stats(self, job_id: JobId, window_us: int, now_us: Instant) -> Document:
-        """What one job did in the last `window_us` microseconds; `series` is oldest first."""
+        """Return a job's statistics for the last `window_us` microseconds.
+
+        `series` is ordered oldest first.
+        """
         window = {"job_id": job_id, "since": now_us - window_us, "until": now_us}
         with self._history.cursor() as db:
             totals = db.execute(sql("job_totals"), window).fetchone()
@@ -379,16 +388,16 @@ class Queries:
     def lanes(
         self, window: Window, *, lanes_max: int, marks_max: int
     ) -> tuple[list[Document], int]:
-        """The lanes of a window, at most so many marks together, and how many lanes there are."""
+        """Return a timeline's lanes, with at most `marks_max` marks, and the total lane count."""
         return lanes(self._history, window, lanes_max=lanes_max, marks_max=marks_max)
 
     def calendar(self, year: Year) -> Document:
-        """What ran on the days of a year, and in the hours of its weeks."""
+        """Return run statistics for each day of a year and each hour of the week."""
         return calendar(self._history, year)
 
 
 def _documents(db: duckdb.DuckDBPyConnection, rows: list[tuple[Any, ...]]) -> list[Document]:
-    """Contract executions of rows of `_COLUMNS`, with their requests and replay counts."""
+    """Convert rows of `_COLUMNS` to API run documents, with requests and replay counts."""
     if not rows:
         return []
     ids = [row[2] for row in rows]
@@ -399,17 +408,17 @@ def _documents(db: duckdb.DuckDBPyConnection, rows: list[tuple[Any, ...]]) -> li
     }
     labels = labels_of(db, ids)
     keys = sorted({(row[3], row[6]) for row in rows})
-    found = db.execute(
+    request_rows = db.execute(
         sql("requests"),
         {
             "job_ids": sorted({job for job, _ in keys}),
             "keys": [f"{job}/{version}" for job, version in keys],
         },
     ).fetchall()
-    asked = {(row[0], row[1]): (row[2], row[4]) for row in found}
-    zones = {(row[0], row[1]): row[3] or "" for row in found}
+    requests = {(row[0], row[1]): (row[2], row[4]) for row in request_rows}
+    zones = {(row[0], row[1]): row[3] or "" for row in request_rows}
     return [
-        _document(row, asked.get((row[3], row[6]), (None, None)), replays, changes.get(row[2]))
+        _document(row, requests.get((row[3], row[6]), (None, None)), replays, changes.get(row[2]))
         | {"timezone": zones.get((row[3], row[6]), ""), "injected": labels.get((row[2], None))}
         for row in rows
     ]
@@ -453,24 +462,24 @@ def _document(
 def _request(
     url: str, method: str, webhook: str | None, dispatch: str | None, change: Document
 ) -> Document:
-    """What an execution asked: as its job's version said, which is JSON, and as it was changed."""
+    """Return a run's request: that of its job version (as JSON), with the run's changes."""
     target = orjson.loads(dispatch) if dispatch else {}
     if (kind := target.get("type", "report")) != "report":
-        other = {name: change[name] for name in APART if name in change}
-        options = target[kind] | other | change.get("options", {})
+        overrides = {name: change[name] for name in APART if name in change}
+        options = target[kind] | overrides | change.get("options", {})
         return asked_by_options(kind, url, method, options)
-    said = {"headers": {}, "body": ""} | (orjson.loads(webhook) if webhook else {}) | change
-    # Once more on reading: rows of earlier builds hold URLs and headers as they were written.
-    return request_document(url, method, said["headers"], said["body"])
+    request = {"headers": {}, "body": ""} | (orjson.loads(webhook) if webhook else {}) | change
+    # Redact again on reading, because rows from earlier builds have unredacted URLs and headers.
+    return request_document(url, method, request["headers"], request["body"])
 
 
 def _bucket(time_us: Instant, row: tuple[Any, ...] | None) -> Document:
-    success, failed, other, lateness = row or (0, 0, 0, None)
+    success, failed, other_count, lateness = row or (0, 0, 0, None)
     return {
         "time": rfc3339(time_us),
         "success": success,
         "failed": failed,
-        "other": other,
+        "other": other_count,
         "lateness_p95_ms": lateness,
     }
 
@@ -490,9 +499,11 @@ def _cursor(row: tuple[Any, ...]) -> str:
 
 
 def _parse_cursor(text: str) -> tuple[Instant, Instant, int, int]:
-    """The values of `_BEFORE`."""
+    """Parse a pagination cursor into the parameter values for `_BEFORE`."""
     if not _CURSOR.fullmatch(text):
-        problem = Problem("cursor", f"{text!r} is not a cursor", "take next_cursor of a page")
+        problem = Problem(
+            "cursor", f"{text!r} is not a cursor", "use the next_cursor of the previous page"
+        )
         raise InvalidDocument([problem])
     completed, index, position = map(int, text.split(":"))
     return completed, completed, index, position

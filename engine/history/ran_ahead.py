@@ -1,4 +1,4 @@
-"""What the history knows of a time that was wrong: whether it was, and what ran by it."""
+"""Queries the history after a wrong log time: whether it jumped, and what ran early."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ _NO_ENTRY: Final = 1 << 62
 
 
 class Ahead(NamedTuple):
-    """What a job's history holds of fire times to come.
+    """What a job's history records about fire times that are now in the future.
 
     Attributes:
-        open: the first fire time of each skip that was taken back, with the execution id of it.
-        ran: spans of those that ran, ascending and apart.
+        open: the first fire time and the run id of each skip that was undone.
+        ran: the spans of fire times that already ran, ascending and not overlapping.
     """
 
     open: tuple[tuple[Instant, ExecutionId], ...]
@@ -28,22 +28,25 @@ class Ahead(NamedTuple):
 
 
 class Past:
-    """Answers from one node's history."""
+    """The history queries that are needed to set the log's time back."""
 
     def __init__(self, history: Readable):
         self._history = history
 
     def stamps_around(self, at: Instant) -> tuple[Instant | None, Instant | None]:
-        """When the first entry after `at` was stamped, and before that the one before it."""
+        """Return the timestamps of the first log entry after a time and of the entry before it.
+
+        The earlier timestamp comes first.
+        """
         with self._history.cursor() as db:
-            given = {"at": at, "index": _NO_ENTRY}
-            before, after, _ = db.execute(sql("stamps_around"), given).fetchall()[0]
+            parameters = {"at": at, "index": _NO_ENTRY}
+            before, after, _ = db.execute(sql("stamps_around"), parameters).fetchall()[0]
         return before, after
 
     def ran_ahead(self, index: int, at: Instant, through: int) -> dict[JobId, Ahead] | None:
-        """By job, what ran beyond `at`, and the skips that entry `index` took back.
+        """Return each job's future fire times that already ran, and the skips undone by `index`.
 
-        None where this history does not reach the entry `through` yet.
+        Return None if this history has not reached the log entry `through` yet.
         """
         if not self._history.wait_for(through, WAIT_S):
             return None

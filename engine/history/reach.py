@@ -1,6 +1,7 @@
-"""How far back a question reaches: the days of old attempts that it would read.
+"""Determines which days of attempts in cold storage a SQL query would read.
 
-DuckDB's own plan says so, of a table that has an empty file for each day.
+The query is planned against a table with one empty placeholder file for each day, and DuckDB's plan
+shows which files it would scan.
 """
 
 from __future__ import annotations
@@ -16,27 +17,31 @@ from engine.history.schema import ATTEMPTS
 
 EMPTY: Final = "none.csv"
 _SCAN: Final = "READ_CSV"
-"""The only such scan in a plan: all else is Parquet, and people name no files."""
+"""Plan operator that scans the placeholders.
+
+All other files are Parquet, and users cannot name files.
+"""
 
 
 def empty_files(folder: Path, days: list[str]) -> list[Path]:
-    """The empty file of each day, as it was left by `leave_empty`."""
+    """Return the paths of the empty placeholder files that `leave_empty` made for these days."""
     return [folder / f"d={day}" / EMPTY for day in days]
 
 
 def leave_empty(folder: Path, day: str) -> None:
-    """Leave an empty file for a day."""
+    """Create the empty placeholder file for a day in cold storage."""
     (file,) = empty_files(folder, [day])
     file.parent.mkdir(parents=True, exist_ok=True)
     file.touch()
 
 
 def publish_empty(db: duckdb.DuckDBPyConnection, files: list[Path]) -> None:
-    """Have the table `attempts` be those files."""
+    """Define the `attempts` view over the empty placeholder files, for query planning."""
     names = ", ".join("'" + str(file).replace("'", "''") + "'" for file in files)
     columns = ", ".join(f'x::{column.type} AS "{column.name}"' for column in ATTEMPTS.columns)
     db.execute(
-        f"CREATE OR REPLACE TEMP VIEW attempts AS SELECT {columns}, d "  # noqa: S608  # our own names
+        # trusted table names
+        f"CREATE OR REPLACE TEMP VIEW attempts AS SELECT {columns}, d "  # noqa: S608
         f"FROM read_csv([{names}], "
         "columns={'x': 'VARCHAR'}, auto_detect=false, delim=',', quote='', escape='', "
         "new_line='\\n', hive_partitioning=true, hive_types={'d': DATE})"
@@ -44,14 +49,14 @@ def publish_empty(db: duckdb.DuckDBPyConnection, files: list[Path]) -> None:
 
 
 def days_read(
-    db: duckdb.DuckDBPyConnection, question: str, values: dict[str, Any], days: list[str]
+    db: duckdb.DuckDBPyConnection, query: str, values: dict[str, Any], days: list[str]
 ) -> list[str]:
-    """Those of the published days that a question would read."""
-    row = db.execute(f"EXPLAIN (FORMAT json)\n{question}", values).fetchone()
-    found: set[str] = set()
+    """Return those of the given days whose attempts a SQL query would read."""
+    row = db.execute(f"EXPLAIN (FORMAT json)\n{query}", values).fetchone()
+    scanned: set[str] = set()
     for scan in (scan for node in orjson.loads(row[1] if row else "[]") for scan in _scans(node)):
-        found.update(_kept(db, scan, days))
-    return sorted(found)
+        scanned.update(_kept(db, scan, days))
+    return sorted(scanned)
 
 
 def _scans(node: dict[str, Any]) -> Iterator[dict[str, Any]]:
@@ -62,14 +67,15 @@ def _scans(node: dict[str, Any]) -> Iterator[dict[str, Any]]:
 
 
 def _kept(db: duckdb.DuckDBPyConnection, scan: dict[str, Any], days: list[str]) -> list[str]:
-    """The days that pass the filter of a scan; all where it cannot be said for sure."""
+    """Return the days that pass a scan's file filter, or all days if that is uncertain."""
     condition = scan.get("File Filters")
     if not condition:
         return days
     text = condition if isinstance(condition, str) else " AND ".join(condition)
     try:
         rows = db.execute(
-            f"SELECT d::VARCHAR FROM (SELECT unnest($days::DATE[]) AS d) WHERE {text}",  # noqa: S608  # of a question that was let in
+            # from a validated query
+            f"SELECT d::VARCHAR FROM (SELECT unnest($days::DATE[]) AS d) WHERE {text}",  # noqa: S608
             {"days": days},
         ).fetchall()
     except duckdb.Error:

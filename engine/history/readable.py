@@ -1,4 +1,4 @@
-"""A history that one may ask: the node's own, or what somebody may see of it."""
+"""Read interface to the history: a node's whole history, or the part a caller may see."""
 
 from __future__ import annotations
 
@@ -17,79 +17,85 @@ HIDDEN: Final = {
     "load_hours": "false",
     "derived": "name NOT LIKE 'load%'",
 }
-"""Sums over all namespaces: they are made anew from the rows that somebody sees."""
+"""Row conditions that hide cluster-wide aggregates, which are recomputed from visible rows."""
 SEEN: Final = (*(table.name for table in STORED), "week_profiles")
-"""Tables of which somebody may see some rows."""
+"""The history tables whose rows are filtered by what the caller may see."""
 COLUMNS: Final = {"job_versions": "*, rowid"}
-"""A view has no `rowid` unless it selects it. `profile_clocks.sql` needs this one."""
+"""Select lists of views that need `rowid`, which a view only has if it selects it.
+
+The `profile_clocks` query needs this one.
+"""
 
 
 class Readable(Protocol):
-    """What every reader of the past needs; see `History`."""
+    """Read access to the history, as provided by `History`."""
 
     @property
     def watermark(self) -> int:
-        """The log entry up to which all rows are here."""
+        """The Raft log index up to which the history has all rows."""
         ...
 
     @property
     def sizes(self) -> Mapping[str, int]:
-        """The text of the runs of namespaces with a quota of it, in bytes."""
+        """The size in bytes of the stored run text of each namespace that has a history quota."""
         ...
 
     @property
     def elsewhere(self) -> Elsewhere:
-        """What is no longer in the tables, and not gone."""
+        """The cache of the history that has moved from the local tables to cold storage."""
         ...
 
     def wait_for(self, index: int, timeout_s: float) -> bool:
-        """Whether the rows of an entry arrive within so long."""
+        """Wait up to `timeout_s` for a log entry's rows, and return whether they arrived."""
         ...
 
     def cursor(self) -> AbstractContextManager[duckdb.DuckDBPyConnection]:
-        """A cursor of its own for one thread and one piece of work."""
+        """Provide a new database cursor for one thread and one unit of work."""
         ...
 
 
 class VisibleHistory:
-    """What somebody may see of the past: a reader's own views hide the tables of the file.
+    """The part of the history that one caller may see.
+
+    Each cursor has temporary views that filter and hide the real tables.
 
     Args:
-        whole: the node's history.
-        sight: of whoever reads.
+        history: the node's whole history.
+        sight: what the caller may see.
     """
 
-    def __init__(self, whole: Readable, sight: Sight):
-        self._whole = whole
+    def __init__(self, history: Readable, sight: Sight):
+        self._whole = history
         rows = {name: sight.rows(name) for name in SEEN}
         self._views = [
-            f"CREATE TEMP VIEW {name} AS SELECT {COLUMNS.get(name, '*')} "  # noqa: S608  # our own text
+            # trusted SQL
+            f"CREATE TEMP VIEW {name} AS SELECT {COLUMNS.get(name, '*')} "  # noqa: S608
             f"FROM h.main.{name} WHERE {condition}"
             for name, condition in (rows | HIDDEN).items()
         ]
 
     @property
     def watermark(self) -> int:
-        """As in `Readable`."""
+        """The Raft log index up to which the history has all rows."""
         return self._whole.watermark
 
     @property
     def sizes(self) -> Mapping[str, int]:
-        """As in `Readable`; to be asked for what somebody sees."""
+        """Stored text size by namespace. It is unfiltered, so look up only visible namespaces."""
         return self._whole.sizes
 
     @property
     def elsewhere(self) -> Elsewhere:
-        """As in `Readable`; to be asked for runs that somebody sees."""
+        """The cold storage cache. It is unfiltered, so use it only for runs the caller may see."""
         return self._whole.elsewhere
 
     def wait_for(self, index: int, timeout_s: float) -> bool:
-        """As in `Readable`."""
+        """Wait up to `timeout_s` for a log entry's rows, and return whether they arrived."""
         return self._whole.wait_for(index, timeout_s)
 
     @contextmanager
     def cursor(self) -> Iterator[duckdb.DuckDBPyConnection]:
-        """As in `Readable`."""
+        """Provide a database cursor on which tables have only the rows the caller may see."""
         with self._whole.cursor() as cursor:
             for view in self._views:
                 cursor.execute(view)

@@ -1,4 +1,4 @@
-"""Reads the exported segments, for processes beside the node: finished runs as Arrow tables."""
+"""Reads finished runs from the exported Parquet segments, for processes outside the node."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from engine.model.finding import Finding, FindingState
 MEMORY_MB: Final = 512
 FAILURES_MAX: Final = 20_000
 TABLES: Final = ("executions", "injections")
-"""In the reverse order of their export."""
+"""The exported tables that the reader opens, in the reverse of their export order."""
 TRIES: Final = 3
 T = TypeVar("T")
 
 
 class FailureRow(NamedTuple):
-    """A run that failed; `at_us` is its fire time."""
+    """A failed run. `at_us` is its fire time."""
 
     job_id: JobId
     execution_id: ExecutionId
@@ -36,15 +36,17 @@ class FailureRow(NamedTuple):
 
 Rows: TypeAlias = list[tuple[Any, ...]]
 Ask: TypeAlias = Callable[[str], Rows]
-"""A named query over the chosen runs, as rows."""
+"""Function that runs a named SQL query over the selected runs and returns its rows."""
 
 
 class SegmentReader:
-    """Questions over `export/`, at most some seconds behind the node; holds no file open.
+    """Queries the exported history, which lags the node by a few seconds at most.
+
+    It keeps no files open between queries.
 
     Args:
-        export_dir: the node's `export/`.
-        rows: the SQL condition of the executions that whoever asks may see.
+        export_dir: the node's `export/` directory.
+        rows: the SQL condition for the runs that the caller may see.
     """
 
     def __init__(self, export_dir: Path, rows: str = "true"):
@@ -52,24 +54,24 @@ class SegmentReader:
         self._rows = rows
 
     def jobs_with_runs_after(self, raft_index: int) -> tuple[list[JobId], int]:
-        """The jobs of which runs ended in entries after that one, and the newest entry there is."""
+        """Return the jobs with runs that finished after a log entry, and the newest such entry."""
         values = {"after": raft_index}
         rows = self._ask(lambda db: db.execute(sql("jobs_after"), values).fetchall())
         newest = max((int(row[1]) for row in rows), default=raft_index)
         return [str(row[0]) for row in rows], newest
 
     def runs(self, job_ids: Sequence[JobId], most: int) -> pa.Table:
-        """The latest `most` runs of each job that no experiment affected; see `job_runs.sql`."""
+        """Return the latest `most` runs of each job that no chaos experiment affected."""
         values = {"jobs": list(job_ids), "most": most, "with_injected": False}
         return self._ask(lambda db: db.sql(sql("job_runs"), params=values).to_arrow_table())
 
     def job_hours(self, job_ids: Sequence[JobId], most: int) -> pa.Table:
-        """The latest `most` hours in which each of the jobs ran, oldest first: `job_hours`."""
+        """Return the latest `most` hours in which each of the jobs ran, oldest first."""
         values = {"jobs": list(job_ids), "most": most}
         return self._ask(lambda db: db.sql(sql("job_hours"), params=values).to_arrow_table())
 
     def findings(self) -> list[Finding]:
-        """Every finding that was ever recorded, as people and the analyst left it."""
+        """Return every recorded anomaly, in the state that users or the detector last gave it."""
         paths = [str(path) for path in live_paths(self._export_dir, "findings")]
         if not paths:
             return []
@@ -83,7 +85,7 @@ class SegmentReader:
     def load_hours(
         self, job_ids: Sequence[JobId] | None, since: Instant, until: Instant, known_by: Instant
     ) -> pa.Table:
-        """Runs and busy seconds by hour, of jobs or of the cluster; see `sql/load_hours.sql`."""
+        """Return the runs and busy seconds of each hour, for some jobs or the whole cluster."""
         values = {
             "jobs": None if job_ids is None else list(job_ids),
             "since": since,
@@ -93,13 +95,13 @@ class SegmentReader:
         return self._ask(lambda db: db.sql(sql("load_hours"), params=values).to_arrow_table())
 
     def busiest(self, since: Instant, until: Instant) -> list[JobId]:
-        """The jobs that ran, those with the most runs first."""
+        """Return the jobs that ran in a time window, those with the most runs first."""
         values = {"since": since, "until": until}
         rows = self._ask(lambda db: db.execute(sql("busiest"), values).fetchall())
         return [str(row[0]) for row in rows]
 
     def failures(self, since_us: Instant) -> tuple[list[FailureRow], dict[JobId, float]]:
-        """Scheduled runs due since then that failed, oldest first, and each job's failure rate."""
+        """Return failed scheduled runs due since a time, oldest first, and failure rates by job."""
         since = {"since": since_us}
         values = {**since, "most": FAILURES_MAX}
         rows = self._ask(lambda db: db.execute(sql("failures"), values).fetchall())
@@ -107,29 +109,32 @@ class SegmentReader:
         return [FailureRow(*row) for row in rows], {str(job): float(rate) for job, rate in rates}
 
     def imported(self, job_ids: Sequence[JobId]) -> dict[JobId, ImportedName]:
-        """Those of the jobs that only their imported executions know."""
+        """Return those of the given jobs that exist only in imported runs."""
         names = self._ask(lambda db: list(imported_names(db, job_ids)))
-        return {one.id: one for one in names}
+        return {job.id: job for job in names}
 
     def _ask(self, question: Callable[[duckdb.DuckDBPyConnection], T]) -> T:
-        """The answer of segments that are there: a merge may take files away while one asks."""
+        """Run a query on the current segments, retrying if a merge removes files meanwhile."""
         for _ in range(TRIES - 1):
             with contextlib.suppress(duckdb.IOException), self._open() as db:
                 return question(db)
         with self._open() as db:
             return question(db)
 
-    def choose(self, selection: Mapping[str, Any], tell: Callable[[Ask], T]) -> T:
-        """Choose runs once and tell something of them: `report_runs.sql` names the keys."""
+    def choose(self, selection: Mapping[str, Any], summarize: Callable[[Ask], T]) -> T:
+        """Select runs once, then pass a query runner over them to a function and return its result.
+
+        The keys of `selection` are the parameters of the `report_runs` query.
+        """
 
         def chosen(db: duckdb.DuckDBPyConnection) -> T:
             db.execute(sql("report_runs"), dict(selection))
-            return tell(lambda name: db.execute(sql(name)).fetchall())
+            return summarize(lambda name: db.execute(sql(name)).fetchall())
 
         return self._ask(chosen)
 
     def reached(self) -> tuple[int, Instant]:
-        """The newest entry that the segments hold, and the moment that they show, us UTC."""
+        """Return the last exported log index and the time of that export, in microseconds UTC."""
         return progress(self._export_dir)
 
     @contextlib.contextmanager
@@ -138,18 +143,18 @@ class SegmentReader:
             for table in TABLES:
                 paths = [str(path) for path in live_paths(self._export_dir, table)]
                 if paths:
-                    found = db.read_parquet(paths, union_by_name=True)
-                    found.filter(self._rows).create_view(table)
+                    relation = db.read_parquet(paths, union_by_name=True)
+                    relation.filter(self._rows).create_view(table)
                 else:
                     db.execute(sql(f"no_{table}"))
             yield db
 
 
 def _finding(row: tuple[Any, ...]) -> Finding:
-    *_, state, by, note = row
+    *_, state, author, note = row
     names = (
         *("id", "job_id", "detector", "signal", "first_us", "last_us", "runs", "score"),
         *("value", "low", "high", "unit", "execution_id", "evidence"),
     )
-    known = dict(zip(names, row, strict=False))
-    return Finding(**known, state=FindingState(state), by=by, note=note)
+    fields = dict(zip(names, row, strict=False))
+    return Finding(**fields, state=FindingState(state), by=author, note=note)

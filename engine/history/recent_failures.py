@@ -1,4 +1,4 @@
-"""The latest failed and missed runs of each job."""
+"""Queries the latest failed and missed runs of each job."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from engine.history.sqlfiles import sql
 
 
 class PastFailure(NamedTuple):
-    """A run that failed, or with the status `skipped` a fire time that was missed."""
+    """A failed run, or a missed fire time if its status is `skipped`."""
 
     job_id: JobId
     execution_id: ExecutionId
@@ -25,9 +25,9 @@ class PastFailure(NamedTuple):
 
 
 def recent_failures(history: Readable, since_us: Instant, through: int) -> list[PastFailure] | None:
-    """The failures from an instant up to the log entry `through`, oldest first.
+    """Return the failures from `since_us` up to the log entry `through`, oldest first.
 
-    Returns None while the history does not have that entry.
+    Return None while the history does not have that entry.
     """
     if history.watermark < through:
         return None

@@ -1,4 +1,4 @@
-"""How a job failed of late, and how soon it went well again."""
+"""Queries a job's recent failures and how soon its target recovered from each."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from engine.history.sqlfiles import sql
 
 
 class Failed(NamedTuple):
-    """A run that failed.
+    """A failed run and the time at which its target recovered.
 
-    `good_us` is when its target did well again, for this job or another; None where the job's next
-    run failed, too, or is still to come.
+    `good_us` is when the target next succeeded, for this job or another. It is None if the job's
+    next run also failed or has not happened yet.
     """
 
     id: ExecutionId
@@ -30,15 +30,15 @@ class Failed(NamedTuple):
 def failures_of(
     history: Readable, job_id: JobId, host: str, since_us: Instant, most: int
 ) -> list[Failed]:
-    """The latest failures of a job since then, whatever started them, the newest first.
+    """Return a job's latest failed runs, however they were triggered, newest first.
 
     Args:
-        history: of this node.
-        job_id: whose failures.
-        host: what the addresses of all jobs begin with that call the same; empty for none.
-        since_us: how far to look back.
-        most: so many at most.
+        history: this node's history.
+        job_id: the job whose failures to return.
+        host: the URL prefix shared by all jobs that call the same target; empty for none.
+        since_us: the earliest time to consider.
+        most: the maximum number of failures.
     """
-    given = {"job_id": job_id, "host": host, "since": since_us, "most": most}
+    parameters = {"job_id": job_id, "host": host, "since": since_us, "most": most}
     with history.cursor() as db:
-        return [Failed(*row) for row in db.execute(sql("recoveries"), given).fetchall()]
+        return [Failed(*row) for row in db.execute(sql("recoveries"), parameters).fetchall()]

@@ -1,4 +1,4 @@
-"""What jobs that run elsewhere reported: their pings, read back from their runs."""
+"""Reads the pings of heartbeat jobs, which run outside Chronos, from their recorded runs."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from engine.model.targets.heartbeat import UNREPORTED
 
 
 class Reported(NamedTuple):
-    """What is known of a job by its reports.
+    """Summary of the pings that a heartbeat job has sent.
 
     Attributes:
-        pings: how many came that began or ended a run which is over.
+        pings: the number of pings that started or ended a run that is now finished.
         last_us: when the last run was reported to have ended.
-        duration_ms: how long that took, where its start was reported, too.
-        is_up: whether the last run that was expected went well; None before there was any.
+        duration_ms: how long that run took, if its start was also reported.
+        is_up: whether the last expected run succeeded; None before the first one.
     """
 
     pings: int = 0
@@ -28,7 +28,7 @@ class Reported(NamedTuple):
 
 
 class Run(NamedTuple):
-    """A run that is over, by its pings; `is_reported` says whether its end was one."""
+    """A finished run of a heartbeat job. `is_reported` is set if a ping ended it."""
 
     started_us: Instant | None
     ended_us: Instant
@@ -40,7 +40,7 @@ class Run(NamedTuple):
 
 
 def reported(history: Readable, jobs: Collection[JobId]) -> dict[JobId, Reported]:
-    """What is known of each of these jobs; those of which nothing is are left out."""
+    """Return the ping summary of each heartbeat job, omitting jobs that have no data."""
     with history.cursor() as db:
         rows = db.execute(
             sql("reported"), {"jobs": list(jobs), "unreported": UNREPORTED}
@@ -49,7 +49,7 @@ def reported(history: Readable, jobs: Collection[JobId]) -> dict[JobId, Reported
 
 
 def reported_runs(history: Readable, job_id: JobId, most: int) -> list[Run]:
-    """The latest runs of a job, newest first."""
+    """Return the latest runs of a heartbeat job, newest first."""
     with history.cursor() as db:
         rows = db.execute(
             sql("reported_runs"), {"job_id": job_id, "most": most, "unreported": UNREPORTED}
@@ -60,7 +60,7 @@ def reported_runs(history: Readable, job_id: JobId, most: int) -> list[Run]:
 def turns(
     history: Readable, job_id: JobId, since: Instant, until: Instant
 ) -> list[tuple[Instant, bool]]:
-    """When a job began to fail, or to be missed, and when it went well again (True)."""
+    """Return the times at which a job began to fail or be missed (False) or recovered (True)."""
     values = {"job_id": job_id, "since": since, "until": until}
     with history.cursor() as db:
         return db.execute(sql("turns"), values).fetchall()

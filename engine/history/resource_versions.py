@@ -1,4 +1,4 @@
-"""What a thing of any kind was before; each time that it is created, its versions begin anew."""
+"""Reads the earlier versions of a resource. Versions restart each time it is created."""
 
 from __future__ import annotations
 
@@ -13,31 +13,31 @@ from engine.model.job import Document
 
 
 class Past(NamedTuple):
-    """The versions of a resource, newest first; and who deleted it, where it is gone."""
+    """The versions of a resource, newest first, and who deleted it if it no longer exists."""
 
     versions: list[Document]
     deleted: Document | None
 
 
 def past_of(history: Readable, key: str) -> Past:
-    """What became of the resource of a key; see `key_of`."""
+    """Return the version history of the resource with this key (see `key_of`)."""
     kind, namespace, name = key.split("/")
     with history.cursor() as db:
         rows = db.execute(
             sql("resource_versions"), {"kind": kind, "namespace": namespace, "name": name}
         ).fetchall()
     versions, deleted = list[Document](), None
-    for change, version, config, fields, at, by, comment in rows:
+    for change, version, config, fields, recorded_us, author, comment in rows:
         if change == "deleted":
-            deleted = {"at": rfc3339(at), "by": by, "comment": comment}
+            deleted = {"at": rfc3339(recorded_us), "by": author, "comment": comment}
             continue
         versions.append(
             {
                 "version": version,
                 "config": orjson.loads(config),
                 "fields": orjson.loads(fields),
-                "created_at": rfc3339(at),
-                "created_by": by,
+                "created_at": rfc3339(recorded_us),
+                "created_by": author,
                 "comment": comment,
             }
         )

@@ -1,12 +1,13 @@
-"""How long runs are kept.
+"""Retention: deletes runs from the history once they are old enough.
 
-What has outlived that leaves the tables, what is derived of them, and the exported files; where an
-archive is named, it lies there as Parquet afterwards. Whole days go, by the day on which a row was
-written down. `expiry.py` says which rows of each table go.
+Expired rows are removed from the tables, the derived tables and the exported files. If an archive
+is configured, they are first written there as Parquet. Whole days are removed, by the day on which
+a row was recorded.
 
-Nothing goes by a time that is new: a clock that leapt ahead for an hour must not empty the history.
+Nothing is deleted until the clock has been stable, so that a clock that jumps ahead for an hour
+cannot empty the history.
 
-Each step may be repeated. Rows are archived first, then deleted, and their exported files are
+Each step is safe to repeat. Rows are archived first, then deleted, and their exported files are
 rewritten last, so the files never lack a row that the tables still have.
 """
 
@@ -45,7 +46,7 @@ if TYPE_CHECKING:
 DAY_US: Final = 86_400 * SECOND_US
 GRACE_US: Final = DAY_US
 LOOK_US_MAX: Final = 2 * DAY_US
-"""Looks that lie further apart say that the node was away, or the time leapt."""
+"""A longer gap between retention checks means that the node was down or the clock jumped."""
 _NAMED: Final = """
 SELECT
     count(*),
@@ -59,9 +60,9 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rule:
-    """The runs of a namespace, or of a job by its id or namespace/name, are kept so many days.
+    """Retention period in days for the runs of a namespace or a job.
 
-    `days` is None for ever.
+    The job is given by its id or as `namespace/name`. If `days` is None, runs are kept forever.
     """
 
     days: int | None
@@ -71,9 +72,10 @@ class Rule:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Retention:
-    """The first rule that fits a run counts; `days` is for all others, None for ever.
+    """Retention settings for the history. The first rule that matches a run applies.
 
-    `incident_days` counts from the last change of a resolved incident or anomaly.
+    `days` applies to all other runs; None keeps them forever. `incident_days` counts from the last
+    change of a resolved incident or anomaly.
     """
 
     days: int | None = None
@@ -83,12 +85,12 @@ class Retention:
 
     @property
     def is_on(self) -> bool:
-        """Whether anything is ever removed."""
+        """Whether any retention limit is set."""
         limits = (self.days, self.incident_days, *(rule.days for rule in self.rules))
         return any(days is not None for days in limits)
 
     def outlived(self, now_us: Instant) -> tuple[str, dict[str, Any]]:
-        """The SQL condition of the rows that have outlived their time, and its values."""
+        """Return the SQL condition for rows that are past their retention, and its parameters."""
         today = now_us - now_us % DAY_US
 
         def bound(days: int | None) -> Instant | None:
@@ -109,7 +111,7 @@ class Retention:
         kept_from = f"CASE {' '.join(cases)} ELSE {end} END" if cases else end
         bounds = [value for name, value in values.items() if name.startswith("bound") and value]
         values["newest"] = max(bounds, default=0)
-        # The first part lets DuckDB pass over what is younger than any bound.
+        # The first part lets DuckDB skip rows that are newer than every limit.
         return (
             f"recorded_at < make_timestamp($newest) AND coalesce(recorded_at < {kept_from}, false)",
             values,
@@ -118,13 +120,13 @@ class Retention:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Held:
-    """What must not be deleted, whatever its age. `app/audit/holds.py` works it out.
+    """The namespaces, jobs and runs that retention must not delete, whatever their age.
 
     Attributes:
-        entries: the (field, entry) pairs of the holds. While they stay the same, whatever was held
-            stays held.
-        namespaces: those whose rows are held.
-        jobs: those whose rows are held, by id or namespace/name. A workflow includes its steps.
+        entries: the (field, entry) pairs of the legal holds. While they stay the same, whatever was
+            held stays held.
+        namespaces: the namespaces whose rows are held.
+        jobs: the jobs whose rows are held, by id or namespace/name. A workflow includes its steps.
         runs: the held workflow runs and steps that are in progress, and so in no table yet.
         open_runs: all workflow runs and steps in progress. They keep their rows until they end.
     """
@@ -136,13 +138,13 @@ class Held:
     open_runs: frozenset[str] = frozenset()
 
     def __or__(self, other: Held) -> Held:
-        """What either of them keeps."""
+        """Return the union of two legal hold scopes."""
         names = (field.name for field in fields(self))
         return Held(**{name: getattr(self, name) | getattr(other, name) for name in names})
 
     @property
     def condition(self) -> str:
-        """The SQL condition of the held rows, in a table with a namespace and a job."""
+        """The SQL condition for rows under legal hold, in a table with a namespace and a job."""
         if not (self.namespaces or self.jobs):
             return "false"
         namespaces = "namespace IN (SELECT unnest($held_namespaces::VARCHAR[]))"
@@ -154,7 +156,7 @@ class Held:
 
     @property
     def values(self) -> dict[str, Any]:
-        """The values of the parameters in `condition` and in `expiry.py`."""
+        """The parameter values for `condition` and for the SQL expiry conditions."""
         return {
             "held_namespaces": [*self.namespaces],
             "held_jobs": [*self.jobs],
@@ -162,8 +164,8 @@ class Held:
         }
 
     def count_runs(self, db: duckdb.DuckDBPyConnection) -> int:
-        """How many finished runs are kept."""
-        query = f"SELECT count(*) FROM ({held_runs(self.condition)})"  # noqa: S608  # our own text
+        """Return the number of finished runs that legal holds protect."""
+        query = f"SELECT count(*) FROM ({held_runs(self.condition)})"  # noqa: S608  # trusted SQL
         return int(db.execute(*condition(query, self.values)).fetchall()[0][0])
 
 
@@ -171,17 +173,20 @@ NOTHING_HELD: Final = Held()
 
 
 class Settled:
-    """Whether the time has gone its way for a day, as far as looks at it tell.
+    """Tracks whether the clock has run without jumps for a day, so that retention is safe.
 
     Args:
-        path: remembers the looks beyond a restart.
+        path: the file that stores the check times across restarts.
     """
 
     def __init__(self, path: Path):
         self._path = path
 
     def look(self, now_us: Instant) -> bool:
-        """Note the time; False for a day after the first look, a leap, or a long absence."""
+        """Record the current time, and return whether the clock has been stable for a day.
+
+        The day restarts at the first check, after a clock jump, and after a long absence.
+        """
         since, last = now_us, now_us
         with contextlib.suppress(OSError, ValueError, TypeError, KeyError):
             noted = orjson.loads(self._path.read_bytes())
@@ -201,13 +206,13 @@ def prune(
     now_us: Instant,
     beyond: Mapping[str, Instant] = MappingProxyType({}),
 ) -> int:
-    """Delete the expired rows up to a log entry that nothing holds, and return how many.
+    """Delete expired rows up to a log entry, except those on legal hold. Return the count.
 
     Their exported files are marked to be rewritten. `beyond` has the namespaces that exceed their
     quota, each with the first day that it keeps.
 
     Raises:
-        NotReady: what is held cannot be worked out; nothing is deleted.
+        NotReady: the legal holds cannot be evaluated; nothing is deleted.
         OSError: the archive cannot be written; nothing is deleted.
     """
     of_runs, values = retention.outlived(now_us)
@@ -221,26 +226,28 @@ def prune(
         values["incidents_from"] = max(0, (now_us // DAY_US - retention.incident_days) * DAY_US)
 
     def expired(held: Held) -> dict[Table, Condition]:
-        found = expired_rows(f"{is_exported} AND ({of_runs})", held.condition)
+        conditions = expired_rows(f"{is_exported} AND ({of_runs})", held.condition)
         if retention.incident_days is not None:
             is_old = f"{is_exported} AND recorded_at < make_timestamp($incidents_from::BIGINT)"
-            found |= expired_incidents(is_old, held.condition)
-        return {table: condition(f"({sql})", values | held.values) for table, sql in found.items()}
+            conditions |= expired_incidents(is_old, held.condition)
+        return {
+            table: condition(f"({sql})", values | held.values) for table, sql in conditions.items()
+        }
 
     held = history.held()
     days: dict[Table, list[str]] = {}
     with history.cursor() as db:
-        for table, gone in expired(held).items():
-            days[table] = _days(db, table, *gone)
+        for table, expiry in expired(held).items():
+            days[table] = _days(db, table, *expiry)
             if (archive := retention.archive) is not None:
                 for day in days[table]:
-                    set_apart(db, history.export_dir, table, day, *gone, archive, table.name)
+                    set_apart(db, history.export_dir, table, day, *expiry, archive, table.name)
     if not any(days.values()):
         return 0
     held |= history.held()  # archiving can take long, and a hold may have been set meanwhile
     statements = [
-        (f"DELETE FROM {table.name} WHERE {gone.sql}", gone.values)  # noqa: S608  # our own text
-        for table, gone in expired(held).items()
+        (f"DELETE FROM {table.name} WHERE {expiry.sql}", expiry.values)  # noqa: S608  # trusted SQL
+        for table, expiry in expired(held).items()
         if days[table]
     ]
     removed = history.remove(
@@ -252,13 +259,14 @@ def prune(
 
 
 def _days(
-    db: duckdb.DuckDBPyConnection, table: Table, gone: str, values: dict[str, Any]
+    db: duckdb.DuckDBPyConnection, table: Table, expired_sql: str, values: dict[str, Any]
 ) -> list[str]:
-    found = db.execute(
-        f"SELECT DISTINCT recorded_at::DATE::VARCHAR FROM {table.name} WHERE {gone}",  # noqa: S608  # our own text
+    rows = db.execute(
+        # trusted SQL
+        f"SELECT DISTINCT recorded_at::DATE::VARCHAR FROM {table.name} WHERE {expired_sql}",  # noqa: S608
         values,
     ).fetchall()
-    return sorted(day for (day,) in found)
+    return sorted(day for (day,) in rows)
 
 
 def set_apart(
@@ -266,13 +274,13 @@ def set_apart(
     spare: Path,
     table: Table,
     day: str,
-    gone: str,
+    expired_sql: str,
     values: dict[str, Any],
     archive: Path,
     source: str,
 ) -> None:
-    """Have the archive hold the rows that go of a table's day, which are in `source`."""
-    condition = f"recorded_at::DATE = DATE '{day}' AND {gone}"
+    """Write one day's expired rows of a table, read from `source`, to the archive."""
+    condition = f"recorded_at::DATE = DATE '{day}' AND {expired_sql}"
     with _written(db, spare, table, condition, values, source) as (file, rows, name):
         if rows:
             _move(file, archive / table.name / f"d={day}" / f"{name}.parquet")
@@ -287,13 +295,15 @@ def _written(
     values: dict[str, Any],
     source: str,
 ) -> Iterator[tuple[Path, int, str]]:
-    """A file with the rows of a condition, where DuckDB may write; their number, and a name.
+    """Write matching rows to a temporary Parquet file; yield it, the row count and a name.
 
-    Equal rows have an equal name and others another, whatever else of a day went before.
+    The file is in a folder that DuckDB may write to. The name depends only on the rows, so it is
+    the same for the same rows whatever else was removed from that day before.
     """
     path = export_dir / "pruned.tmp"
     chosen = (
-        f"SELECT {', '.join(table.names)} FROM {source} WHERE {condition} "  # noqa: S608  # our own text
+        # trusted SQL
+        f"SELECT {', '.join(table.names)} FROM {source} WHERE {condition} "  # noqa: S608
         "ORDER BY raft_index, raft_pos"
     )
     db.execute(f"CREATE OR REPLACE TEMP TABLE pruned AS {chosen}", values)
@@ -310,7 +320,7 @@ def _written(
 
 
 def _move(file: Path, to: Path) -> None:
-    """Put a file on another disk, where it appears whole."""
+    """Copy a file to its destination atomically, even if that is on another disk."""
     to.parent.mkdir(parents=True, exist_ok=True)
     spare = to.with_suffix(".tmp")
     shutil.copyfile(file, spare)
@@ -327,16 +337,16 @@ def _flush(path: Path) -> None:
 
 
 def in_words(retention: Retention) -> Sequence[str]:
-    """What is kept for how long, a rule each.
+    """Describe the retention settings, with one phrase for each rule.
 
     >>> in_words(Retention(days=90, rules=(Rule(days=None, namespace="audit"),)))
     ['namespace audit for ever', 'all others for 90 days']
     """
-    words = [
+    phrases = [
         f"{f'job {rule.job}' if rule.job else f'namespace {rule.namespace}'} {_span(rule.days)}"
         for rule in retention.rules
     ]
-    return [*words, f"{'all others' if words else 'all runs'} {_span(retention.days)}"]
+    return [*phrases, f"{'all others' if phrases else 'all runs'} {_span(retention.days)}"]
 
 
 def _span(days: int | None) -> str:

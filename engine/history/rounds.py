@@ -1,4 +1,4 @@
-"""When the history works in the background: between whole seconds, at which most jobs are due."""
+"""Times the history's background work to avoid whole seconds, when most jobs are due."""
 
 from __future__ import annotations
 
@@ -11,9 +11,10 @@ MIDDLE_US: Final = SECOND_US // 2
 
 
 def pause_s(now_us: Instant, interval_s: float) -> float:
-    """Seconds to wait for the next round: half a second more or less, to end mid-second.
+    """Return the seconds to wait so that the next background round starts mid-second.
 
-    A round that is due more often than once a second cannot choose.
+    The result differs from `interval_s` by at most half a second. Intervals shorter than a second
+    are not adjusted.
 
     >>> pause_s(700_000, 2.0), pause_s(700_000, 0.1)
     (1.8, 0.1)

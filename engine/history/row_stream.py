@@ -10,10 +10,12 @@ from pyarrow.dataset import Dataset
 
 
 class RowStream(Dataset):  # type: ignore[misc]  # pyarrow has no type annotations
-    """Unlike a plain Arrow stream, it can be scanned repeatedly and reads only the needed columns.
+    """Arrow dataset that can be scanned repeatedly and reads only the needed columns.
+
+    A plain Arrow stream can do neither.
 
     Args:
-        schema: all columns.
+        schema: the schema with all columns.
         read: starts a new stream of the named columns.
     """
 
@@ -23,11 +25,11 @@ class RowStream(Dataset):  # type: ignore[misc]  # pyarrow has no type annotatio
 
     @property
     def schema(self) -> pa.Schema:
-        """All columns."""
+        """The Arrow schema with all columns of the stream."""
         return self._schema
 
     def scanner(self, columns: Sequence[str] | None = None, filter: object = None) -> object:
-        """An object whose `to_reader` starts the scan. DuckDB calls this once for each scan."""
+        """Return an object whose `to_reader` starts a scan. DuckDB calls this once per scan."""
         if filter is not None:
             raise NotImplementedError("a row stream cannot apply the filter of a query")
         return SimpleNamespace(to_reader=lambda: self._read(columns or self._schema.names))

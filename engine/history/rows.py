@@ -1,7 +1,7 @@
-"""From a committed entry to rows: a pure function, so that every node writes the same ones.
+"""Converts a committed Raft log entry to history rows.
 
-Nothing here may read a clock, a random number or the node's own name; what a row says, the event
-says. What to read next: `store.py`.
+The conversion is pure, so every node writes the same rows. It must not read a clock, a random
+number or the node's own name; every value comes from the event.
 """
 
 from __future__ import annotations
@@ -48,12 +48,12 @@ from engine.state.messages.workflows import FlowPrepared, StepSettled, StepSprea
 
 Row: TypeAlias = tuple[Any, ...]
 Rows: TypeAlias = dict[str, list[Row]]
-"""Rows by table name, each in the column order of `schema.py`."""
+"""History rows by table name, each in the column order of the table's schema."""
 
 _AUTOMATIC: Final = frozenset(name for name, kind in COMMANDS.items() if kind.IS_AUTOMATIC)
 AUDIT_IDS_MAX: Final = 100
 SAID_MAX: Final = 16_384
-"""Jobs whose part of a row is kept; of more of them it is made anew now and then."""
+"""Maximum number of jobs whose row columns are cached. The cache is cleared when it is full."""
 _RARE: Final = frozenset(
     {
         FindingChanged,
@@ -96,7 +96,7 @@ _OF_EVENTS: Final[dict[type[Event], tuple[str, Callable[[Any], Iterator[Row]]]]]
     EventsPublished: ("journal", journal_rows),
     EventsUndelivered: ("undelivered", undelivered_rows),
 }
-"""Facts that have a row for each of their `events`: its table, and what it says."""
+"""Log events that produce one row for each of their `events`, with the table and row builder."""
 _SEVERAL_EVENTS: Final = (EventsTaken, EventsLeft, EventsPublished, EventsUndelivered)
 _CAPITAL: Final = re.compile(r"(?<=[a-z])(?=[A-Z])")
 _RUNNING: Final = Status.RUNNING
@@ -104,12 +104,12 @@ _actions: dict[str, str] = {}
 
 
 def empty() -> Rows:
-    """No rows in every table."""
+    """Return an empty list of rows for every history table."""
     return {table.name: [] for table in STORED}
 
 
 class _Said(msgspec.Struct, frozen=True, gc=False):
-    """What the rows of all runs of a version say of their job; `tags` is JSON."""
+    """The job columns shared by the rows of all runs of one job version. `tags` is JSON."""
 
     spec: JobSpec
     name: str
@@ -124,7 +124,7 @@ _any_json: Final = msgspec.json.Decoder(msgspec.Raw)
 
 
 def weight(committed: Committed) -> int:
-    """About how many rows an entry makes, without making them; 0 where it makes none."""
+    """Estimate how many history rows a log entry produces, without building them; 0 if none."""
     kinds = list(map(type, committed.events))
     count = sum(map(_ONE_ROW.__contains__, kinds)) + _is_audited(committed)
     if ExecutionsImported in kinds:
@@ -163,13 +163,13 @@ def weight(committed: Committed) -> int:
 
 
 def project(committed: Committed, rows: Rows) -> int:
-    """Append the rows of one entry to `rows`; return how many there are."""
+    """Append the history rows of one log entry to `rows`, and return how many were added."""
     head = (committed.index, committed.at)
     count = 0
     events = committed.events
-    for place, event in enumerate(events):
+    for index, event in enumerate(events):
         if type(event) is AttemptEnded:
-            follows = events[place + 1] if place + 1 < len(events) else None
+            follows = events[index + 1] if index + 1 < len(events) else None
             rows["attempts"].append(_attempt(head, count, event, follows))
             count += 1
             if event.result.injected is not UNSET:
@@ -198,7 +198,9 @@ def project(committed: Committed, rows: Rows) -> int:
                 count += 1
     if committed.watched:
         watched = watched_rows(committed)
-        rows["journal"] += [_row(head, place, one) for place, one in enumerate(watched, count)]
+        rows["journal"] += [
+            _row(head, position, values) for position, values in enumerate(watched, count)
+        ]
         count += len(watched)
     return count
 
@@ -209,7 +211,7 @@ def _project_label(
     event: AttemptEnded | ExecutionEnded | FiresSkipped,
     rows: Rows,
 ) -> int:
-    """Append the row that says what an experiment did to an attempt or a run."""
+    """Append the row that records what a chaos experiment did to an attempt or a run."""
     attempt, label = None, None
     if isinstance(event, FiresSkipped):
         identity, fire_us = event.id, event.first_us
@@ -228,7 +230,7 @@ def _project_label(
 def _project_rare(
     head: tuple[int, Instant], position: int, event: Event, actor: str, rows: Rows
 ) -> int:
-    """As `project`, of one event that does not come with every run."""
+    """Append the rows of an event that does not occur with every run, and return the count."""
     if isinstance(event, ExecutionsImported):
         imported = _imported(head, position, event)
         rows["executions"] += imported
@@ -236,14 +238,16 @@ def _project_rare(
     if isinstance(event, IncidentChanged):
         changes = incident_changes(event, head[1])
         rows["incidents"] += [
-            _row(head, place, values) for place, values in enumerate(changes, position)
+            _row(head, row_position, values)
+            for row_position, values in enumerate(changes, position)
         ]
         return len(changes)
     if isinstance(event, _SEVERAL_EVENTS):
         table, values_of = _OF_EVENTS[type(event)]
-        index, at = head
+        index, recorded_us = head
         rows[table] += [
-            (index, place, at, *values) for place, values in enumerate(values_of(event), position)
+            (index, row_position, recorded_us, *values)
+            for row_position, values in enumerate(values_of(event), position)
         ]
         return len(event.events)
     if isinstance(event, AttemptsNoted):
@@ -251,9 +255,9 @@ def _project_rare(
         rows["audit"] += attempts
         return len(attempts)
     if isinstance(event, AuditSigned):
-        told = (actor, SIGNING, "", "accepted", signed(event))
+        columns = (actor, SIGNING, "", "accepted", signed(event))
         salts = (event.salt, "")
-        rows["audit"].append(_row(head, position, (*told, "", "", 1, [], "", *salts, None)))
+        rows["audit"].append(_row(head, position, (*columns, "", "", 1, [], "", *salts, None)))
     elif isinstance(event, FindingChanged):
         rows["findings"].append(_finding(head, position, event))
     elif isinstance(event, ExecutionAdded):
@@ -291,7 +295,7 @@ def _is_audited(committed: Committed) -> bool:
 
 
 def action_of(kind: str) -> str:
-    """The action of a command's kind: `CreateJobs` and `create_jobs` are both `create_jobs`.
+    """Convert a command's kind to its snake_case action name in the audit log.
 
     >>> action_of("CreateJobs")
     'create_jobs'
@@ -303,14 +307,14 @@ def action_of(kind: str) -> str:
 
 
 def _said_of(job: Job) -> _Said:
-    """What its version says: an edit brings another spec, a switch the same one."""
+    """Return a job's cached columns. Edits replace the spec; enabling or disabling does not."""
     spec = job.spec
-    said = _said.get(job.id)
-    if said is None or said.spec is not spec:
+    columns = _said.get(job.id)
+    if columns is None or columns.spec is not spec:
         if len(_said) >= SAID_MAX:
             _said.clear()
-        said = _said[job.id] = _say(spec)
-    return said
+        columns = _said[job.id] = _say(spec)
+    return columns
 
 
 def _say(spec: JobSpec) -> _Said:
@@ -320,7 +324,7 @@ def _say(spec: JobSpec) -> _Said:
 
 def _execution(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> Row:
     execution, job, result = event.execution, event.job, event.result
-    said = _say(changed(job, execution.change).spec) if execution.change else _said_of(job)
+    columns = _say(changed(job, execution.change).spec) if execution.change else _said_of(job)
     started = execution.started_us or None
     return (
         head[0],
@@ -328,10 +332,10 @@ def _execution(head: tuple[int, Instant], position: int, event: ExecutionEnded) 
         head[1],
         execution.id,
         job.id,
-        said.name,
-        said.namespace,
+        columns.name,
+        columns.namespace,
         execution.job_version,
-        event.status,  # text as it is; its `value` would be a call, and this is done for each run
+        event.status,  # already a str; `.value` would add a call to every run
         _clean(event.reason),
         execution.trigger,
         execution.scheduled_us,
@@ -346,15 +350,15 @@ def _execution(head: tuple[int, Instant], position: int, event: ExecutionEnded) 
         _clean(result.error) if result else "",
         execution.node,
         execution.replay_of,
-        said.url,
-        said.method,
-        said.tags,
+        columns.url,
+        columns.method,
+        columns.tags,
         1,
     )
 
 
 def _step(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> Row:
-    """Of which run an execution was a step."""
+    """Return the row that links a run to the workflow run in which it was a step."""
     execution, part = event.execution, event.execution.part
     assert part is not None
     error = "" if event.status is Status.SUCCESS else event.reason
@@ -367,7 +371,7 @@ def _step(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> Ro
 
 
 def _settled(head: tuple[int, Instant], position: int, event: StepSettled) -> Row:
-    """A step that is no run of a job."""
+    """Return the row for a finished workflow step that did not run a job."""
     step = event.settled
     values = (step.run, event.job.namespace, step.node, None, "", step.status.value)
     return _row(
@@ -376,20 +380,20 @@ def _settled(head: tuple[int, Instant], position: int, event: StepSettled) -> Ro
 
 
 def _planned(execution: Execution) -> Instant:
-    """From when on a start is late."""
+    """Return the time from which a run's start counts as late."""
     return execution.planned_us or execution.scheduled_us
 
 
 def _skipped(head: tuple[int, Instant], position: int, event: FiresSkipped) -> Row:
-    job, said = event.job, _said_of(event.job)
+    job, columns = event.job, _said_of(event.job)
     return (
         head[0],
         position,
         head[1],
         event.id,
         job.id,
-        said.name,
-        said.namespace,
+        columns.name,
+        columns.namespace,
         job.version,
         "skipped",
         _clean(event.reason),
@@ -406,27 +410,27 @@ def _skipped(head: tuple[int, Instant], position: int, event: FiresSkipped) -> R
         "",
         "",
         "",
-        said.url,
-        said.method,
-        said.tags,
+        columns.url,
+        columns.method,
+        columns.tags,
         event.fires,
     )
 
 
 def _imported(head: tuple[int, Instant], position: int, event: ExecutionsImported) -> list[Row]:
-    """The executions of an import, as they were where they ran; `node_id` names the import."""
+    """Return the rows of imported runs with their original data; `node_id` names the import."""
     jobs = [
         (job.id, _clean(job.name), _clean(job.namespace), _json(job.tags)) for job in event.jobs
     ]
     source = imported_by(_clean(event.label))
     rows = []
-    for place, run in enumerate(event.runs, position):
+    for row_position, run in enumerate(event.runs, position):
         identity, name, namespace, tags = jobs[run.job]
         started, completed = run.started_us, run.completed_us
         rows.append(
             (
                 head[0],
-                place,
+                row_position,
                 head[1],
                 run.id,
                 identity,
@@ -458,7 +462,7 @@ def _imported(head: tuple[int, Instant], position: int, event: ExecutionsImporte
 
 
 def imported_by(label: str) -> str:
-    """What stands as the node of executions that were imported under `label`.
+    """Return the `node_id` value that marks runs imported under `label`.
 
     >>> imported_by("airflow-2026")
     'import:airflow-2026'
@@ -469,7 +473,7 @@ def imported_by(label: str) -> str:
 def _attempt(
     head: tuple[int, Instant], position: int, event: AttemptEnded, follows: Event | None
 ) -> Row:
-    execution, result, said = event.execution, event.result, _said_of(event.job)
+    execution, result, columns = event.execution, event.result, _said_of(event.job)
     started = result.started_us or None
     trace = _trace(result.trace)
     if type(follows) is RetryScheduled:
@@ -480,8 +484,8 @@ def _attempt(
         head[1],
         execution.id,
         execution.job_id,
-        said.name,
-        said.namespace,
+        columns.name,
+        columns.namespace,
         result.attempt,
         result.outcome,
         execution.node,
@@ -589,40 +593,45 @@ def _audit(head: tuple[int, Instant], position: int, committed: Committed) -> Ro
 
 
 def _row(head: tuple[int, Instant], position: int, values: Iterable[object]) -> Row:
-    """A row of a table that grows slowly: text as UTF-8 can carry it, objects and lists as JSON."""
+    """Build a row of a low-volume table, with valid UTF-8 text and collections as JSON."""
     return (
         head[0],
         position,
         head[1],
         *(
-            _clean(one)
-            if isinstance(one, str)
-            else _json(one)
-            if isinstance(one, dict | list | tuple)
-            else one
-            for one in values
+            _clean(value)
+            if isinstance(value, str)
+            else _json(value)
+            if isinstance(value, dict | list | tuple)
+            else value
+            for value in values
         ),
     )
 
 
 def _noted(head: tuple[int, Instant], position: int, event: AttemptsNoted) -> list[Row]:
-    """What was refused before it became a command, and secrets that were used."""
+    """Return audit rows for requests refused before reaching the log, and for secret use."""
     return [
         _row(
             head,
-            place,
+            row_position,
             (
-                *(one.actor, one.action, one.target, "rejected" if one.code else "accepted"),
-                *(detail, one.namespace, one.address, one.times, []),
-                *(person, *halves(one.salt), None),
+                *(
+                    attempt.actor,
+                    attempt.action,
+                    attempt.target,
+                    "rejected" if attempt.code else "accepted",
+                ),
+                *(detail, attempt.namespace, attempt.address, attempt.times, []),
+                *(person, *halves(attempt.salt), None),
             ),
         )
-        for place, (one, person, detail) in enumerate(noted(event), position)
+        for row_position, (attempt, person, detail) in enumerate(noted(event), position)
     ]
 
 
 def _clean(text: str) -> str:
-    """The text as UTF-8 can carry it: one lone surrogate must not stop the projection."""
+    """Replace lone surrogates in a text, which cannot be UTF-8 and would stop the history."""
     if text.isascii():
         return text
     return text.encode("utf-8", "replace").decode()
@@ -631,7 +640,7 @@ def _clean(text: str) -> str:
 def _json(value: object) -> str:
     try:
         return orjson.dumps(value).decode()
-    except orjson.JSONEncodeError:  # a lone surrogate in a person's text
+    except orjson.JSONEncodeError:  # a lone surrogate in a user's text
         return orjson.dumps(_cleaned(value), default=str).decode()
 
 
@@ -645,24 +654,24 @@ def _cleaned(value: object) -> object:
     return value
 
 
-def _with_retry(trace: str, result: AttemptResult, again: Execution) -> str:
-    """The trace with a `retry` step, for the machine decided to try again."""
-    waits_us = max(0, again.due_us - result.finished_us)
-    detail = {"next_attempt": again.attempt, "wait_ms": waits_us / 1000}
+def _with_retry(trace: str, result: AttemptResult, retry: Execution) -> str:
+    """Return an attempt's trace with a `retry` step added, because a retry was scheduled."""
+    waits_us = max(0, retry.due_us - result.finished_us)
+    detail = {"next_attempt": retry.attempt, "wait_ms": waits_us / 1000}
     try:
         steps = orjson.loads(trace)
-    except orjson.JSONDecodeError:  # a number that no double holds
+    except orjson.JSONDecodeError:  # a number too large for a double
         steps = []
     steps.append(["retry", max(0, result.finished_us - result.started_us), detail])
     return orjson.dumps(steps).decode()
 
 
 def _trace(text: str) -> str:
-    """The steps, if they are JSON: a column of that type refuses the whole batch otherwise."""
+    """Return a trace if it is valid JSON, otherwise "[]". Invalid JSON fails the whole batch."""
     if text == "[]":
         return text
     try:
-        _any_json.decode(text)  # reads it whole, and makes nothing of it
+        _any_json.decode(text)  # validates it without building objects
     except (msgspec.DecodeError, UnicodeEncodeError, RecursionError):
         return "[]"
     return text

@@ -1,7 +1,7 @@
-"""Runs people's SQL in disposable processes over the exported segments, never in the engine's own.
+"""Runs users' SQL over the exported segments in disposable worker processes.
 
-DuckDB's limits are soft; a process's are not. A worker that does not answer in time is killed, and
-a new one takes its place. What to read next: `sandbox_worker.py`, `gate.py`.
+It never runs in the engine's own process, because DuckDB's limits are soft while a process's are
+hard. A worker that does not respond in time is killed and replaced.
 """
 
 from __future__ import annotations
@@ -37,15 +37,15 @@ STARTUP_S: Final = 20.0
 """Extra time for the first query of a worker, which includes starting the process."""
 FOREVER_US: Final = 1 << 60
 NARROWED: Final = (JOBS.name, *(table.name for table in STORED))
-"""Tables of which somebody may see a part; steps are those of attempts."""
+"""The tables whose rows are filtered by what the caller may see. `steps` follows `attempts`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SqlAnswer:
-    """What a query gave: `rows` for JSON, `data` (bytes of the asked format) otherwise.
+    """The result of a SQL query: `rows` for JSON, or `data` as bytes in another format.
 
-    `columns` are `{name, type}` with DuckDB's types; `truncated` says that there were more rows;
-    `as_of_us` is the moment that the tables show, 0 when nothing was exported yet.
+    `columns` are `{name, type}` with DuckDB's types. `truncated` means that there were more rows.
+    `as_of_us` is the time of the export that was queried, or 0 if nothing has been exported yet.
     """
 
     columns: list[dict[str, str]]
@@ -56,12 +56,12 @@ class SqlAnswer:
     elapsed_ms: float
     as_of_us: Instant
     plan: dict[str, Any] | None = None
-    """Of a question that asked for it: the tree, the tree as text, and the time in all."""
+    """The query plan, if it was requested: the tree, the tree as text, and the total time."""
 
 
 @dataclass(slots=True)
 class Running:
-    """A question that is being answered, or waits for a worker."""
+    """A SQL query that is running or waiting for a worker."""
 
     id: str
     sql: str
@@ -72,7 +72,7 @@ class Running:
 
 
 class Sql(Protocol):
-    """Answers questions in SQL; see `SqlSandbox`."""
+    """Interface for running users' SQL queries, implemented by `SqlSandbox`."""
 
     def query(
         self,
@@ -89,27 +89,28 @@ class Sql(Protocol):
         ...
 
     def schema(self) -> list[Document]:
-        """The published tables."""
+        """Return the schema of the published tables."""
         ...
 
     def running(self) -> list[Running]:
-        """The questions that are being answered."""
+        """Return the SQL queries that are currently running."""
         ...
 
     def cancel(self, query_id: str) -> bool:
-        """End one of them."""
+        """Cancel a running SQL query, and return whether it was found."""
         ...
 
 
 class SqlSandbox:
-    """A small pool of worker processes. The first query starts one, and later queries reuse it.
+    """A small pool of SQL worker processes, which are started on demand and then reused.
 
     Args:
-        export_dir: the folder of the segments; the workers may read nothing else.
-        elsewhere: brings old attempts there that a question reads.
-        rows_max: rows of an answer, at most.
-        seconds_max: of one query; a worker that ignores it is killed 3 s later.
-        memory_mb: of DuckDB in a worker, MiB; the process has 2 GiB of address space beside it.
+        export_dir: the folder of the segments. The workers may read nothing else.
+        elsewhere: fetches the attempts that a query needs from cold storage.
+        rows_max: the maximum number of rows in a result.
+        seconds_max: the time limit of a query. A worker that ignores it is killed 3 s later.
+        memory_mb: DuckDB's memory limit in a worker, in MiB. The process has another 2 GiB of
+            address space.
     """
 
     def __init__(
@@ -134,7 +135,7 @@ class SqlSandbox:
         self._open = True
 
     def stop(self) -> None:
-        """End all workers, also busy ones."""
+        """Kill all SQL workers, including busy ones."""
         self._open = False
         with self._lock:
             alive, self._idle = list(self._alive), []
@@ -145,26 +146,26 @@ class SqlSandbox:
         self,
         sql: str,
         limit: int,
-        format: Format = "json",  # the API's word
+        format: Format = "json",  # the name that the API uses
         *,
         parameters: Document | None = None,
         explain: Explain = "",
         query_id: str = "",
         sight: Sight = ALL,
     ) -> SqlAnswer:
-        """Run one SELECT over the published tables; blocks, so call it from a thread.
+        """Run one SELECT over the published tables. This blocks, so call it from a thread.
 
         Args:
-            sql: what a person wrote.
-            limit: rows wanted, at least 1; bounded by `rows_max`.
-            format: json gives `rows`; csv, arrow (IPC stream) and parquet give `data`.
+            sql: the user's SQL.
+            limit: the number of rows to return, at least 1 and capped at `rows_max`.
+            format: json fills `rows`; csv, arrow (IPC stream) and parquet fill `data`.
             parameters: a value for each `$name`, or `{"type": ..., "value": ...}`.
-            explain: `plan` gives the plan and runs nothing; `analyze` runs it, and gives the plan.
-            query_id: the name by which `cancel` finds it; a fresh one if empty.
-            sight: what whoever asks may see.
+            explain: `plan` returns the plan without running the query; `analyze` also runs it.
+            query_id: the id by which `cancel` finds the query; generated if empty.
+            sight: what the caller may see.
 
         Raises:
-            InvalidDocument: the SQL is refused, failed, took too long or was cancelled; the reason
+            InvalidDocument: the SQL was rejected, failed, timed out or was cancelled; the reason
                 says which.
         """
         running = self._enter(query_id or new_query_id(), sql, sight)
@@ -178,13 +179,13 @@ class SqlSandbox:
             "older": [] if explain == "plan" else None,
         }
         try:
-            answer = self._take_turn(running, request)
-            if isinstance(answer, SqlAnswer):
-                return answer
-            with self._reaching(answer, sight) as older:
-                answer = self._take_turn(running, request | {"older": older})
-            assert isinstance(answer, SqlAnswer)  # nothing more is wanted
-            return answer
+            outcome = self._take_turn(running, request)
+            if isinstance(outcome, SqlAnswer):
+                return outcome
+            with self._reaching(outcome, sight) as older:
+                outcome = self._take_turn(running, request | {"older": older})
+            assert isinstance(outcome, SqlAnswer)  # it needs no further days
+            return outcome
         finally:
             with self._lock:
                 del self._running[running.id]
@@ -198,27 +199,29 @@ class SqlSandbox:
             self._slots.release()
 
     @contextmanager
-    def _reaching(self, wanted: list[str], sight: Sight) -> Iterator[list[str]]:
-        """The files with the old attempts of these days, while a question reads them."""
-        known = self._elsewhere.days()
-        days = [known[day] for day in wanted if day in known]
+    def _reaching(self, day_names: list[str], sight: Sight) -> Iterator[list[str]]:
+        """Provide local copies of these days' attempts from cold storage while a query runs."""
+        manifests = self._elsewhere.days()
+        days = [manifests[day] for day in day_names if day in manifests]
         try:
             with self._elsewhere.at_hand(days, 0, FOREVER_US) as paths:
                 yield [str(path) for path in paths]
         except TooMuch as error:
-            if not sight.runs.is_everywhere:  # the size and the days are those of all namespaces
-                reason = "needs more old attempts than a node reads at once"
-                raise _problem(reason, "name fewer days, with a condition on d") from error
-            hint = f"name days, as in WHERE d >= DATE '{wanted[-1]}'"
+            if not sight.runs.is_everywhere:  # the size and days would reveal other namespaces
+                reason = "needs more old attempts than a node can read at once"
+                raise _problem(
+                    reason, "select fewer days, with a condition on the column d"
+                ) from error
+            hint = f"name days, as in WHERE d >= DATE '{day_names[-1]}'"
             raise _problem(str(error), hint) from error
 
     def running(self) -> list[Running]:
-        """The questions that are being answered now, or wait for it; the oldest first."""
+        """Return the SQL queries that are running or waiting for a worker, oldest first."""
         with self._lock:
             return list(self._running.values())
 
     def cancel(self, query_id: str) -> bool:
-        """Kill the process of a query at once; False if no such query is running."""
+        """Kill the process of a SQL query at once. Return False if no such query is running."""
         with self._lock:
             running = self._running.get(query_id)
             if running is None:
@@ -232,13 +235,13 @@ class SqlSandbox:
         running = Running(query_id, sql, SystemClock().now_us(), sight)
         with self._lock:
             if query_id in self._running:
-                reason = f"{query_id!r} names a query that is running"
-                raise InvalidDocument([Problem("id", reason, "take a fresh one, or leave it out")])
+                reason = f"{query_id!r} is the id of a query that is still running"
+                raise InvalidDocument([Problem("id", reason, "use a different id, or omit it")])
             self._running[query_id] = running
         return running
 
     def schema(self) -> list[Document]:
-        """The published tables: name, description, and columns with name, type, description."""
+        """Return each published table's name, description and columns, with their types."""
         stored = [(table, (*table.columns, DAY)) for table in STORED]
         tables = [*stored, (STEPS, STEPS.columns), (JOBS, JOBS.columns)]
         return [
@@ -251,13 +254,13 @@ class SqlSandbox:
         ]
 
     def _ask(self, running: Running, request: Document) -> SqlAnswer | list[str]:
-        """The answer, or the days of old attempts without which there is none."""
+        """Run a query in a worker. Return its result, or the days it needs from cold storage."""
         as_of = progress(self._export_dir)[1]
         idle = self._take_idle_worker()
         process = idle or self._spawn()
         with self._lock:
             running.process = process
-            if running.cancelled:  # while it waited
+            if running.cancelled:  # cancelled while waiting
                 process.kill()
         late = threading.Event()
 
@@ -269,26 +272,26 @@ class SqlSandbox:
         timer = threading.Timer(startup_s + self._seconds_max + KILL_EXTRA_S, end_late)
         timer.start()
         try:
-            answer = _exchange(process, request)
+            response = _exchange(process, request)
         finally:
             timer.cancel()
             with self._lock:
-                running.process = None  # from here on it is not this query's to be killed
+                running.process = None  # cancelling this query must no longer kill it
         if running.cancelled:
-            answer = None  # its process is dead, or about to be
-        if answer is None or late.is_set():
+            response = None  # its process is dead, or about to be
+        if response is None or late.is_set():
             self._end(process)
             if running.cancelled:
                 raise _problem("was cancelled", "run it again")
-            if late.is_set() or process.returncode == -14:  # SIGALRM, its own timer
+            if late.is_set() or process.returncode == -14:  # SIGALRM from the worker's own timer
                 reason = f"took longer than {self._seconds_max:g} s"
             else:
-                reason = "used more memory than a query may"
+                reason = "exceeded the memory limit for queries"
             raise _problem(reason, ASK_LESS)
         with self._lock:
             if self._open:
                 self._idle.append(process)
-        header, payload = answer
+        header, payload = response
         if "problems" in header:
             raise InvalidDocument([Problem(*problem) for problem in header["problems"]])
         if "wanted" in header:
@@ -343,7 +346,7 @@ class SqlSandbox:
                 try:
                     pipe.close()
                 except OSError:
-                    continue  # what was buffered for a dead worker goes nowhere
+                    continue  # buffered data for a dead worker is discarded
         with self._lock:
             self._alive.discard(process)
 

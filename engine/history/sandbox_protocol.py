@@ -1,18 +1,21 @@
-"""The protocol between a node and its SQL workers; the node need not import the worker."""
+"""The wire protocol between a node and its SQL workers.
+
+It is separate so that the node does not have to import the worker.
+"""
 
 from __future__ import annotations
 
 from typing import BinaryIO, Final
 
 ASK_LESS: Final = (
-    "ask for less: a shorter range of the day d, fewer columns or rows; explain shows what it reads"
+    "narrow the query: fewer days (column d), columns or rows; explain shows what it reads"
 )
 
 
 def read_frame(source: BinaryIO) -> bytes | None:
-    """The next length-prefixed frame, or None at the end."""
+    """Read the next length-prefixed frame, or return None at the end of the stream."""
     head = source.read(8)
-    if len(head) < 8:  # the length of a length
+    if len(head) < 8:  # size of the length prefix
         return None
     size = int.from_bytes(head, "big")
     body = source.read(size)

@@ -1,8 +1,8 @@
-"""The disposable process that runs people's SQL: `python -m engine.history.sandbox_worker`.
+"""The disposable worker process that runs users' SQL, started by `SqlSandbox`.
 
-It reads length-prefixed requests from standard input and answers on standard output. It holds no
-database file, only views over the exported segments; it may write nothing, use bounded memory, and
-an alarm ends it when a query does not. Its parent is `sandbox.py`.
+It reads length-prefixed requests from standard input and responds on standard output. It has no
+database file, only views over the exported segments. It cannot write files, its memory is limited,
+and an alarm signal ends it if a query runs too long.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from engine.history.reach import days_read, empty_files, publish_empty
 from engine.history.sandbox_protocol import ASK_LESS, read_frame, write_frame
 from engine.history.schema import ATTEMPTS, STEPS
 
-ADDRESS_EXTRA_MB: Final = 2048  # code, Arrow's reservations and results, beside DuckDB's memory
+ADDRESS_EXTRA_MB: Final = 2048  # for code, Arrow and results, on top of DuckDB's memory
 FILES_MAX: Final = 256
 BATCH_ROWS: Final = 2048
 ANSWER_BYTES_MAX: Final = 64 * 1024 * 1024
@@ -46,7 +46,7 @@ _LINE: Final = re.compile(r"LINE (\d+):")
 
 
 def main() -> None:
-    """Answer requests until standard input ends."""
+    """Handle SQL requests until standard input is closed."""
     options = json.loads(sys.argv[1])
     worker = Worker(Path(options["export_dir"]), options["seconds_max"], options["memory_mb"])
     limit_process(options["memory_mb"])
@@ -59,20 +59,20 @@ def main() -> None:
 
 
 def limit_process(memory_mb: int) -> None:
-    """Give up, for good, what a query must not have: memory beyond a bound, and writing."""
+    """Permanently limit this process's memory and open files, and forbid writing files."""
     size = (memory_mb + ADDRESS_EXTRA_MB) * 1024 * 1024
     signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
-    for what, bound in (
+    for limit_kind, bound in (
         (resource.RLIMIT_AS, size),
         (resource.RLIMIT_FSIZE, 0),
         (resource.RLIMIT_CORE, 0),
         (resource.RLIMIT_NOFILE, FILES_MAX),
     ):
-        resource.setrlimit(what, (bound, bound))
+        resource.setrlimit(limit_kind, (bound, bound))
 
 
 class Worker:
-    """Checks and runs one query at a time."""
+    """Validates and runs one SQL query at a time."""
 
     def __init__(self, export_dir: Path, seconds_max: float, memory_mb: int) -> None:
         self._export_dir = export_dir
@@ -80,7 +80,10 @@ class Worker:
         self.tables = PublishedTables(export_dir, seconds_max, memory_mb)
 
     def answer(self, request: dict[str, Any]) -> tuple[dict[str, Any], bytes]:
-        """The header and the body of one answer; a refusal is a header with `problems`."""
+        """Handle one SQL request and return the response header and body.
+
+        If the query is rejected, the header contains `problems`.
+        """
         begun = time.monotonic_ns()
         try:
             with self.tables.cursor() as parser:
@@ -98,8 +101,10 @@ class Worker:
         for attempt in range(ATTEMPTS_AT_FILES):
             try:
                 signal.alarm(int(self._seconds_max) + ALARM_EXTRA_S)
-                if request["older"] is None and (wanted := self._wanted(request, values, checked)):
-                    return {"wanted": wanted}, b""
+                if request["older"] is None and (
+                    needed_days := self._wanted(request, values, checked)
+                ):
+                    return {"wanted": needed_days}, b""
                 with (
                     self.tables.cursor(checked.tables, request["rows"], older) as cursor,
                     _locating_errors(cursor, question, values),
@@ -109,8 +114,8 @@ class Worker:
                     return _fetch(cursor, question, values, request["limit"], request["format"])
             except InvalidDocument:
                 raise
-            except Exception as error:  # whatever a query can provoke, the worker must answer
-                # A segment that vanished was merged into another, so the next attempt finds that.
+            except Exception as error:  # the worker must respond to any error that a query causes
+                # A segment that vanished was merged into another one, which the next try will find.
                 if not _is_vanished(error) or attempt + 1 == ATTEMPTS_AT_FILES:
                     raise self._refusal(error) from error
             finally:
@@ -120,7 +125,7 @@ class Worker:
     def _wanted(
         self, request: dict[str, Any], values: dict[str, Any], checked: Checked
     ) -> list[str]:
-        """The days of old attempts that a question reads, and that are not among the exported."""
+        """Return the days of attempts that a query reads and that are only in cold storage."""
         if not checked.tables & {ATTEMPTS.name, STEPS.name}:
             return []
         days = days_elsewhere(self._export_dir)
@@ -134,12 +139,12 @@ class Worker:
             return days_read(cursor, request["sql"], values, days)
 
     def _refusal(self, error: Exception) -> InvalidDocument:
-        """What went wrong, in a person's words; in a stream, Arrow wraps what DuckDB says."""
+        """Convert a query failure to an error for the user. Arrow may wrap DuckDB's errors."""
         text = _reason(error)
         if isinstance(error, duckdb.InterruptException) or "INTERRUPT Error" in text:
             return refuse(f"took longer than {self._seconds_max:g} s", ASK_LESS)
         if isinstance(error, OUT_OF_MEMORY) or "Out of Memory Error" in text:
-            return refuse("used more memory than a query may", ASK_LESS)
+            return refuse("exceeded the memory limit for queries", ASK_LESS)
         return refuse(text or type(error).__name__, SEE_SCHEMA)
 
 
@@ -154,7 +159,7 @@ def _locating_errors(
         try:
             cursor.execute(f"EXPLAIN\n{question}", values)
         except duckdb.Error as error:
-            text = _LINE.sub(lambda found: f"LINE {int(found[1]) - 1}:", _reason(error))
+            text = _LINE.sub(lambda match: f"LINE {int(match[1]) - 1}:", _reason(error))
             raise refuse(text, SEE_SCHEMA) from error
         raise
 
@@ -162,9 +167,9 @@ def _locating_errors(
 def _explain(
     cursor: duckdb.DuckDBPyConnection, question: str, values: dict[str, Any], analyze: bool
 ) -> tuple[dict[str, Any], bytes]:
-    """The plan of a checked statement; with `analyze` it is run, and the plan says how long."""
-    how = "ANALYZE, FORMAT json" if analyze else "FORMAT json"
-    row = cursor.execute(f"EXPLAIN ({how})\n{question}", values).fetchone()
+    """Return a validated statement's plan. With `analyze`, run it and include the timings."""
+    options = "ANALYZE, FORMAT json" if analyze else "FORMAT json"
+    row = cursor.execute(f"EXPLAIN ({options})\n{question}", values).fetchone()
     plan = plan_document(orjson.loads(row[1] if row else "[]"))
     return {"columns": [], "row_count": 0, "truncated": False}, orjson.dumps(plan)
 
@@ -180,11 +185,11 @@ def _fetch(
     reader: Any = result.to_arrow_reader(BATCH_ROWS)
     batches, rows, size, truncated = [], 0, 0, False
     for batch in reader:
-        wanted = batch.slice(0, limit - rows)
-        batches.append(wanted)
-        rows += wanted.num_rows
-        size += wanted.nbytes
-        if wanted.num_rows < batch.num_rows or size > ANSWER_BYTES_MAX:
+        included = batch.slice(0, limit - rows)
+        batches.append(included)
+        rows += included.num_rows
+        size += included.nbytes
+        if included.num_rows < batch.num_rows or size > ANSWER_BYTES_MAX:
             truncated = True
             break
     header = {"columns": types, "row_count": rows, "truncated": truncated}

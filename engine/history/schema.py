@@ -1,7 +1,7 @@
-"""The tables of the history: every column with its type, unit and meaning, in one place.
+"""Definitions of the history tables, with the type, unit and meaning of every column.
 
-The DDL lives in `sql/migrations`; a test holds the two equal. The same descriptions are what the
-SQL console shows and what `docs/reference/schema.md` is written from.
+The DDL is in the SQL migrations, and a test checks that the two agree. The SQL console and the
+schema reference show these descriptions.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ _ARROW: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Column:
-    """One column: its name, its DuckDB type, and what it says, with unit and zone."""
+    """A history column: its name, DuckDB type, and a description with unit and time zone."""
 
     name: str
     type: str
@@ -34,7 +34,7 @@ class Column:
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """One table, or view, that ad hoc SQL can rely on."""
+    """A history table or view that users' SQL queries can rely on."""
 
     name: str
     description: str
@@ -42,27 +42,27 @@ class Table:
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The columns' names, in their order."""
+        """The names of the table's columns, in order."""
         return tuple(column.name for column in self.columns)
 
     @property
     def arrow(self) -> pa.Schema:
-        """The Arrow schema of a batch of rows."""
+        """The Arrow schema for a batch of the table's rows."""
         return pa.schema([(column.name, _ARROW[column.type]) for column in self.columns])
 
 
 _RAFT: Final = (
-    Column("raft_index", "BIGINT", "Index of the log entry that the row comes from"),
+    Column("raft_index", "BIGINT", "Index of the Raft log entry that produced the row"),
     Column("raft_pos", "INTEGER", "Position of the row within its log entry, from 0"),
     Column("recorded_at", "TIMESTAMP", "Time of the log entry, UTC"),
 )
 
 EXECUTIONS: Final = Table(
     "executions",
-    "One row per execution that is over, and one per stretch of fire times decided as not run",
+    "One row per finished run, and one per range of skipped fire times",
     (
         *_RAFT,
-        Column("id", "VARCHAR", "Execution id; the Idempotency-Key that the target received"),
+        Column("id", "VARCHAR", "Id of the run; the Idempotency-Key that the target received"),
         Column("job_id", "VARCHAR", "Id of the job"),
         Column("job_name", "VARCHAR", "Name of the job in the version that was run"),
         Column("namespace", "VARCHAR", "Namespace of the job"),
@@ -71,163 +71,207 @@ EXECUTIONS: Final = Table(
             "INTEGER",
             "Version of the job that sent the latest attempt; 0 if imported",
         ),
-        Column("status", "VARCHAR", "success, failed, skipped, cancelled or unknown"),
+        Column("status", "VARCHAR", "Run status: success, failed, skipped, cancelled or unknown"),
         Column(
             "reason",
             "VARCHAR",
-            "Why it did not run or go well, and what it waited for",
+            "Why the run was skipped or did not succeed, and what it waited for",
         ),
-        Column("trigger", "VARCHAR", "schedule, manual, replay, event, workflow or backfill"),
-        Column("scheduled_time", "TIMESTAMP", "Fire time, UTC; the first one of a skipped stretch"),
-        Column("scheduled_until", "TIMESTAMP", "Last fire time of a skipped stretch, UTC"),
-        Column("started_at", "TIMESTAMP", "Start of the first attempt, UTC; null if none began"),
-        Column("completed_at", "TIMESTAMP", "When it became final, UTC"),
-        Column("duration_ms", "DOUBLE", "started_at to completed_at, retries included, ms"),
+        Column(
+            "trigger",
+            "VARCHAR",
+            "What started the run: schedule, manual, replay, event, workflow or backfill",
+        ),
+        Column(
+            "scheduled_time", "TIMESTAMP", "Fire time, UTC; the first one if a range was skipped"
+        ),
+        Column("scheduled_until", "TIMESTAMP", "Last fire time of a skipped range, UTC"),
+        Column("started_at", "TIMESTAMP", "Start of the first attempt, UTC; null if none started"),
+        Column("completed_at", "TIMESTAMP", "When the run reached its final status, UTC"),
+        Column(
+            "duration_ms", "DOUBLE", "Time from started_at to completed_at in ms, including retries"
+        ),
         Column(
             "lateness_ms",
             "DOUBLE",
-            "scheduled_time, the start drawn in the window, or the end of jobs waited for, to "
-            "started_at, ms",
+            "Delay in ms until started_at, counted from scheduled_time, from the random "
+            "start chosen in the window, or from the end of the jobs that the run waited "
+            "for",
         ),
-        Column("attempts", "INTEGER", "Attempts made, lost ones included"),
-        Column("status_code", "INTEGER", "HTTP status of the last attempt; 0 if none came"),
-        Column("response", "VARCHAR", "Response body of the last attempt, cut to a bound"),
+        Column("attempts", "INTEGER", "Number of attempts made, including lost ones"),
+        Column(
+            "status_code", "INTEGER", "HTTP status of the last attempt; 0 if there was no response"
+        ),
+        Column("response", "VARCHAR", "Response body of the last attempt, truncated"),
         Column("error", "VARCHAR", "Error of the last attempt; empty if none"),
         Column("node_id", "VARCHAR", "Node of the last attempt; import:<label> if imported"),
-        Column("replay_of", "VARCHAR", "Id of the execution that this one replays; empty if none"),
-        Column("url", "VARCHAR", "URL of the job's target, secrets hidden"),
+        Column("replay_of", "VARCHAR", "Id of the run that this one replays; empty if none"),
+        Column("url", "VARCHAR", "URL of the job's target, with secrets redacted"),
         Column("method", "VARCHAR", "HTTP method of the job's target; WRITE for a report"),
-        Column("tags", "JSON", "Tags of the job, an object of strings"),
-        Column("fires", "INTEGER", "Fire times that the row stands for; above 1 only if skipped"),
+        Column("tags", "JSON", "Tags of the job, as an object of strings"),
+        Column("fires", "INTEGER", "Number of fire times in the row; above 1 only if skipped"),
     ),
 )
 
 ATTEMPTS: Final = Table(
     "attempts",
-    "One row per attempt that is over",
+    "One row per finished attempt",
     (
         *_RAFT,
-        Column("execution_id", "VARCHAR", "Id of the execution"),
+        Column("execution_id", "VARCHAR", "Id of the run"),
         Column("job_id", "VARCHAR", "Id of the job"),
         Column("job_name", "VARCHAR", "Name of the job in the version that was sent"),
         Column("namespace", "VARCHAR", "Namespace of the job"),
         Column("attempt", "INTEGER", "Number of the attempt, from 1"),
-        Column("outcome", "VARCHAR", "success, failed, timeout, cancelled or lost"),
+        Column(
+            "outcome", "VARCHAR", "Attempt outcome: success, failed, timeout, cancelled or lost"
+        ),
         Column("node_id", "VARCHAR", "Node that made the attempt"),
-        Column("started_at", "TIMESTAMP", "Start, UTC; null if unknown"),
+        Column("started_at", "TIMESTAMP", "Start of the attempt, UTC; null if unknown"),
         Column("completed_at", "TIMESTAMP", "End, UTC"),
         Column("duration_ms", "DOUBLE", "started_at to completed_at, ms"),
-        Column("status_code", "INTEGER", "HTTP status; 0 if none came"),
-        Column("error", "VARCHAR", "What went wrong; empty if nothing did"),
-        Column("response", "VARCHAR", "Response body, cut to a bound"),
-        Column("trace", "JSON", "Steps as [kind, offset in us, detail]; see the table steps"),
+        Column("status_code", "INTEGER", "HTTP status; 0 if there was no response"),
+        Column("error", "VARCHAR", "Error message of the attempt; empty if none"),
+        Column("response", "VARCHAR", "Response body, truncated"),
+        Column("trace", "JSON", "Steps as [kind, offset in us, detail]; see the steps table"),
     ),
 )
 
 JOB_VERSIONS: Final = Table(
     "job_versions",
-    "One row per change of a job; created and updated make a version",
+    "One row per change to a job; created and updated produce a new version",
     (
         *_RAFT,
         Column("job_id", "VARCHAR", "Id of the job"),
         Column("job_name", "VARCHAR", "Name of the job after the change"),
         Column("namespace", "VARCHAR", "Namespace of the job"),
         Column("version", "INTEGER", "Version of the job after the change, from 1"),
-        Column("change", "VARCHAR", "created, updated, enabled, disabled or deleted"),
-        Column("changed_by", "VARCHAR", "Who asked for it"),
-        Column("comment", "VARCHAR", "What they said about it; often empty"),
-        Column("config", "JSON", "The job's public document after the change, secrets hidden"),
+        Column(
+            "change", "VARCHAR", "Type of change: created, updated, enabled, disabled or deleted"
+        ),
+        Column("changed_by", "VARCHAR", "User or API key that made the change"),
+        Column("comment", "VARCHAR", "Comment given with the change; often empty"),
+        Column("config", "JSON", "The job's document after the change, with secrets redacted"),
     ),
 )
 
 AUDIT: Final = Table(
     "audit",
-    "One row per command of a person, accepted or rejected; per call that was refused before it "
-    "became one, and secret that was used; per time that the leader set back, and signed head",
+    "One row per user command (accepted or rejected), request refused before it became a "
+    "command, use of a secret, time reset by the leader, and signed audit head",
     (
         *_RAFT,
         Column("actor", "VARCHAR", "Who asked"),
         Column("action", "VARCHAR", "create_jobs, update_job, delete_job, trigger_job, ..."),
-        Column("target", "VARCHAR", "What it was about: a job, an execution"),
-        Column("outcome", "VARCHAR", "accepted or rejected"),
-        Column("detail", "JSON", "What came of it, or code and message of the refusal"),
-        Column("namespace", "VARCHAR", "Namespace that it was about; empty if not one alone"),
-        Column("ip_address", "VARCHAR", "Where the call came from"),
-        Column("times", "INTEGER", "How often, where equal calls were counted"),
-        Column("changes", "JSON", "Changed fields as {of, field, before, after}, secrets hidden"),
-        Column("person", "VARCHAR", "What stands for the actor in the proof"),
-        Column("who_salt", "VARCHAR", "Hides actor and address in the proof; = and a hash: erased"),
-        Column("what_salt", "VARCHAR", "Hides target, detail and changes, likewise"),
-        Column("logged_at", "TIMESTAMP", "Time of the entry before the log's time was set right"),
+        Column("target", "VARCHAR", "Subject of the action, such as a job or a run"),
+        Column("outcome", "VARCHAR", "Whether the action was accepted or rejected"),
+        Column("detail", "JSON", "Result of the action, or the code and message of the rejection"),
+        Column(
+            "namespace", "VARCHAR", "Namespace of the action; empty unless there is exactly one"
+        ),
+        Column("ip_address", "VARCHAR", "IP address that the request came from"),
+        Column("times", "INTEGER", "Number of identical requests that the row counts"),
+        Column("changes", "JSON", "Changed fields as {of, field, before, after}, secrets redacted"),
+        Column("person", "VARCHAR", "Pseudonym of the actor in the audit proof"),
+        Column(
+            "who_salt",
+            "VARCHAR",
+            "Salt that hides the actor and address in the proof; = and a hash once erased",
+        ),
+        Column(
+            "what_salt",
+            "VARCHAR",
+            "Salt that hides the target, detail and changes in the proof; = and a hash once erased",
+        ),
+        Column(
+            "logged_at",
+            "TIMESTAMP",
+            "Original time of the log entry, if the log's time was corrected",
+        ),
     ),
 )
 
 FINDINGS: Final = Table(
     "findings",
-    "One row per change of a finding: reported, grown, or its state changed; the last one counts",
+    "One row per change to an anomaly (reported, extended or changed state); the last "
+    "row is current",
     (
         *_RAFT,
-        Column("id", "VARCHAR", "Id of the finding"),
+        Column("id", "VARCHAR", "Id of the anomaly"),
         Column("job_id", "VARCHAR", "Id of the job"),
         Column("job_name", "VARCHAR", "Name of the job"),
         Column("namespace", "VARCHAR", "Namespace of the job"),
-        Column("detector", "VARCHAR", "Which detector found it"),
-        Column("signal", "VARCHAR", "duration, failures, cadence or mixed"),
-        Column("state", "VARCHAR", "open, acknowledged, muted or resolved"),
+        Column("detector", "VARCHAR", "Detector that found the anomaly"),
+        Column("signal", "VARCHAR", "Unusual signal: duration, failures, cadence or mixed"),
+        Column("state", "VARCHAR", "Anomaly state: open, acknowledged, muted or resolved"),
         Column("first_at", "TIMESTAMP", "Fire time of the first unusual run, UTC"),
         Column("last_at", "TIMESTAMP", "Fire time of the latest unusual run, UTC"),
-        Column("runs", "INTEGER", "How many runs left the band"),
-        Column("score", "DOUBLE", "The worst run's distance in halves of the band; 1 is its edge"),
-        Column("value", "DOUBLE", "What the worst run measured, in unit"),
-        Column("low", "DOUBLE", "Lower end of the band at that run, in unit"),
-        Column("high", "DOUBLE", "Upper end of the band at that run, in unit"),
+        Column("runs", "INTEGER", "Number of runs outside the expected range"),
+        Column(
+            "score",
+            "DOUBLE",
+            "Distance of the worst run in half-widths of the expected range; 1 is its edge",
+        ),
+        Column("value", "DOUBLE", "Measured value of the worst run, in unit"),
+        Column("low", "DOUBLE", "Lower end of the expected range at that run, in unit"),
+        Column("high", "DOUBLE", "Upper end of the expected range at that run, in unit"),
         Column("unit", "VARCHAR", "Unit of value, low and high"),
-        Column("execution_id", "VARCHAR", "The worst run"),
-        Column("evidence", "VARCHAR", "The same in words"),
-        Column("changed_by", "VARCHAR", "Who changed the state last; empty if nobody did"),
-        Column("note", "VARCHAR", "Why they did"),
+        Column("execution_id", "VARCHAR", "Id of the worst run"),
+        Column("evidence", "VARCHAR", "Text description of the anomaly"),
+        Column("changed_by", "VARCHAR", "User who last changed the state; empty if none"),
+        Column("note", "VARCHAR", "Note given with the last state change"),
     ),
 )
 
 REPLAY_CHANGES: Final = Table(
     "replay_changes",
-    "One row per replay that was started with a change, open ones included",
+    "One row per replay that was started with a modified request, including unfinished ones",
     (
         *_RAFT,
         Column("execution_id", "VARCHAR", "Id of the replay"),
         Column("job_id", "VARCHAR", "Id of the job"),
-        Column("replay_of", "VARCHAR", "Id of the execution that it replays"),
-        Column("change", "JSON", "What it sends otherwise than its job, secrets hidden"),
+        Column("replay_of", "VARCHAR", "Id of the run that it replays"),
+        Column(
+            "change", "JSON", "How the replay's request differs from the job's, secrets redacted"
+        ),
     ),
 )
 
 RESOURCE_VERSIONS: Final = Table(
     "resource_versions",
-    "One row per change of what people define besides jobs: secrets, channels, rules, roles, ...",
+    "One row per change to a resource other than a job: secrets, channels, alert rules, roles, ...",
     (
         *_RAFT,
-        Column("kind", "VARCHAR", "secret, channel, rule, ..."),
-        Column("namespace", "VARCHAR", "Namespace; empty where it belongs to the whole cluster"),
-        Column("name", "VARCHAR", "Name, unique within kind and namespace"),
-        Column("version", "INTEGER", "Version after the change, from 1 each time it is created"),
-        Column("change", "VARCHAR", "created, updated or deleted"),
-        Column("changed_by", "VARCHAR", "Who asked for it"),
-        Column("comment", "VARCHAR", "What they said about it; often empty"),
-        Column("fields", "JSON", "Names of the fields that differ from the version before"),
-        Column("config", "JSON", "The document after the change, without defaults; secrets hidden"),
+        Column("kind", "VARCHAR", "Resource kind: secret, channel, rule, ..."),
+        Column("namespace", "VARCHAR", "Namespace; empty for a cluster-wide resource"),
+        Column("name", "VARCHAR", "Resource name, unique within its kind and namespace"),
+        Column(
+            "version",
+            "INTEGER",
+            "Version after the change; restarts at 1 if the resource is recreated",
+        ),
+        Column("change", "VARCHAR", "Type of change: created, updated or deleted"),
+        Column("changed_by", "VARCHAR", "User or API key that made the change"),
+        Column("comment", "VARCHAR", "Comment given with the change; often empty"),
+        Column("fields", "JSON", "Names of the fields that differ from the previous version"),
+        Column(
+            "config", "JSON", "The document after the change, without defaults; secrets redacted"
+        ),
     ),
 )
 
 INCIDENTS: Final = Table(
     "incidents",
-    "One row per thing that happened to an incident: it began, one was told, or answered",
+    "One row per incident event: it was opened, a notification was sent, or it was "
+    "acknowledged or resolved",
     (
         *_RAFT,
         Column("id", "VARCHAR", "Id of the incident"),
         Column(
             "kind",
             "VARCHAR",
-            "failed, missed, not_done, long, budget, finding, forecast, alarm or experiment",
+            "Incident kind: failed, missed, not_done, long, budget, finding, forecast, "
+            "alarm or experiment",
         ),
         Column(
             "change",
@@ -235,37 +279,55 @@ INCIDENTS: Final = Table(
             "opened, reopened, delivered, undelivered, acknowledged or resolved",
         ),
         Column("happened_at", "TIMESTAMP", "When, UTC"),
-        Column("title", "VARCHAR", "What was wrong"),
-        Column("cause", "VARCHAR", "Why, as far as it was known"),
-        Column("namespace", "VARCHAR", "Namespace of its jobs; empty if they are not of one"),
-        Column("jobs", "JSON", "Its jobs as namespace/name, the first of them"),
-        Column("jobs_total", "INTEGER", "How many jobs it was about"),
-        Column("execution_id", "VARCHAR", "The latest run that it was about"),
-        Column("channel", "VARCHAR", "Who was told, as namespace/name; empty of other changes"),
-        Column("message", "VARCHAR", "opened, updated, reminder, escalated or resolved"),
-        Column("attempts", "INTEGER", "Attempts to deliver it"),
-        Column("error", "VARCHAR", "Why the last attempt failed"),
-        Column("changed_by", "VARCHAR", "Who answered; empty if it ended by itself"),
-        Column("note", "VARCHAR", "What they said about it"),
+        Column("title", "VARCHAR", "Title of the incident"),
+        Column("cause", "VARCHAR", "Cause of the incident, as far as it was known"),
+        Column(
+            "namespace", "VARCHAR", "Namespace of the incident's jobs; empty if they have several"
+        ),
+        Column("jobs", "JSON", "The first few affected jobs, as namespace/name"),
+        Column("jobs_total", "INTEGER", "Total number of affected jobs"),
+        Column("execution_id", "VARCHAR", "Id of the latest affected run"),
+        Column(
+            "channel", "VARCHAR", "Notified channel, as namespace/name; empty for other changes"
+        ),
+        Column(
+            "message",
+            "VARCHAR",
+            "Notification type: opened, updated, reminder, escalated or resolved",
+        ),
+        Column("attempts", "INTEGER", "Number of attempts to deliver the notification"),
+        Column("error", "VARCHAR", "Why the last delivery attempt failed"),
+        Column(
+            "changed_by",
+            "VARCHAR",
+            "User who acknowledged or resolved it; empty if it ended by itself",
+        ),
+        Column("note", "VARCHAR", "Note given when it was acknowledged or resolved"),
     ),
 )
 
 WORKFLOW_STEPS: Final = Table(
     "workflow_steps",
-    "One row per step of a workflow's run that is over, or per entry of the list that it ran over",
+    "One row per finished step of a workflow run, or per item of a fan-out step",
     (
         *_RAFT,
-        Column("run_id", "VARCHAR", "Id of the workflow's execution"),
+        Column("run_id", "VARCHAR", "Id of the workflow run"),
         Column("namespace", "VARCHAR", "Namespace of the step's job"),
-        Column("step", "VARCHAR", "Id of the node"),
-        Column("item", "INTEGER", "Place in the list, from 0; null where it ran over none"),
-        Column("execution_id", "VARCHAR", "Id of its own execution; empty if the cluster did it"),
-        Column("status", "VARCHAR", "success, failed, cancelled or unknown"),
-        Column("started_at", "TIMESTAMP", "When it began, UTC"),
-        Column("completed_at", "TIMESTAMP", "When it ended, UTC"),
-        Column("output", "VARCHAR", "Its output; for an execution, only if a step refers to it"),
-        Column("error", "VARCHAR", "Why it failed"),
-        Column("changed_by", "VARCHAR", "Who approved it, or did not"),
+        Column("step", "VARCHAR", "Id of the step in the workflow"),
+        Column("item", "INTEGER", "Index in the fan-out list, from 0; null if there is no list"),
+        Column(
+            "execution_id", "VARCHAR", "Id of the step's own run; empty if it did not run a job"
+        ),
+        Column("status", "VARCHAR", "Step status: success, failed, cancelled or unknown"),
+        Column("started_at", "TIMESTAMP", "When the step started, UTC"),
+        Column("completed_at", "TIMESTAMP", "When the step ended, UTC"),
+        Column(
+            "output",
+            "VARCHAR",
+            "Output of the step; for a job run, only if another step refers to it",
+        ),
+        Column("error", "VARCHAR", "Why the step failed"),
+        Column("changed_by", "VARCHAR", "User who approved or rejected the step"),
     ),
 )
 
@@ -274,7 +336,7 @@ WORKFLOW_RECORDS: Final = Table(
     "One row per workflow run that was given inputs or resumed another, and per fan-out list",
     (
         *_RAFT,
-        Column("run_id", "VARCHAR", "Id of the workflow's execution"),
+        Column("run_id", "VARCHAR", "Id of the workflow run"),
         Column("namespace", "VARCHAR", "Namespace of the workflow"),
         Column("step", "VARCHAR", "Id of the fan-out step; empty for the start of the run"),
         Column("data", "JSON", "Entry hashes, worker names, or the inputs and reused outputs"),
@@ -283,69 +345,71 @@ WORKFLOW_RECORDS: Final = Table(
 
 EVENTS: Final = Table(
     "events",
-    "One row per event that a trigger took, or looked at and left",
+    "One row per event that a trigger accepted or ignored",
     (
         *_RAFT,
         Column("trigger", "VARCHAR", "Name of the trigger"),
         Column("namespace", "VARCHAR", "Namespace of the trigger and its job"),
-        Column("job_id", "VARCHAR", "Id of the job that it starts; empty if there is none"),
-        Column("job_name", "VARCHAR", "Name of that job"),
-        Column("event_id", "VARCHAR", "The event's id, unique with its source"),
-        Column("source", "VARCHAR", "Where it came from"),
+        Column(
+            "job_id", "VARCHAR", "Id of the job that the trigger starts; empty if there is none"
+        ),
+        Column("job_name", "VARCHAR", "Name of the job that the trigger starts"),
+        Column("event_id", "VARCHAR", "Id of the event, unique within its source"),
+        Column("source", "VARCHAR", "Source of the event"),
         Column("type", "VARCHAR", "What happened"),
-        Column("key", "VARCHAR", "By which it belongs together with others"),
-        Column("mark", "BIGINT", "Stands for the event at this trigger; 0 if it was left"),
-        Column("execution_id", "VARCHAR", "Id of the run that it started; empty if it was left"),
-        Column("reason", "VARCHAR", "Why it was left"),
-        Column("event", "JSON", "The event; without its data where that is large"),
+        Column("key", "VARCHAR", "Key by which the event is grouped with related events"),
+        Column("mark", "BIGINT", "Number that identifies the event at this trigger; 0 if ignored"),
+        Column("execution_id", "VARCHAR", "Id of the run that the event started; empty if ignored"),
+        Column("reason", "VARCHAR", "Why the event was ignored"),
+        Column("event", "JSON", "The event, without its data if that is large"),
     ),
 )
 
 JOURNAL: Final = Table(
     "journal",
-    "One row per event that was published, and per thing that happened that no other table tells, "
-    "while a subscription or a trigger wants it",
+    "One row per published event, and per event that no other table records while a "
+    "subscription or trigger listens for it",
     (
         *_RAFT,
-        Column("namespace", "VARCHAR", "Namespace whose subscriptions hear of it"),
+        Column("namespace", "VARCHAR", "Namespace whose subscriptions receive the event"),
         Column("type", "VARCHAR", "What happened"),
-        Column("job_id", "VARCHAR", "Id of the job that it is about; empty if it is about none"),
+        Column("job_id", "VARCHAR", "Id of the job that the event is about; empty if none"),
         Column("event", "JSON", "The event"),
     ),
 )
 
 UNDELIVERED: Final = Table(
     "undelivered",
-    "One row per event that was given up, since its subscription's target refused it",
+    "One row per event that was not delivered because its subscription's target rejected it",
     (
         *_RAFT,
         Column("subscription", "VARCHAR", "Name of the subscription"),
         Column("namespace", "VARCHAR", "Its namespace"),
-        Column("event_id", "VARCHAR", "The event's id, unique with its source"),
-        Column("source", "VARCHAR", "Where it came from"),
+        Column("event_id", "VARCHAR", "Id of the event, unique within its source"),
+        Column("source", "VARCHAR", "Source of the event"),
         Column("type", "VARCHAR", "What happened"),
-        Column("attempts", "INTEGER", "How often it was refused"),
-        Column("status_code", "INTEGER", "HTTP status of the last answer; 0 if there was none"),
-        Column("error", "VARCHAR", "Why it was refused"),
+        Column("attempts", "INTEGER", "Number of failed delivery attempts"),
+        Column("status_code", "INTEGER", "HTTP status of the last response; 0 if there was none"),
+        Column("error", "VARCHAR", "Why the delivery failed"),
         Column("event", "JSON", "The event"),
     ),
 )
 
 INJECTIONS: Final = Table(
     "injections",
-    "One row per attempt, and one per execution, that a chaos experiment affected",
+    "One row per attempt, and one per run, that a chaos experiment affected",
     (
         *_RAFT,
-        Column("execution_id", "VARCHAR", "Id of the execution"),
+        Column("execution_id", "VARCHAR", "Id of the run"),
         Column("job_id", "VARCHAR", "Id of the job"),
         Column("namespace", "VARCHAR", "Namespace of the job"),
-        Column("scheduled_time", "TIMESTAMP", "Fire time of the execution, UTC"),
-        Column("attempt", "INTEGER", "Number of the attempt; null for the execution as a whole"),
-        Column("experiment", "VARCHAR", "The experiment, as namespace/name"),
+        Column("scheduled_time", "TIMESTAMP", "Fire time of the run, UTC"),
+        Column("attempt", "INTEGER", "Number of the attempt; null for the run as a whole"),
+        Column("experiment", "VARCHAR", "The chaos experiment, as namespace/name"),
         Column(
             "effect",
             "VARCHAR",
-            "failure if only the experiment kept it from succeeding, otherwise delay",
+            "failure if only the experiment kept the run from succeeding, otherwise delay",
         ),
     ),
 )
@@ -355,47 +419,49 @@ STORED: Final = (
     *(RESOURCE_VERSIONS, INCIDENTS, EVENTS, WORKFLOW_STEPS, JOURNAL, UNDELIVERED),
     *(WORKFLOW_RECORDS, INJECTIONS),
 )
-"""What is projected from the log; append-only, ordered by (raft_index, raft_pos)."""
+"""The tables that are written from the Raft log: append-only, in (raft_index, raft_pos) order."""
 
 JOBS: Final = Table(
     "jobs",
-    "The jobs as they are now",
+    "One row per current job",
     (
         Column("id", "VARCHAR", "Id of the job"),
         Column("name", "VARCHAR", "Name, unique within the namespace"),
         Column("namespace", "VARCHAR", "Namespace"),
-        Column("description", "VARCHAR", "What people wrote about it"),
-        Column("schedule", "VARCHAR", "Schedule as written"),
-        Column("timezone", "VARCHAR", "IANA zone in which the schedule is read"),
-        Column("enabled", "BOOLEAN", "Whether it fires"),
+        Column("description", "VARCHAR", "Description of the job"),
+        Column("schedule", "VARCHAR", "Schedule expression as the user wrote it"),
+        Column("timezone", "VARCHAR", "IANA time zone in which the schedule is evaluated"),
+        Column("enabled", "BOOLEAN", "Whether the job is enabled"),
         Column("version", "INTEGER", "Current version, from 1"),
-        Column("url", "VARCHAR", "URL of the target, secrets hidden"),
+        Column("url", "VARCHAR", "URL of the target, with secrets redacted"),
         Column("method", "VARCHAR", "HTTP method of the target; WRITE for a report"),
-        Column("concurrency", "VARCHAR", "allow, forbid, replace or queue"),
+        Column("concurrency", "VARCHAR", "Concurrency policy: allow, forbid, replace or queue"),
         Column("missed_run_policy", "VARCHAR", "ignore, execute_one or execute_all"),
-        Column("tags", "JSON", "Tags, an object of strings"),
-        Column("created_at", "TIMESTAMP", "When it was created, UTC"),
-        Column("updated_at", "TIMESTAMP", "When it was last changed, UTC"),
-        Column("updated_by", "VARCHAR", "Who changed it last"),
-        Column("config", "JSON", "The public document, secrets hidden"),
+        Column("tags", "JSON", "Tags of the job, as an object of strings"),
+        Column("created_at", "TIMESTAMP", "When the job was created, UTC"),
+        Column("updated_at", "TIMESTAMP", "When the job was last changed, UTC"),
+        Column("updated_by", "VARCHAR", "User or API key that last changed the job"),
+        Column("config", "JSON", "The job's document, with secrets redacted"),
     ),
 )
 
 STEPS: Final = Table(
     "steps",
-    "One row per recorded step of an attempt, unfolded from attempts.trace",
+    "One row per recorded step of an attempt, expanded from attempts.trace",
     (
-        Column("execution_id", "VARCHAR", "Id of the execution"),
+        Column("execution_id", "VARCHAR", "Id of the run"),
         Column("job_id", "VARCHAR", "Id of the job"),
         Column("attempt", "INTEGER", "Number of the attempt, from 1"),
         Column("step", "BIGINT", "Number of the step within its attempt, from 1"),
-        Column("kind", "VARCHAR", "schedule, prepare, auth, request, response, retry, ..."),
+        Column(
+            "kind", "VARCHAR", "Step type: schedule, prepare, auth, request, response, retry, ..."
+        ),
         Column("happened_at", "TIMESTAMP", "When, UTC"),
         Column("offset_ms", "DOUBLE", "Time since the attempt's start, ms"),
-        Column("detail", "JSON", "What happened, secrets redacted"),
-        Column("d", "DATE", "Day of recorded_at, UTC; filter on it to read less"),
+        Column("detail", "JSON", "Details of the step, with secrets redacted"),
+        Column("d", "DATE", "Day of recorded_at, UTC; filter on it to read less data"),
     ),
 )
 
-DAY: Final = Column("d", "DATE", "Day of recorded_at, UTC; filter on it to read less")
-"""The partition of the exported segments, a column of every exported table but jobs."""
+DAY: Final = Column("d", "DATE", "Day of recorded_at, UTC; filter on it to read less data")
+"""The partition column of the exported segments. Every exported table except jobs has it."""

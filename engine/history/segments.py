@@ -1,8 +1,8 @@
-"""Names of the exported files, and which of them count.
+"""File names of the exported segments, and which of the files are current.
 
-`export/<table>/d=YYYY-MM-DD/seg-<from>-<to>.parquet` holds the rows of the entries from..to (both
-included) of one table and day. Where a compaction was cut short, its sources still lie beside the
-merged file: a segment whose range lies within another's does not count.
+`export/<table>/d=YYYY-MM-DD/seg-<from>-<to>.parquet` holds one table's rows of one day for the log
+entries from..to, inclusive. An interrupted compaction leaves its source files next to the merged
+file, so a segment whose range lies within another's is ignored.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ _NAME: Final = re.compile(r"seg-([0-9]+)-([0-9]+)\.parquet\Z")
 
 @dataclass(frozen=True, slots=True)
 class Segment:
-    """One exported file: rows of entries `first` to `last`, both included."""
+    """An exported Parquet file with the rows of log entries `first` to `last`, inclusive."""
 
     path: Path
     first: int
@@ -25,31 +25,31 @@ class Segment:
 
 
 def segment_path(export_dir: Path, table: str, day: str, first: int, last: int) -> Path:
-    """Where the rows of entries `first` to `last` of one day lie; names sort in log order."""
+    """Return the path of a day's segment for entries `first` to `last`. Names sort in order."""
     return export_dir / table / f"d={day}" / f"seg-{first:012d}-{last:012d}.parquet"
 
 
 def days(export_dir: Path, table: str) -> list[Path]:
-    """The folders of a table, one a day, oldest first."""
+    """Return the daily export folders of a table, oldest first."""
     return sorted((export_dir / table).glob("d=*"))
 
 
 def read_day(folder: Path) -> tuple[list[Segment], list[Segment]]:
-    """The segments of one day that count, in log order, and those that a wider one supersedes."""
-    found = [
+    """Return a day's current segments in log order, and those superseded by a merged one."""
+    segments = [
         Segment(path, int(name[1]), int(name[2]))
         for path in folder.glob("seg-*.parquet")
         if (name := _NAME.match(path.name))
     ]
-    found.sort(key=lambda segment: (segment.first, -segment.last))
+    segments.sort(key=lambda segment: (segment.first, -segment.last))
     live: list[Segment] = []
     superseded: list[Segment] = []
-    for segment in found:
+    for segment in segments:
         covered = bool(live) and segment.last <= live[-1].last
         (superseded if covered else live).append(segment)
     return live, superseded
 
 
 def live_paths(export_dir: Path, table: str) -> list[Path]:
-    """The files of a table that count, in log order."""
+    """Return the paths of a table's current segments, in log order."""
     return [segment.path for day in days(export_dir, table) for segment in read_day(day)[0]]

@@ -1,4 +1,4 @@
-"""How much text the runs of namespaces leave in a node's history, and what is beyond a bound."""
+"""Measures the history size of each namespace, and finds the days that exceed its quota."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from engine.core.ids import Instant
 
 DAY_US: Final = 86_400 * SECOND_US
 ROW_BYTES: Final = 200
-"""What a row takes beside its texts, about."""
+"""Approximate size of a history row without its text columns, in bytes."""
 _BY_DAY: Final = f"""
 SELECT namespace, epoch_us(recorded_at::DATE) AS day, sum(size)::BIGINT
 FROM (
@@ -26,13 +26,14 @@ FROM (
 )
 WHERE namespace IN (SELECT unnest($names))
 GROUP BY ALL ORDER BY day DESC
-"""  # noqa: S608  # our own number
+"""  # noqa: S608  # trusted constant
 
 
 class Size(NamedTuple):
-    """The text of a namespace's runs, in bytes; those before `keeps_from_us` are beyond its bound.
+    """The size in bytes of a namespace's run history, and where its quota cuts it off.
 
-    That is the beginning of a day, and 0 where nothing is. The latest day always stays.
+    Runs before `keeps_from_us` exceed the quota. It is the start of a day, or 0 if the namespace is
+    within its quota. The latest day is always kept.
     """
 
     bytes: int
@@ -40,15 +41,15 @@ class Size(NamedTuple):
 
 
 def sizes_of(db: duckdb.DuckDBPyConnection, most: Mapping[str, int]) -> dict[str, Size]:
-    """The sizes of some namespaces, each with the bytes that it may have at the most."""
-    found = dict.fromkeys(most, Size(0))
+    """Return the history size of each namespace in `most`, which maps it to its byte quota."""
+    sizes = dict.fromkeys(most, Size(0))
     if not most:
-        return found
+        return sizes
     for namespace, day, size in db.execute(_BY_DAY, {"names": list(most)}).fetchall():
-        before = found[namespace]
+        before = sizes[namespace]
         total = before.bytes + size
         keeps_from_us = before.keeps_from_us
         if before.bytes and total > most[namespace] and not keeps_from_us:
             keeps_from_us = day + DAY_US
-        found[namespace] = Size(total, keeps_from_us)
-    return found
+        sizes[namespace] = Size(total, keeps_from_us)
+    return sizes

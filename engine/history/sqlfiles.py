@@ -1,4 +1,4 @@
-"""Named SQL from the files of this room: readable, testable, one query a file."""
+"""Loads this package's SQL queries by name. Each has its own file, so it can be tested."""
 
 from __future__ import annotations
 
@@ -8,16 +8,16 @@ from importlib.resources import files
 
 @cache
 def sql(name: str) -> str:
-    """The text of `sql/<name>.sql`.
+    """Return the text of the query in `sql/<name>.sql`.
 
     Raises:
-        FileNotFoundError: there is no such query; a mistake of ours.
+        FileNotFoundError: there is no such query, which is a bug in Chronos.
     """
     return files("engine.history").joinpath("sql", f"{name}.sql").read_text("utf-8")
 
 
 def migrations() -> list[tuple[int, str]]:
-    """The migrations as (number, SQL), lowest first."""
+    """Return the history's schema migrations as (number, SQL), in ascending order."""
     folder = files("engine.history").joinpath("sql", "migrations")
-    found = [entry for entry in folder.iterdir() if entry.name.endswith(".sql")]
-    return sorted((int(entry.name.split("_")[0]), entry.read_text("utf-8")) for entry in found)
+    entries = [entry for entry in folder.iterdir() if entry.name.endswith(".sql")]
+    return sorted((int(entry.name.split("_")[0]), entry.read_text("utf-8")) for entry in entries)

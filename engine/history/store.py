@@ -1,9 +1,9 @@
-"""The history of one node: the log, projected into DuckDB exactly once by one writer thread.
+"""A node's history: the Raft log, written to DuckDB exactly once by one writer thread.
 
-`project` only queues. The writer turns a group of entries into Arrow batches and commits rows and
-watermark in one transaction, so that a kill at any moment loses and doubles nothing: whatever is
-above the watermark is projected again, from the snapshot's `pending` and from the log. Reads go
-through `queries.py`. Why it is so: `DESIGN.md`.
+`project` only queues entries. The writer converts a group of entries to Arrow batches, and commits
+the rows and the watermark in one transaction. A crash at any moment therefore loses and duplicates
+nothing: entries above the watermark are written again, from the snapshot's `pending` and from the
+log. Reads go through `Queries`.
 """
 
 from __future__ import annotations
@@ -43,54 +43,54 @@ from engine.state.messages import Committed
 from engine.state.messages.audit import PersonErased
 
 GROUP_US: Final = 300_000
-"""So long rows gather, unless somebody waits to read them: a group costs three flushes."""
+"""How long rows are batched unless a reader is waiting. Each write costs three disk flushes."""
 GROUP_ROWS: Final = 10_000
-GROUP_ROWS_MAX: Final = 20_000  # when behind, larger groups cost less a row
+GROUP_ROWS_MAX: Final = 20_000  # when behind, larger groups cost less per row
 EMPTY_US: Final = SECOND_US
-"""So long entries without rows, as claims are, wait for some that have any."""
+"""How long log entries without rows, such as claims, wait for an entry that has rows."""
 RETRY_S: Final = 1.0
 ALARM_FAILURES: Final = 10
-"""This many consecutive failed writes raise an alarm."""
+"""Number of consecutive failed history writes that raises an alarm."""
 PATIENCE_S: Final = 5.0
 QUEUE_LOUD: Final = 100_000
 KEEP_ALL: Final = Retention()
-PRUNE_EVERY: Final = 10_000  # groups, before old progress rows are dropped
+PRUNE_EVERY: Final = 10_000  # groups written before old progress rows are deleted
 DERIVED: Final = (PLACES, WEEK_PROFILES, LOAD_QUARTERS, LOAD_HOURS)
 _log = logging.getLogger(__name__)
 
 
 class _Queued(NamedTuple):
-    """An entry that waits for the writer, and about how many rows it will make."""
+    """A log entry that is queued for the history writer, and its estimated number of rows."""
 
     committed: Committed
     rows: int
 
 
 class History:
-    """The durable rows of one node and the thread that writes them.
+    """A node's durable history database and the thread that writes to it.
 
     Attributes:
-        deriving: keeps the tables that are derived from the rows.
-        set_aside: files that were damaged when they were opened, by their new names.
-        retention: how long runs are kept; `removed` counts the rows that went since the start.
-        held: returns what must not be deleted; raises `NotReady` if that cannot be worked out.
-        retention_fault: why retention has been deleting nothing; empty while it works.
-        imports: how many ranges of rows came from peers since the start.
-        oldest_us: when the oldest run that is there was written down.
-        over: why nothing can be read or written until the node starts again; empty while it can.
-        on_over: told when that comes, in the thread that saw it.
-        bytes_max: gives the namespaces whose runs may leave only so much text, in bytes.
-        sizes: how much that is, as of the last look.
-        marks: which events were taken.
-        elsewhere: what is no longer in the tables, and not gone.
-        before_write: called before each group is written; what it raises, the disk did.
+        deriving: updates the tables that are derived from the rows.
+        set_aside: the new names of the files that were quarantined as damaged at startup.
+        retention: how long runs are kept; `removed` counts the rows deleted since startup.
+        held: returns what must not be deleted; raises `NotReady` if that cannot be determined.
+        retention_fault: why retention is not deleting anything; empty while it works.
+        imports: the number of row ranges received from peers since startup.
+        oldest_us: when the oldest stored run was recorded.
+        over: why the history is unusable until the node restarts; empty while it works.
+        on_over: called when the history becomes unusable, in the thread that noticed it.
+        bytes_max: returns the history quota, in bytes, of each namespace that has one.
+        sizes: the history size of those namespaces at the last measurement.
+        marks: a Bloom filter of the events that triggers have accepted.
+        elsewhere: the cache of the history that has moved to cold storage.
+        before_write: called before each group is written. Its errors count as disk errors.
 
     Args:
-        data_dir: holds `history.duckdb` and `export/`; made if missing.
-        node: this node's id, for logs only: no row depends on it.
-        clock: stamps the watermark and paces the groups.
-        export_every_s: seconds between two exports of what is new; 0 for no export.
-        alone: whether there are no peers who could bring rows back.
+        data_dir: holds `history.duckdb` and `export/`; created if missing.
+        node: this node's id, used only in log messages. No row depends on it.
+        clock: provides the watermark's timestamp and paces the groups.
+        export_every_s: seconds between exports of new rows; 0 disables the export.
+        alone: whether the node has no peers from which rows could be restored.
         retention: how long runs are kept.
     """
 
@@ -146,17 +146,18 @@ class History:
         self.deriving = Deriving(self, DERIVED, clock=clock)
         self.jobs_source: JobsSource | None = None
 
-    # ---- life ------------------------------------------------------------------------------------
+    # ---- lifecycle -------------------------------------------------------------------------------
 
     def start(self) -> None:
-        """Open the file, start writer and exporter; `watermark` then says what is durable.
+        """Open the history file and start the writer and exporter threads.
 
-        A file that cannot be read is set aside and the history starts at watermark 0.
+        Afterwards, `watermark` shows what is durable. An unreadable file is quarantined, and the
+        history then starts at watermark 0.
 
         Raises:
             CorruptData: the file is damaged, and there are no peers.
             Incompatible: a newer build wrote the file.
-            duckdb.Error: another process holds the file, or the disk refuses.
+            duckdb.Error: another process holds the file, or there is a disk error.
         """
         opened = open_database(self.data_dir, self._clock, alone=self._alone)
         self._connection, self.set_aside = opened
@@ -177,9 +178,9 @@ class History:
         self.deriving.start()
 
     def stop(self) -> None:
-        """Write and export what is queued, then close the file.
+        """Write and export the queued entries, then close the history file.
 
-        Waits for at most one failing write.
+        This waits for at most one failing write.
         """
         with self._changed:
             self._stopping = True
@@ -194,14 +195,14 @@ class History:
         if self._connection is not None:
             with contextlib.suppress(
                 duckdb.Error
-            ):  # a full disk; what is lacking is projected again
+            ):  # e.g. a full disk; missing rows are written after a restart
                 self._connection.close()
             self._connection = None
 
     # ---- writing ---------------------------------------------------------------------------------
 
     def project(self, committed: Committed) -> None:
-        """Queue one entry, in log order; one at or below the watermark is skipped."""
+        """Queue a log entry for writing, in log order. Entries up to the watermark are skipped."""
         with self._changed:
             if committed.index <= self._taken:
                 return
@@ -217,7 +218,7 @@ class History:
             _log.error("%s: the history is %d entries behind", self._node, len(self._queue))
 
     def wait_for(self, index: int, timeout_s: float) -> bool:
-        """Wait until the rows of entry `index` can be read; False when it took too long."""
+        """Wait until the rows of log entry `index` are readable. Return False on timeout."""
         with self._changed:
             self._waiters += 1
             self._changed.notify_all()
@@ -228,62 +229,62 @@ class History:
             finally:
                 self._waiters -= 1
 
-    def written_upto(self, wanted: int) -> int:
-        """The last entry whose rows are durable, after a moment for those of `wanted` to be.
+    def written_upto(self, index: int) -> int:
+        """Wait briefly for a log entry's rows to be durable, then return the watermark.
 
-        There is no waiting for a disk that refuses.
+        It does not wait while writes are failing.
         """
-        if wanted > self._watermark and not self._fault:
-            self.wait_for(wanted, PATIENCE_S)
+        if index > self._watermark and not self._fault:
+            self.wait_for(index, PATIENCE_S)
         return self._watermark
 
     @property
     def watermark(self) -> int:
-        """Index of the last entry whose rows are durable."""
+        """Index of the last Raft log entry whose rows are durable in the history."""
         return self._watermark
 
     def may_have_rows_after(self, table: str, index: int) -> bool:
-        """False if it is certain that `table` has no durable row of an entry above `index`."""
+        """Return False if `table` certainly has no durable row for an entry after `index`."""
         return self._last_written[table] > index
 
     @property
     def rows(self) -> int:
-        """Rows of all tables that are durable."""
+        """Total number of durable rows in all history tables."""
         return self._rows
 
     @property
     def size_bytes(self) -> int:
-        """What the file and its log take on the disk."""
+        """Disk space used by the history file and its write-ahead log, in bytes."""
         size = 0
         for path in self.data_dir.glob("history.duckdb*"):
-            with contextlib.suppress(FileNotFoundError):  # a checkpoint ended the log meanwhile
+            with contextlib.suppress(FileNotFoundError):  # a checkpoint just removed the WAL
                 size += path.stat().st_size
         return size
 
     @property
     def lag(self) -> int:
-        """Entries taken beyond the watermark."""
+        """Number of log entries that the history has accepted but not yet made durable."""
         return max(0, self._taken - self._watermark)
 
     @property
     def has_news(self) -> bool:
-        """Whether facts wait to be written, as while a burst goes out."""
+        """Whether entries with events are waiting to be written, as during a burst of runs."""
         with self._changed:
             return any(queued.committed.events for queued in self._queue)
 
     @property
     def fault(self) -> str:
-        """Why the last write failed; empty when it did not."""
+        """The error from the last history write, or an empty string if it succeeded."""
         return self._fault
 
     @property
     def keeps_failing(self) -> bool:
-        """Whether so many consecutive writes failed that the error is not transient."""
+        """Whether so many consecutive history writes failed that the error is not transient."""
         return self._failures >= ALARM_FAILURES
 
     @property
     def job_changes(self) -> int:
-        """How many changes of jobs became durable since the start; a new number, a new export."""
+        """Count of job changes written since startup. A new value triggers a jobs export."""
         return self._job_changes
 
     def _run(self) -> None:
@@ -318,11 +319,11 @@ class History:
         return group
 
     def _write_safely(self, group: list[Committed]) -> bool:
-        """Write a group; a failure is logged and tried again, since nothing may be left out."""
+        """Write a group of entries. Log a failure and return False so that it is retried."""
         try:
             self.before_write()
             self._write(group)
-        except Exception as error:  # nothing may end the writer: the lag would grow unseen
+        except Exception as error:  # if the writer died, the lag would grow unnoticed
             self._fault = str(error) or type(error).__name__
             self._failures += 1
             _log.exception(
@@ -336,12 +337,13 @@ class History:
         return True
 
     def _count(self, cursor: duckdb.DuckDBPyConnection) -> None:
-        """Ask the file up to where it is written, and how much that is."""
+        """Read the watermark, the row count and the oldest run's time from the history file."""
         watermark = _number(cursor, "SELECT coalesce(max(idx), 0) FROM applied")
         self._last_written = {table.name: watermark for table in STORED}
         self._watermark = watermark
         self._rows = sum(
-            _number(cursor, f"SELECT count(*) FROM {table.name}")  # noqa: S608  # our own names
+            # trusted table names
+            _number(cursor, f"SELECT count(*) FROM {table.name}")  # noqa: S608
             for table in STORED
         )
         oldest = "SELECT coalesce(epoch_us(min(recorded_at)), 0) FROM executions"
@@ -370,17 +372,20 @@ class History:
             self._changed.notify_all()
 
     def _settle(self) -> None:
-        """A commit that failed, as in the checkpoint behind it, may stand all the same: look."""
+        """Reload the counters after a failed commit, which may have taken effect anyway.
+
+        For example, only the checkpoint that follows it may have failed.
+        """
         if self._in_doubt:
             with self.cursor() as cursor:
                 self._count(cursor)
-            self._job_changes += 1  # perhaps
+            self._job_changes += 1  # the commit may have included job changes
             self._in_doubt = False
 
     def _commit(
         self, batches: dict[str, pa.Table], upto: int, erased: Mapping[str, str] | None = None
     ) -> None:
-        """Make rows durable, and know it: who writes next must not write them again."""
+        """Commit row batches and advance the watermark, so that they are not written again."""
         self._groups += 1
         now = self._clock.now_us()
         if (events := batches.get("events")) is not None:
@@ -390,7 +395,8 @@ class History:
             try:
                 for name, batch in batches.items():
                     cursor.register("batch", batch)
-                    cursor.execute(f"INSERT INTO {name} BY NAME SELECT * FROM batch")  # noqa: S608  # our own names
+                    # trusted table names
+                    cursor.execute(f"INSERT INTO {name} BY NAME SELECT * FROM batch")  # noqa: S608
                     cursor.unregister("batch")
                 amend(cursor, batches)
                 audit = batches.get("audit")
@@ -421,29 +427,32 @@ class History:
 
     @contextlib.contextmanager
     def changing(self) -> Iterator[duckdb.DuckDBPyConnection]:
-        """A cursor that changes rows that are over, all at once, while nobody else writes any."""
+        """Provide a cursor for changing existing rows in one transaction, with writes paused."""
         with self._writing, self.cursor() as cursor:
             with one_moment(cursor):
                 yield cursor
-            with contextlib.suppress(duckdb.Error):  # it comes by itself, too
-                cursor.execute("CHECKPOINT h")  # what went makes room for what comes
+            with contextlib.suppress(duckdb.Error):  # a checkpoint also happens automatically
+                cursor.execute("CHECKPOINT h")  # makes the space of deleted rows reusable
             self._count(cursor)
 
     def forget(self, people: Mapping[str, str]) -> None:
-        """Erase names, given by pseudonym, whose erasures came as rows from a peer or a backup."""
+        """Erase people whose erasure records arrived as rows from a peer or a backup.
+
+        `people` maps pseudonyms to names.
+        """
         with self.changing() as cursor:
             _erase(cursor, people, 0)
 
     def remove(
         self, statements: Sequence[tuple[str, dict[str, Any]]], days: Sequence[tuple[str, str]]
     ) -> int:
-        """Delete rows in one transaction, and return how many.
+        """Delete history rows in one transaction, and return how many.
 
         The derived tables, and the exported files of these (table, day) pairs, are rebuilt later.
         """
         with self.deriving.forgotten() as forget, self.changing() as cursor:
-            found = [cursor.execute(text, values).fetchone() for text, values in statements]
-            count = sum(int(row[0]) for row in found if row)
+            counts = [cursor.execute(text, values).fetchone() for text, values in statements]
+            count = sum(int(row[0]) for row in counts if row)
             if count:
                 forget(cursor)
                 for table, day in days:
@@ -455,7 +464,7 @@ class History:
 
     @contextlib.contextmanager
     def cursor(self) -> Iterator[duckdb.DuckDBPyConnection]:
-        """A cursor of its own for one thread and one piece of work.
+        """Provide a new history cursor for one thread and one unit of work.
 
         Raises:
             duckdb.Error: the history is not started.
@@ -473,24 +482,24 @@ class History:
             cursor.close()
 
     def _judge(self, error: duckdb.Error) -> None:
-        """Remember what a fault says of the file; nothing of what it held is answered from."""
+        """Mark the history as unusable if an error shows that it is corrupt or invalidated."""
         if self.over or not (is_damage(error) or is_over(error)):
             return
         if is_damage(error) and not self._alone:
             note_damage(self.data_dir, str(error))
         self.over = str(error)
-        _log.critical("%s: the history answers nothing any more: %s", self._node, error)
+        _log.critical("%s: the history is no longer usable: %s", self._node, error)
         self.on_over()
 
     def content_hash(self, upto: int) -> str:
-        """A digest of every row up to entry `upto`: equal on nodes that projected the same log."""
+        """Return a digest of all rows up to entry `upto`, equal on nodes with the same log."""
         with self.cursor() as cursor:
             return transfer.content_hash(cursor, upto)
 
     # ---- current jobs ----------------------------------------------------------------------------
 
     def set_jobs_source(self, source: JobsSource) -> None:
-        """Name what gives the public documents of the current jobs, for export."""
+        """Set the source of the current jobs' public documents, for the export."""
         self.jobs_source = source
 
     # ---- backfill --------------------------------------------------------------------------------
@@ -502,23 +511,24 @@ class History:
         rows_max: int = transfer.ROWS_MAX,
         schema: int = transfer.SCHEMA,
     ) -> bytes:
-        """The rows of entries above `after`, up to `upto` or to so many rows, for a peer.
+        """Return the packed rows of the log entries after `after`, to send to a peer.
 
-        `schema` is that of the peer.
+        The range ends at `upto` or after about `rows_max` rows. `schema` is the peer's schema
+        version.
 
         Raises:
-            CorruptData: `upto` lies above the watermark; ask for less.
+            CorruptData: `upto` is above the watermark; request a shorter range.
         """
         with self.cursor() as cursor:
             return transfer.pack(cursor, after, upto, self._watermark, rows_max, schema)
 
     def import_range(self, data: bytes) -> None:
-        """Take a peer's rows and move the watermark to their end, in one transaction.
+        """Store a peer's rows and advance the watermark to their end, in one transaction.
 
-        Rows at or below the watermark are left out, so a range may be taken twice.
+        Rows at or below the watermark are skipped, so a range can safely be imported twice.
 
         Raises:
-            CorruptData: the bytes are damaged, or begin above the watermark.
+            CorruptData: the bytes are damaged, or the range starts above the watermark.
         """
         with self._writing:
             self._settle()
@@ -535,7 +545,7 @@ def _erase(cursor: duckdb.DuckDBPyConnection, names: Mapping[str, str], after: i
 
 
 def _erased(entries: Sequence[Committed]) -> dict[str, str]:
-    """The names that these entries erase, by what stands for them."""
+    """Return the names that these log entries erase, by pseudonym."""
     return {
         event.person: event.name
         for entry in entries

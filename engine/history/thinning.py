@@ -1,4 +1,4 @@
-"""Takes what has outlived its time out of a depot's days, by the rules of `retention.py`."""
+"""Applies the retention rules to the days of history that are in cold storage."""
 
 from __future__ import annotations
 
@@ -26,9 +26,10 @@ FOREVER_US: Final = 1 << 60
 
 
 def judged(retention: Retention, held: Held, now_us: Instant, day: Day) -> str:
-    """A digest of the holds, and of the rules under which a day has expired; empty if none.
+    """Return a hash of the legal holds and of the retention rules that expire a day.
 
-    While it stays the same, nothing more of that day can be deleted.
+    Return "" if no rule expires it. While the hash stays the same, nothing more of that day can be
+    deleted.
     """
     _, values = retention.outlived(now_us)
     end = from_datetime(datetime.fromisoformat(day.day).replace(tzinfo=UTC)) + DAY_US
@@ -41,23 +42,27 @@ def judged(retention: Retention, held: Held, now_us: Instant, day: Day) -> str:
 
 
 def thin(history: History, day: Day, held: Held, now_us: Instant, folder: Path) -> Day:
-    """Write what stays of a day into a folder; what goes is in the archive first, if there is one.
+    """Write a day's unexpired rows to a folder, and return the day's next edition.
+
+    If an archive is configured, expired rows are written to it first.
 
     Raises:
         OSError: the archive cannot be written.
-        NotReady: the depot cannot be read.
+        NotReady: the cold storage cannot be read.
     """
     is_old, all_values = history.retention.outlived(now_us)
-    # A day is not looked at again when a run ends, so only held open runs keep rows here.
+    # A day is not checked again when a run ends, so only open runs on hold keep their rows here.
     all_values |= replace(held, open_runs=frozenset()).values
     conditions = expired_rows(is_old, held.condition)
     pieces: list[Piece] = []
     for table in TABLES:
-        gone, values = condition(f"({conditions[table]})", all_values)
+        expired_sql, values = condition(f"({conditions[table]})", all_values)
         at_hand = history.elsewhere.at_hand([day], 0, FOREVER_US, table, patience_s=None)
         with at_hand as paths, history.cursor() as db:
             if paths:
-                pieces += _thin(db, table, paths, day, gone, values, folder, history.retention)
+                pieces += _thin(
+                    db, table, paths, day, expired_sql, values, folder, history.retention
+                )
     return structs.replace(
         day,
         pieces=tuple(pieces),
@@ -71,7 +76,7 @@ def _thin(
     table: Table,
     paths: list[Path],
     day: Day,
-    gone: str,
+    expired_sql: str,
     values: dict[str, Any],
     folder: Path,
     retention: Retention,
@@ -80,9 +85,11 @@ def _thin(
         "CREATE OR REPLACE TEMP TABLE whole AS FROM read_parquet($paths)",
         {"paths": [str(path) for path in paths]},
     )
-    if retention.archive is not None and table is ATTEMPTS:  # runs went there from the tables
-        set_apart(db, folder, table, day.day, gone, values, retention.archive, "temp.whole")
-    (count,) = db.execute(f"DELETE FROM temp.whole WHERE {gone}", values).fetchall()[0]  # noqa: S608  # our own text
+    # runs were archived from the local tables
+    if retention.archive is not None and table is ATTEMPTS:
+        set_apart(db, folder, table, day.day, expired_sql, values, retention.archive, "temp.whole")
+    # trusted SQL
+    (count,) = db.execute(f"DELETE FROM temp.whole WHERE {expired_sql}", values).fetchall()[0]  # noqa: S608
     if not count:
         return day.of(table.name)
     return write_rows(db, folder, table, day.day, "temp.whole")

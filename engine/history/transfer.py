@@ -1,4 +1,4 @@
-"""Rows as bytes between nodes: Arrow batches, a packed range of them, and a digest to compare."""
+"""Transfers history rows between nodes as packed Arrow batches, with digests to compare."""
 
 from __future__ import annotations
 
@@ -28,28 +28,28 @@ from engine.history.schema import (
 
 FORMAT: Final = 1
 ROWS_MAX: Final = 50_000
-"""So many rows travel at once; an entry is never cut in two."""
+"""Target number of rows in one transfer between nodes. A log entry is never split."""
 
 SCHEMA: Final = 10
-"""What this build asks its peers for: the number of the migration that made its tables."""
+"""The schema version that this build requests from peers: the migration that made its tables."""
 RELEASED_SCHEMA: Final = 4
-"""What a peer of the first release knows, which does not say."""
+"""The schema version of a first-release peer, which does not state its version."""
 RELEASED: Final = (
     *(EXECUTIONS, ATTEMPTS, JOB_VERSIONS, replace(AUDIT, columns=AUDIT.columns[:8])),
     *(FINDINGS, REPLAY_CHANGES),
 )
-"""The tables as they were in that schema."""
+"""The history tables as they were in the first release."""
 _SCHEMA_9: Final = tuple(table for table in STORED if table not in (WORKFLOW_RECORDS, INJECTIONS))
-"""The tables that a peer of the second release knows."""
+"""The history tables that a peer of the second release knows."""
 
 _MAGIC: Final = b"CHRH"
 _JSON: Final = pa.json_(pa.string())
 PIECE_ROWS: Final = 1_024
-"""So many rows are made into arrays at once: larger ones come in pages that are new each time."""
+"""Rows converted to Arrow arrays at once. Larger arrays would need fresh memory pages each time."""
 
 
 def batch(table: Table, rows: list[tuple[Any, ...]]) -> pa.Table:
-    """Rows, each in the column order of `table`, as one Arrow table."""
+    """Convert rows, each in the column order of `table`, to one Arrow table."""
     schema = table.arrow
     types = schema.types
     pieces = []
@@ -61,11 +61,11 @@ def batch(table: Table, rows: list[tuple[Any, ...]]) -> pa.Table:
 
 
 def known_json(table: Table, rows: pa.Table) -> pa.Table:
-    """The same rows for DuckDB, which need not read again what is known to be JSON."""
+    """Mark an Arrow table's JSON columns as JSON, so that DuckDB does not parse them again."""
     schema = table.arrow
-    for place, column in enumerate(table.columns):
+    for index, column in enumerate(table.columns):
         if column.type == "JSON":
-            schema = schema.set(place, pa.field(column.name, _JSON))
+            schema = schema.set(index, pa.field(column.name, _JSON))
     return rows.cast(schema)
 
 
@@ -77,26 +77,29 @@ def pack(
     rows_max: int,
     schema: int = SCHEMA,
 ) -> bytes:
-    """Header and, per table, an Arrow IPC stream of the rows with `after` < raft_index <= its end.
+    """Pack the history rows after log entry `after` as a header and an Arrow stream per table.
 
-    The end is `upto`, or the entry with which `rows_max` rows are reached; the header says which.
-    `schema` is that of whoever takes them.
+    The range ends at `upto`, or at the entry that reaches `rows_max` rows; the header records
+    which. `schema` is the receiver's schema version.
 
     Raises:
-        CorruptData: `upto` lies above `watermark`; these rows are not here yet.
+        CorruptData: `upto` is above `watermark`, so this node does not have those rows yet.
     """
     if upto > watermark:
-        raise CorruptData(f"rows up to {upto} were asked for, this node has them up to {watermark}")
+        raise CorruptData(
+            f"rows up to entry {upto} were requested, but this node has them only up to {watermark}"
+        )
     upto = _end_of(cursor, after, upto, rows_max)
     streams = []
     tables = _tables_of(schema)
     for table in tables:
-        found: Any = cursor.sql(
-            f"SELECT {', '.join(table.names)} FROM {table.name} "  # noqa: S608  # our own names
+        rows: Any = cursor.sql(
+            # trusted table names
+            f"SELECT {', '.join(table.names)} FROM {table.name} "  # noqa: S608
             "WHERE raft_index > ? AND raft_index <= ?",
             params=[after, upto],
         ).to_arrow_table()
-        plain = found.cast(table.arrow)
+        plain = rows.cast(table.arrow)
         sink = io.BytesIO()
         options = pa.ipc.IpcWriteOptions(compression="zstd")
         with pa.ipc.new_stream(sink, table.arrow, options=options) as writer:
@@ -116,38 +119,42 @@ def pack(
 
 
 def _tables_of(schema: int) -> tuple[Table, ...]:
-    """The tables that a peer with this schema can store."""
+    """Return the history tables that a peer with this schema version can store."""
     if schema >= SCHEMA:
         return STORED
     return _SCHEMA_9 if schema > RELEASED_SCHEMA else RELEASED
 
 
 def _end_of(cursor: duckdb.DuckDBPyConnection, after: int, upto: int, rows_max: int) -> int:
-    """The entry with which `rows_max` rows above `after` are reached; `upto` if they never are."""
+    """Return the entry at which the rows after `after` reach `rows_max`, otherwise `upto`."""
     union = " UNION ALL ".join(
-        f"SELECT raft_index FROM {table.name} WHERE raft_index > $after AND raft_index <= $upto"  # noqa: S608  # our own names
+        # trusted table names
+        f"SELECT raft_index FROM {table.name} WHERE raft_index > $after AND raft_index <= $upto"  # noqa: S608
         for table in STORED
     )
-    found = cursor.execute(
-        f"SELECT raft_index FROM ({union}) ORDER BY raft_index LIMIT 1 OFFSET $rows",  # noqa: S608  # our own names
+    rows = cursor.execute(
+        # trusted table names
+        f"SELECT raft_index FROM ({union}) ORDER BY raft_index LIMIT 1 OFFSET $rows",  # noqa: S608
         {"after": after, "upto": upto, "rows": rows_max - 1},
     ).fetchall()
-    return int(found[0][0]) if found else upto
+    return int(rows[0][0]) if rows else upto
 
 
 def end_of(data: bytes) -> int:
-    """The last entry of a packed range."""
+    """Return the index of the last log entry in a packed range of history rows."""
     return int(orjson.loads(data[8 : 8 + int.from_bytes(data[4:8], "big")])["upto"])
 
 
 def unpack(data: bytes, watermark: int) -> tuple[int, dict[str, pa.Table]]:
-    """Where a packed range ends, and its rows above `watermark` by table, empty ones left out.
+    """Return a packed range's last entry, and its rows above `watermark` by table.
+
+    Tables without such rows are omitted.
 
     Raises:
-        CorruptData: damaged bytes, another format, or a gap after `watermark`.
+        CorruptData: the bytes are damaged, have another format, or leave a gap after `watermark`.
     """
     if data[:4] != _MAGIC:
-        raise CorruptData("this is not a range of history")
+        raise CorruptData("the data is not a range of history rows")
     end = 8 + int.from_bytes(data[4:8], "big")
     try:
         header = orjson.loads(data[8:end])
@@ -155,31 +162,36 @@ def unpack(data: bytes, watermark: int) -> tuple[int, dict[str, pa.Table]]:
         raise CorruptData(f"the header of the range is damaged: {error}") from error
     body = memoryview(data)[end:]
     if header["format"] != FORMAT:
-        raise CorruptData(f"the range has format {header['format']}, this build knows {FORMAT}")
+        raise CorruptData(
+            f"the range has format {header['format']}, but this build supports {FORMAT}"
+        )
     if header["digest"] != blake2b(body, digest_size=16).hexdigest():
         raise CorruptData("the range is damaged: its digest does not match")
     after, upto = header["after"], header["upto"]
     if after > watermark:
-        raise CorruptData(f"the range begins at {after}, needed is {watermark}")
+        raise CorruptData(
+            f"the range begins after entry {after}, but this node has rows only up to {watermark}"
+        )
     tables = {}
     position = 0
     for name, size in header["tables"]:
         with pa.ipc.open_stream(body[position : position + size]) as reader:
-            found = reader.read_all()
+            rows = reader.read_all()
         position += size
-        index = found.column("raft_index")
-        wanted = found.filter(pc.greater(index, watermark))
-        if wanted.num_rows:
-            tables[name] = wanted
+        index = rows.column("raft_index")
+        new_rows = rows.filter(pc.greater(index, watermark))
+        if new_rows.num_rows:
+            tables[name] = new_rows
     return upto, tables
 
 
 def content_hash(cursor: duckdb.DuckDBPyConnection, upto: int) -> str:
-    """A digest of the rows up to `upto`, whatever order and groups they were written in."""
+    """Return a digest of the rows up to entry `upto`, independent of their write order."""
     totals = []
     for table in STORED:
         row = cursor.execute(
-            "SELECT count(*), coalesce(sum(hash(row_)), 0)::VARCHAR "  # noqa: S608  # our own names
+            # trusted table names
+            "SELECT count(*), coalesce(sum(hash(row_)), 0)::VARCHAR "  # noqa: S608
             f"FROM (SELECT {', '.join(table.names)} FROM {table.name} WHERE raft_index <= ?) row_",
             [upto],
         ).fetchone()

@@ -1,7 +1,7 @@
-"""Counts the runs that were due in a period of an experiment.
+"""Counts the runs that were due during a period of a chaos experiment.
 
-Finished runs are in the history and open ones in the state. The jobs' schedules show whether
-anything is in neither.
+Finished runs are in the history and unfinished ones are in the state. The jobs' schedules reveal
+any that are in neither.
 """
 
 from __future__ import annotations
@@ -23,11 +23,11 @@ from engine.state.view import View
 from engine.timing.schedule import Every, Schedule
 
 EXCLUDED: Final = f"^(paused by|policy|{HANDLED_IN}|{ASSIGNED_TO}) "
-"""The reasons for deliberate skips. Every other skip counts against an experiment."""
+"""Matches the reasons of deliberate skips. Every other skip counts against an experiment."""
 
 
 class Point(NamedTuple):
-    """The runs that were due in one step from `at_us` on; `late_us` is their highest lateness."""
+    """Counts of the runs due in one interval from `at_us`. `late_us` is their highest lateness."""
 
     at_us: Instant
     runs: int
@@ -50,7 +50,7 @@ class OpenRun(NamedTuple):
 
 
 def watched_jobs(view: View, namespace: str, patterns: Sequence[str]) -> list[Job]:
-    """The jobs that match a pattern, and the workflows that have a step that does."""
+    """Return the jobs that match a pattern, and the workflows with a step that matches."""
 
     def is_watched(job: Job) -> bool:
         names = (job.name, *(f"{job.name}.{step}" for step in job.spec.steps))
@@ -81,27 +81,27 @@ class DueRuns:
         self._since = since
         self._until = until
         self._jobs = {job.id: job for job in watched_jobs(view, namespace, patterns)}
-        given = {"namespace": namespace, "since": since, "until": until}
+        parameters = {"namespace": namespace, "since": since, "until": until}
         with history.cursor() as db:
-            recorded = db.execute(sql("trial_jobs"), given).fetchall()
+            recorded = db.execute(sql("trial_jobs"), parameters).fetchall()
         former = {workflow_id(key) for key, name in recorded if matches_name(patterns, key, name)}
         self._ids = [*former | self._jobs.keys()]
         self._jobs |= {key: job for key in former if (job := view.job(key))}
 
     def open(self) -> list[OpenRun]:
-        """The runs that have no outcome yet, oldest first."""
-        found = []
+        """Return the due runs that have no outcome yet, oldest first."""
+        open_runs = []
         for job in self._jobs.values():
             # In this order, so that a time that is decided meanwhile is found as a run.
             next_us = self._view.next_us(job.id)
-            found += [
+            open_runs += [
                 OpenRun(job, run.scheduled_us, run.id)
                 for run in self._view.open_executions(job.id)
                 if self._since <= run.scheduled_us < self._until and not run.backfill
             ]
             if next_us is not None and next_us < self._until:
-                found += self._undecided(job, next_us)
-        return sorted(found, key=lambda run: run.scheduled_us)
+                open_runs += self._undecided(job, next_us)
+        return sorted(open_runs, key=lambda run: run.scheduled_us)
 
     def _undecided(self, job: Job, next_us: Instant) -> list[OpenRun]:
         schedule = self._view.fires(job)
@@ -111,25 +111,25 @@ class DueRuns:
         return [OpenRun(job, first, times=1 + schedule.count(first, self._until - 1))]
 
     def count(self, open_runs: Sequence[OpenRun], *, is_complete: bool = False) -> Measured:
-        """Count the runs by their outcome.
+        """Count the due runs by their outcome.
 
         Args:
             open_runs: the result of `open`.
-            is_complete: the history has every entry that was applied when `open` returned, so a
-                scheduled time that it lacks has no record at all.
+            is_complete: whether the history has every entry that was applied when `open` returned,
+                so that a scheduled time that it lacks has no record at all.
         """
-        given = {"jobs": self._ids, "since": self._since, "until": self._until}
-        given |= {"excluded": EXCLUDED, "open": [run.id for run in open_runs]}
+        parameters = {"jobs": self._ids, "since": self._since, "until": self._until}
+        parameters |= {"excluded": EXCLUDED, "open": [run.id for run in open_runs]}
         with self._history.cursor() as db:
-            rows = db.execute(sql("trial_runs"), given).fetchall()
+            rows = db.execute(sql("trial_runs"), parameters).fetchall()
         outcomes: Counter[str] = Counter()
-        known: Counter[JobId] = Counter()
+        recorded_counts: Counter[JobId] = Counter()
         for job_id, outcome, is_scheduled, first, last, fires, retried, _ in rows:
             within = fires if first is None else self._within(job_id, first, last, fires)
             outcomes.update({outcome: within, "retried": retried})
-            known[job_id] += within if is_scheduled else 0
+            recorded_counts[job_id] += within if is_scheduled else 0
         for run in open_runs:
-            known[run.job.id] += run.times
+            recorded_counts[run.job.id] += run.times
         return Measured(
             runs=outcomes["succeeded"] + outcomes["failed"],
             failed=outcomes["failed"],
@@ -137,13 +137,13 @@ class DueRuns:
             again=outcomes["retried"],
             late_us=rows[0][-1] if rows else 0,
             skipped=outcomes["skipped"],
-            unrecorded=self._unrecorded(known) if is_complete else 0,
+            unrecorded=self._unrecorded(recorded_counts) if is_complete else 0,
             open=sum(run.times for run in open_runs),
             excluded=outcomes["excluded"],
         )
 
     def _within(self, job_id: JobId, first: Instant, last: Instant, fires: int) -> int:
-        """How many of a series of skipped times are in the period."""
+        """Return how many of a range of skipped fire times fall within the experiment period."""
         job = self._jobs.get(job_id)
         schedule: Schedule | None = self._view.fires(job) if job else None
         if schedule is None or schedule.count(first - 1, last) != fires:
@@ -152,26 +152,36 @@ class DueRuns:
             schedule = Every(period_us, first % period_us)
         return schedule.count(max(first, self._since) - 1, min(last, self._until - 1))
 
-    def _unrecorded(self, known: Counter[JobId]) -> int:
-        """How many more times the schedules have than are `known`.
+    def _unrecorded(self, recorded_counts: Counter[JobId]) -> int:
+        """Return how many fire times the schedules have in addition to the recorded ones.
 
-        The current schedule does not tell when a job was due if the job or its calendar has
-        changed, or if it is a heartbeat, whose times follow its pings.
+        Jobs are left out if their current schedule does not show when they were due: the job or its
+        calendar has changed, or it is a heartbeat, whose times follow its pings.
         """
-        given = {"namespace": self._namespace, "since": self._since}
+        parameters = {"namespace": self._namespace, "since": self._since}
         with self._history.cursor() as db:
-            changed = {row[0] for row in db.execute(sql("trial_changed_jobs"), given).fetchall()}
-        calendars = {one.name for one in self._view.calendars() if one.updated_at >= self._since}
+            changed = {
+                row[0] for row in db.execute(sql("trial_changed_jobs"), parameters).fetchall()
+            }
+        calendars = {
+            calendar.name
+            for calendar in self._view.calendars()
+            if calendar.updated_at >= self._since
+        }
         return sum(
-            max(0, self._view.fires(job).count(self._since - 1, self._until - 1) - known[job.id])
+            max(
+                0,
+                self._view.fires(job).count(self._since - 1, self._until - 1)
+                - recorded_counts[job.id],
+            )
             for job in self._jobs.values()
             if job.enabled
             and not (job.id in changed or job.spec.calendar in calendars or job.spec.runs_elsewhere)
         )
 
     def points(self, step_us: int) -> list[Point]:
-        """The finished runs over time, without the steps in which there are none."""
-        given = {"jobs": self._ids, "since": self._since, "until": self._until}
-        given |= {"excluded": EXCLUDED, "step": step_us}
+        """Return a time series of finished run counts, omitting intervals without runs."""
+        parameters = {"jobs": self._ids, "since": self._since, "until": self._until}
+        parameters |= {"excluded": EXCLUDED, "step": step_us}
         with self._history.cursor() as db:
-            return [Point(*row) for row in db.execute(sql("trial_points"), given).fetchall()]
+            return [Point(*row) for row in db.execute(sql("trial_points"), parameters).fetchall()]

@@ -1,4 +1,4 @@
-"""A zone's wall clock as arrays for SQL: DuckDB's rules of zones are not those of schedules."""
+"""A time zone's UTC offsets as SQL arrays, since DuckDB's zone rules differ from schedules'."""
 
 from __future__ import annotations
 
@@ -8,10 +8,12 @@ from engine.timing.zones import find_zone
 
 
 def wall_segments(zone: str, since: Instant, until: Instant) -> dict[str, list[int]]:
-    """`starts`, `ends` and `offsets` of a zone's clock in [since, until); all in microseconds.
+    """Return a zone's offset periods in [since, until) as `starts`, `ends` and `offsets`.
+
+    All values are in microseconds.
 
     Raises:
-        InvalidDocument: there is no such zone.
+        InvalidDocument: the time zone does not exist.
     """
     stretches = find_zone(zone).stretches(since // SECOND_US, until // SECOND_US - 1)
     columns = zip(*stretches, strict=True)

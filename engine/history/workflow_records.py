@@ -15,7 +15,7 @@ from engine.state.messages.workflows import FlowPrepared, StepSpread
 
 
 class RunStart(Value, frozen=True, kw_only=True):
-    """The inputs and the checkpoint of a run.
+    """The inputs and the checkpoint with which a workflow run started.
 
     `sub_runs` has only ids, because a sub-workflow may belong to another namespace.
     """
@@ -28,7 +28,7 @@ class RunStart(Value, frozen=True, kw_only=True):
 
 
 class RunRecords(NamedTuple):
-    """How a run started, the entry keys of its fan-out steps, and the workers of its broadcasts."""
+    """A workflow run's start, its fan-out entry keys, and the workers of its broadcasts."""
 
     start: RunStart
     lists: dict[str, list[str]]
@@ -36,7 +36,7 @@ class RunRecords(NamedTuple):
 
 
 def record_row(event: FlowPrepared | StepSpread) -> tuple[str, str, str, str]:
-    """The values of the row of `workflow_records` for an event."""
+    """Return the values of the `workflow_records` row for an event."""
     if isinstance(event, StepSpread):
         run, node, values = event.spread
         data = {"workers": values} if event.is_broadcast else entry_keys(values)
@@ -57,7 +57,7 @@ def record_row(event: FlowPrepared | StepSpread) -> tuple[str, str, str, str]:
 
 
 def records_of(history: Readable, run: ExecutionId) -> RunRecords:
-    """The records of a run. They are empty for a run from before level 4."""
+    """Return the records of a workflow run. They are empty before log format level 4."""
     query = "SELECT step, data FROM workflow_records WHERE run_id = $run ORDER BY raft_index"
     with history.cursor() as db:
         rows = dict(db.execute(query, {"run": run}).fetchall())

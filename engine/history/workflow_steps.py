@@ -1,4 +1,4 @@
-"""The steps of a workflow's run that is over."""
+"""Reads the steps of a finished workflow run from the history."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _NOT_CAPTURED: Final = unavailable("was truncated in the earlier run; restart fr
 
 
 class PastStep(NamedTuple):
-    """A step, or an entry of its list, as it ended; instants in microseconds UTC."""
+    """The result of a workflow step, or of one fan-out item. Times are microseconds UTC."""
 
     node: str
     item: int | None
@@ -29,19 +29,22 @@ class PastStep(NamedTuple):
 
     @property
     def reusable_output(self) -> str:
-        """The output for a resumed run. If none was captured, a complete response stands in."""
+        """The step's output for a resumed run.
+
+        If none was captured, a complete response is used.
+        """
         return _NOT_CAPTURED if self.is_truncated else self.output
 
 
 def steps_of(history: Readable, run: ExecutionId) -> list[PastStep]:
-    """The steps of a run in the order in which they ended."""
+    """Return the steps of a workflow run in the order in which they ended."""
     with history.cursor() as db:
         rows = db.execute(sql("workflow_steps"), {"run": run}).fetchall()
     return [PastStep(*row) for row in rows]
 
 
 def run_of(history: Readable, execution_id: ExecutionId) -> tuple[ExecutionId, str] | None:
-    """The run of which an execution was a step, and which; None where it was none."""
+    """Return the workflow run and step that a run belonged to, or None if it was no step."""
     with history.cursor() as db:
         row = db.execute(
             "SELECT run_id, step FROM workflow_steps WHERE execution_id = $id LIMIT 1",
@@ -51,6 +54,6 @@ def run_of(history: Readable, execution_id: ExecutionId) -> tuple[ExecutionId, s
 
 
 def usual_steps_ms(history: Readable, workflow: JobId) -> dict[str, float]:
-    """How long each step of a workflow usually takes, milliseconds; of those that have run."""
+    """Return the typical duration in milliseconds of each workflow step that has run."""
     with history.cursor() as db:
         return dict(db.execute(sql("usual_steps"), {"job_id": workflow}).fetchall())

@@ -1,4 +1,4 @@
-"""When runs were due and how long they took: what capacity is planned by."""
+"""Queries when runs were due and how long they took, for capacity planning."""
 
 from __future__ import annotations
 
@@ -15,22 +15,22 @@ from engine.history.sqlfiles import sql
 def habits(
     history: Readable, jobs: Sequence[JobId], since: Instant, until: Instant, most: int
 ) -> pa.Table:
-    """The latest `most` runs of each job between; see `sql/capacity_habits.sql`."""
-    given = {"jobs": list(jobs), "since": since, "until": until, "most": most}
-    return _table(history, "capacity_habits", given)
+    """Return the latest `most` runs of each job in a time window, for capacity planning."""
+    parameters = {"jobs": list(jobs), "since": since, "until": until, "most": most}
+    return _table(history, "capacity_habits", parameters)
 
 
 def runs(history: Readable, jobs: Sequence[JobId], since: Instant, most: int) -> pa.Table:
-    """The latest `most` runs of all jobs together; see `sql/capacity_runs.sql`."""
+    """Return the latest `most` runs across all of the given jobs, for capacity planning."""
     return _table(history, "capacity_runs", {"jobs": list(jobs), "since": since, "most": most})
 
 
 def ended(history: Readable, jobs: Sequence[JobId], since: Instant) -> pa.Table:
-    """When the runs were under way that ended since then; see `sql/capacity_ended.sql`."""
+    """Return the intervals during which the runs that finished since `since` were active."""
     return _table(history, "capacity_ended", {"jobs": list(jobs), "since": since})
 
 
-def _table(history: Readable, name: str, given: dict[str, Any]) -> pa.Table:
+def _table(history: Readable, name: str, parameters: dict[str, Any]) -> pa.Table:
     with history.cursor() as db:
-        table: pa.Table = db.sql(sql(name), params=given).to_arrow_table()
+        table: pa.Table = db.sql(sql(name), params=parameters).to_arrow_table()
     return table

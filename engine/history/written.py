@@ -1,4 +1,4 @@
-"""The reports that jobs have written: which they were, not their bytes."""
+"""Lists the reports that report jobs have written: their metadata, not their content."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from engine.history.readable import Readable
 from engine.history.sqlfiles import sql
 
 NEWEST: Final = (FOREVER_US, "")
-"""A place before all others."""
+"""A pagination cursor that starts at the newest report."""
 
 
 class WrittenReport(NamedTuple):
-    """One execution of a report job that succeeded; instants in microseconds UTC.
+    """A successful run of a report job. Times are microseconds UTC.
 
-    `response` is the record that the dispatcher left, JSON.
+    `response` is the JSON record that the dispatcher stored.
     """
 
     execution_id: ExecutionId
@@ -29,7 +29,7 @@ class WrittenReport(NamedTuple):
 
     @property
     def place(self) -> tuple[Instant, ExecutionId]:
-        """Where it stands among the others."""
+        """The report's sort key, which also serves as a pagination cursor."""
         return self.completed_us, self.execution_id
 
 
@@ -40,7 +40,7 @@ def reports_written(
     most: int,
     offset: int = 0,
 ) -> tuple[int, list[WrittenReport]]:
-    """How many reports these jobs wrote, and those that stand before a place, newest first."""
+    """Return how many reports these jobs wrote, and a page before a cursor, newest first."""
     completed_us, execution_id = before
     values = {
         "jobs": list(jobs),
