@@ -1,1 +1,1 @@
-"""The nouns of Chronos: frozen dataclasses, one aggregate a module, no I/O."""
+"""The domain model of Chronos: immutable values, one aggregate per module, without I/O."""

@@ -1,4 +1,4 @@
-"""What a backup has of the cluster."""
+"""The recorded progress of a cluster backup."""
 
 from __future__ import annotations
 
@@ -7,13 +7,15 @@ from engine.core.value import Record
 
 
 class Archived(Record, frozen=True, kw_only=True):
-    """How far a backup is.
+    """How much of the cluster a backup contains.
 
-    A `chain` begins with a copy of everything, and goes on with what came since. `since_us` is the
-    first moment of the oldest one. `through` is the last entry of the log that is there, and
-    `through_us` its time; `point` is that of the last copy of the state, and `rows` that up to
-    which the history is there. `checked_us` is when a point was last restored and found equal.
-    A `fault` says why nothing was added since. `asked_us` is when somebody wanted a point.
+    A `chain` starts with a full copy and continues with incremental ones. `since_us` is the start
+    of the oldest chain. `through` is the last log entry in the backup, and `through_us` is its
+    time. `point` is the entry of the last state snapshot, and `rows` is the entry up to which the
+    history is included.
+
+    `checked_us` is when a snapshot was last restored and verified. `fault` says why nothing has
+    been added since. `asked_us` is when a user last requested a snapshot.
     """
 
     chain: str = ""

@@ -1,4 +1,4 @@
-"""What a run asks of its target, as everybody may see it: the same for HTTP and other protocols."""
+"""The request that a run sends, with secrets redacted, in one format for all protocols."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ from engine.model.target_document import request_document
 from engine.model.targets import PROTOCOLS
 
 APART: Final = ("headers", "body")
-"""Options that stand where a call of HTTP has them."""
+"""Protocol options that are shown in the same fields as the headers and body of HTTP."""
 PLACE: Final = ("connection", "url")
-"""Options that say where the server is, as the address does."""
+"""Protocol options that identify the server, which the address already shows."""
 
 
 def asked(spec: JobSpec) -> Document:
-    """What a fire of this spec asks."""
+    """Return the redacted request that a run of this job spec sends."""
     if spec.target is None:
         webhook = spec.webhook
         return request_document(spec.url, spec.method, webhook.headers, webhook.body)
@@ -37,9 +37,10 @@ def asked(spec: JobSpec) -> Document:
 def asked_by_options(
     protocol: str, address: str, method: str, options: Mapping[str, Any]
 ) -> Document:
-    """What was asked by another protocol: `options` has what HTTP knows no place for.
+    """Return a redacted non-HTTP request, with its protocol-specific fields in `options`.
 
-    What runs elsewhere is asked nothing, and of a workflow each step is for itself.
+    Heartbeat jobs send nothing, and each step of a workflow has its own request, so neither has
+    `options`.
     """
     document = request_document(
         address, method, options.get("headers") or {}, str(options.get("body") or "")
@@ -47,12 +48,12 @@ def asked_by_options(
     if protocol in (HEARTBEAT, WORKFLOW):
         return document
     usual = _defaults(protocol)
-    said = {
+    non_default = {
         name: value
         for name, value in options.items()
         if name not in (*APART, *PLACE) and usual.get(name, _NOTHING) != value
     }
-    return document | {"options": shown_options(said)}
+    return document | {"options": shown_options(non_default)}
 
 
 _NOTHING: Final = object()
@@ -60,7 +61,7 @@ _NOTHING: Final = object()
 
 @cache
 def _defaults(protocol: str) -> Document:
-    """What the options of a protocol are by default; nothing where this node does not know it."""
+    """Return the default options of a protocol, or none if this node does not know it."""
     fields = PROTOCOLS[protocol].model_fields if protocol in PROTOCOLS else {}
     return {
         name: to_jsonable_python(field.get_default(call_default_factory=True))
@@ -70,7 +71,7 @@ def _defaults(protocol: str) -> Document:
 
 
 def shown_options(options: Mapping[str, Any]) -> Document:
-    """Options without what looks secret.
+    """Return protocol options with everything that looks like a secret redacted.
 
     >>> shown_options({"body": "a=1&token=b", "env": {"API_KEY": "c"}, "url": "x://u:p@h"})
     {'body': 'a=1&token=***', 'env': {'API_KEY': '***'}, 'url': 'x://***@h'}
@@ -84,9 +85,9 @@ def _shown(name: str, value: Any) -> Any:
             return value if refers(value) else HIDDEN
         return redacted_url(value) if name == "url" else redacted_body(value)
     if isinstance(value, Mapping):
-        if all(isinstance(one, str) for one in value.values()):
+        if all(isinstance(entry, str) for entry in value.values()):
             return redacted_headers(value)
         return shown_options(value)
     if isinstance(value, list | tuple):
-        return [_shown(name, one) for one in value]
+        return [_shown(name, entry) for entry in value]
     return value

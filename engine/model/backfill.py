@@ -1,6 +1,7 @@
-"""A backfill: past fire times of a job that are run now, a few at a time.
+"""Backfills, which run past fire times of a job now, a few at a time.
 
-It holds stretches and a cursor, never a list: a year of seconds costs as much as one.
+A backfill stores time ranges and a cursor rather than a list, so a year of fire times takes as much
+space as one.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from engine.timing.schedule import Schedule, Span, Within
 
 
 class BackfillState(StrEnum):
-    """Where a backfill stands."""
+    """The state of a backfill: running, done or cancelled."""
 
     RUNNING = "running"
     DONE = "done"
@@ -23,16 +24,16 @@ class BackfillState(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Backfill:
-    """All instants are microseconds UTC.
+    """A backfill of a job and its progress. All times are microseconds UTC.
 
     Attributes:
-        spans: ascending stretches, each from an instant (included) to another (excluded).
-        total: how many fire times they held when it was asked for.
-        next_us: the first fire time that was not begun; None when all were.
-        begun, succeeded, failed: fire times that were begun, and how those ended that did; what
-            was cancelled or is unknown counts as failed.
-        parallel: the most runs at once, within the job's own concurrency.
-        ended_us: when it was done or cancelled; None before.
+        spans: ascending time ranges, each including its start and excluding its end.
+        total: the number of fire times in the ranges when the backfill was requested.
+        next_us: the first fire time that has not been started; None when all have.
+        begun, succeeded, failed: counts of the fire times that were started, and of their outcomes.
+        Cancelled and unknown runs count as failed.
+        parallel: the maximum number of concurrent runs, within the job's own concurrency limit.
+        ended_us: when the backfill finished or was cancelled; None until then.
     """
 
     id: str
@@ -53,31 +54,31 @@ class Backfill:
 
     @property
     def open(self) -> int:
-        """Runs that are under way or wait for theirs."""
+        """The number of the backfill's runs that have been started and have not finished."""
         return self.begun - self.succeeded - self.failed
 
     def fires(self, schedule: Schedule) -> Schedule:
-        """The fire times of the job's schedule that it is about."""
+        """Return the job's schedule restricted to the backfill's time ranges."""
         return Within(schedule, self.spans)
 
 
 def merged(spans: list[Span]) -> tuple[Span, ...]:
-    """The same stretches, ascending and apart.
+    """Sort time ranges and merge those that overlap or touch.
 
     >>> merged([(5, 7), (1, 3), (2, 5)])
     ((1, 7),)
     """
-    found: list[Span] = []
+    disjoint: list[Span] = []
     for start, end in sorted(spans):
-        if found and start <= found[-1][1]:
-            found[-1] = (found[-1][0], max(found[-1][1], end))
+        if disjoint and start <= disjoint[-1][1]:
+            disjoint[-1] = (disjoint[-1][0], max(disjoint[-1][1], end))
         else:
-            found.append((start, end))
-    return tuple(found)
+            disjoint.append((start, end))
+    return tuple(disjoint)
 
 
 def clipped(spans: tuple[Span, ...], start: Instant, end: Instant) -> tuple[Span, ...]:
-    """The parts of stretches that lie in start <= t < end."""
+    """Return the parts of the time ranges that lie within start <= t < end."""
     first = bisect_right([span[1] for span in spans], start)
     pairs = [(max(a, start), min(b, end)) for a, b in spans[first:]]
     return tuple((a, b) for a, b in pairs if a < b)

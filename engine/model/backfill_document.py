@@ -1,4 +1,4 @@
-"""What people write of a backfill, and how it is told."""
+"""Parses backfill requests and formats backfills for the API."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ NOTE_BYTES_MAX: Final = 500
 
 
 class Which(StrEnum):
-    """Which fire times of a stretch are run.
+    """Selects which fire times in a backfill's range are run.
 
-    ALL: every one. SKIPPED: those that were decided as not run. FAILED: those whose run failed or
-    is unknown. UNDONE: the last two together.
+    ALL: every fire time. SKIPPED: those that were skipped. FAILED: those whose run failed or has an
+    unknown outcome. UNDONE: both skipped and failed ones.
     """
 
     ALL = "all"
@@ -33,7 +33,7 @@ class Which(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BackfillRequest:
-    """A stretch from since_us (included) to until_us (excluded), microseconds UTC."""
+    """A request to backfill since_us (inclusive) to until_us (exclusive), in microseconds UTC."""
 
     since_us: Instant
     until_us: Instant
@@ -43,14 +43,14 @@ class BackfillRequest:
 
 
 def parse_backfill(document: Mapping[str, Any], now_us: Instant) -> BackfillRequest:
-    """Check what a person wants to be run.
+    """Parse and validate a user's backfill request.
 
     Args:
-        document: `from`, and perhaps `until`, `which`, `parallel` and `note`.
-        now_us: the present, microseconds UTC; nothing at it or after is a matter of a backfill.
+        document: `from`, and optionally `until`, `which`, `parallel` and `note`.
+        now_us: the current time in microseconds UTC. A backfill covers only earlier times.
 
     Raises:
-        InvalidDocument: one problem per fault.
+        InvalidDocument: the request is invalid, with one problem for each error.
     """
     problems: list[Problem] = []
     reader = Reader(document, "", problems)
@@ -58,10 +58,10 @@ def parse_backfill(document: Mapping[str, Any], now_us: Instant) -> BackfillRequ
     if since is None and not problems:
         reader.fault("from", "is missing", "text such as 2026-11-01T00:00:00Z")
     if until is not None and until > now_us:
-        reader.fault("until", "lies ahead", "now or earlier: what is to come runs by itself")
+        reader.fault("until", "lies ahead", "now or earlier; future fire times run on schedule")
     until = now_us if until is None else until
     if since is not None and since >= until:
-        reader.fault("from", "is not before until", "an earlier moment")
+        reader.fault("from", "is not before until", "an earlier time")
     request = BackfillRequest(
         since_us=since or 0,
         until_us=until,
@@ -76,7 +76,7 @@ def parse_backfill(document: Mapping[str, Any], now_us: Instant) -> BackfillRequ
 
 
 def backfill_document(backfill: Backfill, job_name: str) -> Document:
-    """A backfill as the public sees it."""
+    """Return a backfill as it appears in API responses."""
     return {
         "id": backfill.id,
         "job_id": backfill.job_id,

@@ -1,7 +1,7 @@
-"""A calendar: when the jobs that observe it must not run. Frozen values; nothing reads a clock.
+"""Calendars, which define when the jobs that use them must not run.
 
-Days are counted from 1970-01-01 and mean the local days of a job's zone; instants are microseconds
-UTC.
+The values are immutable and never read a clock. Days are counted from 1970-01-01 and are local days
+in a job's time zone. Times are microseconds UTC.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ _EPOCH: Final = date(1970, 1, 1)
 
 
 class ClosedDay(NamedTuple):
-    """Closed days from a first to a last, both included, and what they are called."""
+    """A labelled range of days on which a calendar is closed, including the first and last."""
 
     first_day: int
     last_day: int
@@ -28,7 +28,7 @@ class ClosedDay(NamedTuple):
 
 
 class ClosedSpan(NamedTuple):
-    """A time from one instant (included) to another (excluded), and what it is called."""
+    """A labelled time range in which a calendar is closed. The end is exclusive."""
 
     from_us: Instant
     until_us: Instant
@@ -37,18 +37,18 @@ class ClosedSpan(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Calendar:
-    """A calendar as the cluster keeps it; `version` counts its edits from 1.
+    """A calendar as the cluster stores it. `version` counts its edits from 1.
 
     Attributes:
-        weekend: the weekdays that are closed each week, Sunday 0.
-        country: whose public holidays are closed, ISO 3166 alpha-2; none where it is empty.
-        subdivision: whose holidays of the country's parts come in addition.
-        dates: further closed days, ISO dates.
-        open_dates: days that are open although something closes them; not out of a timed event.
-        ics: events in iCalendar; all-day ones close days, timed ones spans.
-        closed: the days that the country and the events close, as resolved.
-        spans: the spans that the events close, as resolved.
-        through_year: up to which year they are resolved; 0 before they are.
+        weekend: the weekdays that are closed every week; Sunday is 0.
+        country: the country whose public holidays are closed, as ISO 3166 alpha-2; empty for none.
+        subdivision: the state or region whose holidays are closed as well.
+        dates: additional closed days, as ISO dates.
+        open_dates: days that are open even if otherwise closed. They do not override timed events.
+        ics: events in iCalendar format. All-day events close days, and timed events close spans.
+        closed: the days closed by the country and the events, as resolved.
+        spans: the spans closed by the events, as resolved.
+        through_year: the last year for which they are resolved; 0 until they are.
     """
 
     name: str
@@ -68,18 +68,21 @@ class Calendar:
 
     @property
     def closures(self) -> Closures:
-        """All that is closed, made anew at each call."""
+        """All closed days and spans of the calendar, recomputed on each access."""
         dates = [day_of(text) for text in self.dates]
         return Closures.merged(
             weekend=self.weekend,
-            days=[*((day, day) for day in dates), *((one[0], one[1]) for one in self.closed)],
+            days=[
+                *((day, day) for day in dates),
+                *((closed_range[0], closed_range[1]) for closed_range in self.closed),
+            ],
             open_days=[day_of(text) for text in self.open_dates],
-            spans=[(one.from_us, one.until_us) for one in self.spans],
+            spans=[(span.from_us, span.until_us) for span in self.spans],
         )
 
 
 def day_of(text: str) -> int:
-    """The day of an ISO date.
+    """Convert an ISO date to the number of days since 1970-01-01.
 
     >>> day_of("1970-02-01")
     31

@@ -1,4 +1,4 @@
-"""A calendar as a document: what REST, YAML and the command line carry."""
+"""Parses and formats calendar documents, as used by the REST API, YAML and the CLI."""
 
 from __future__ import annotations
 
@@ -30,15 +30,15 @@ _DATES: Final = tuple(
         r"(?P<day>[0-9]{1,2})\.(?P<month>[0-9]{1,2})\.(?P<year>[0-9]{4})",
     )
 )
-"""Days that can be read in one way only, as programs and spreadsheets write them."""
+"""Unambiguous date formats that programs and spreadsheets commonly write."""
 _EPOCH: Final = date(1970, 1, 1)
 
 
 def parse_calendar(document: Mapping[str, Any]) -> Calendar:
-    """The calendar that a document describes; what it closes is not resolved.
+    """Parse a calendar document, without resolving the days that it closes.
 
     Raises:
-        InvalidDocument: one problem per fault, with field path, reason and hint.
+        InvalidDocument: the document is invalid, with a field path, reason and hint for each error.
     """
     problems: list[Problem] = []
     reader = Reader(document, "", problems)
@@ -48,7 +48,11 @@ def parse_calendar(document: Mapping[str, Any]) -> Calendar:
         reader.fault("name", reason, "1 to 64 lower-case letters, digits, - and _, e.g. de-berlin")
     dates, open_dates = _dates(reader, "dates"), _dates(reader, "open_dates")
     for text in sorted({*dates} & {*open_dates}):
-        reader.fault("open_dates", f"{text} is among the dates as well", "in one of the two")
+        reader.fault(
+            "open_dates",
+            f"{text} is listed in dates as well",
+            "the date in only one of dates and open_dates",
+        )
     calendar = Calendar(
         name=name or "-",
         description=reader.text("description"),
@@ -66,14 +70,14 @@ def parse_calendar(document: Mapping[str, Any]) -> Calendar:
 
 
 def calendar_document(calendar: Calendar) -> Document:
-    """A calendar as the public sees it.
+    """Return a calendar as it appears in API responses.
 
-    `to` is the last closed day; `until` the first moment that is open again.
+    `to` is the last closed day, and `until` is the first moment that is open again.
     """
     return {
         "name": calendar.name,
         "description": calendar.description,
-        # The week as people write it: Sunday last.
+        # List the days in the usual order, with Sunday last.
         "weekend": [WEEKDAYS[day] for day in sorted(calendar.weekend, key=lambda day: day or 7)],
         "country": calendar.country,
         "subdivision": calendar.subdivision,
@@ -81,12 +85,16 @@ def calendar_document(calendar: Calendar) -> Document:
         "open_dates": list(calendar.open_dates),
         "ics": calendar.ics,
         "closed": [
-            {"from": _iso(one.first_day), "to": _iso(one.last_day), "label": one.label}
-            for one in calendar.closed
+            {
+                "from": _iso(closed_range.first_day),
+                "to": _iso(closed_range.last_day),
+                "label": closed_range.label,
+            }
+            for closed_range in calendar.closed
         ],
         "spans": [
-            {"from": rfc3339(one.from_us), "until": rfc3339(one.until_us), "label": one.label}
-            for one in calendar.spans
+            {"from": rfc3339(span.from_us), "until": rfc3339(span.until_us), "label": span.label}
+            for span in calendar.spans
         ],
         "through": calendar.through_year or None,
         "version": calendar.version,
@@ -97,13 +105,13 @@ def calendar_document(calendar: Calendar) -> Document:
 
 def _weekend(reader: Reader) -> tuple[int, ...]:
     weekdays = set()
-    for place, value in enumerate(_list(reader, "weekend", '["SAT", "SUN"]')):
+    for index, value in enumerate(_list(reader, "weekend", '["SAT", "SUN"]')):
         name = meant(value, _DAYS) if isinstance(value, str) else value
         if name in _DAYS:
             weekdays.add(_DAYS.index(name) % len(WEEKDAYS))
         else:
             reason = f"{shown(value)} is not a day of the week"
-            reader.fault(f"weekend[{place}]", reason, one_of(name, WEEKDAYS))
+            reader.fault(f"weekend[{index}]", reason, one_of(name, WEEKDAYS))
     if len(weekdays) == len(WEEKDAYS):
         reader.fault("weekend", "leaves no day of the week open", "six days at most")
     return tuple(sorted(weekdays))
@@ -113,15 +121,17 @@ def _country(reader: Reader) -> str:
     country = reader.text("country").upper()
     if country and not _COUNTRY.fullmatch(country):
         reason = f"{shown(country)} is not a country"
-        reader.fault("country", reason, "two letters of ISO 3166, such as DE")
+        reader.fault("country", reason, "a two-letter ISO 3166 code, such as DE")
     return country
 
 
 def _subdivision(reader: Reader) -> str:
     subdivision = reader.text("subdivision").strip()
     if subdivision and not _SUBDIVISION.fullmatch(subdivision):
-        reason = f"{shown(subdivision)} is not a part of a country"
-        reader.fault("subdivision", reason, "a code of ISO 3166-2 without its country, such as BY")
+        reason = f"{shown(subdivision)} is not a state or region code"
+        reader.fault(
+            "subdivision", reason, "an ISO 3166-2 code without the country prefix, such as BY"
+        )
     elif subdivision and not reader.document.get("country"):
         reader.fault("subdivision", "has no country", "country: DE")
     return subdivision
@@ -129,26 +139,26 @@ def _subdivision(reader: Reader) -> str:
 
 def _dates(reader: Reader, key: str) -> tuple[str, ...]:
     dates = set()
-    for place, value in enumerate(_list(reader, key, '["2026-12-24"]')):
+    for index, value in enumerate(_list(reader, key, '["2026-12-24"]')):
         try:
             dates.add(_date(value).isoformat())
         except ValueError:
             hint = "a day that exists, as text such as 2026-12-24"
-            reader.fault(f"{key}[{place}]", f"{shown(value)} is not a date", hint)
+            reader.fault(f"{key}[{index}]", f"{shown(value)} is not a date", hint)
     return tuple(sorted(dates))
 
 
 def _date(value: object) -> date:
-    """The day that a value spells.
+    """Parse a date in one of the accepted formats.
 
     Raises:
-        ValueError: it spells none, or may spell two.
+        ValueError: the value is not a date, or is ambiguous.
     """
     text = str(value) if isinstance(value, str | int) else ""
-    found = next((one for shape in _DATES if (one := shape.fullmatch(text))), None)
-    if found is None:
+    match = next((candidate for shape in _DATES if (candidate := shape.fullmatch(text))), None)
+    if match is None:
         raise ValueError(text)
-    return date(int(found["year"]), int(found["month"]), int(found["day"]))
+    return date(int(match["year"]), int(match["month"]), int(match["day"]))
 
 
 def _list(reader: Reader, key: str, example: str) -> list[object]:
@@ -159,7 +169,7 @@ def _list(reader: Reader, key: str, example: str) -> list[object]:
         reader.fault(key, f"{shown(value)} is not a list", example)
         return []
     if len(value) > DATES_MAX:
-        reader.fault(key, f"has more than {DATES_MAX} entries", "an event of the ics that recurs")
+        reader.fault(key, f"has more than {DATES_MAX} entries", "a recurring event in ics instead")
         return []
     return list(value)
 

@@ -1,4 +1,4 @@
-"""Canaries: a new version of a job takes a share of its runs, beside the version before."""
+"""Canaries: a new version of a job gets a share of the runs, alongside the old version."""
 
 from __future__ import annotations
 
@@ -14,19 +14,21 @@ TRIED: Final = frozenset(
         *("retry_policy", "timeout_us", "guarantee", "has_escapes"),
     }
 )
-"""Fields in which the two versions may differ: what a run does. All others are the job's."""
+"""Job fields in which a canary's two versions may differ: those that define what a run does."""
 _TURN: Final = 0x9E3779B97F4A7C15
 _WHOLE: Final = 1 << 64
 _SAID: Final = {"timeout_us": "timeout", "target": "dispatch"}
 
 
 class CanaryRule(Value, frozen=True, kw_only=True):
-    """Which shares a new version takes in turn, and what becomes of it by itself.
+    """The rollout steps of a canary and its conditions for automatic promotion or rollback.
 
-    Each step lasts until `good_runs` of it went well, or for `after_us`, whatever comes first, and
-    until people end it where both are 0; after the last one the version takes all runs.
-    `rolls_back` has it taken back once it clearly fails more often, or takes more than `may_take`
-    times as long (0: as long as it likes).
+    Each step lasts until `good_runs` runs have succeeded or `after_us` has passed, whichever comes
+    first. If both are 0, it lasts until a user ends it. After the last step, the new version gets
+    all runs.
+
+    With `rolls_back`, the new version is rolled back if it clearly fails more often, or takes more
+    than `may_take` times as long (0 means no limit).
     """
 
     steps: tuple[int, ...]
@@ -37,9 +39,10 @@ class CanaryRule(Value, frozen=True, kw_only=True):
 
 
 class Canary(Value, frozen=True, kw_only=True):
-    """The job's version `version` and all after it are tried beside its version `base`.
+    """A canary in progress: job versions from `version` on are tested against version `base`.
 
-    `runs` counts those that were shared out, `begun_us` says since when each step until now.
+    `runs` counts the runs that were split between them. `begun_us` has the start time of each step
+    so far.
     """
 
     base: int
@@ -50,24 +53,24 @@ class Canary(Value, frozen=True, kw_only=True):
 
     @property
     def percent(self) -> int:
-        """The share that the new version takes now."""
+        """The percentage of runs that the canary's new version currently gets."""
         return self.rule.steps[len(self.begun_us) - 1]
 
     @property
     def is_last_step(self) -> bool:
-        """Whether all runs come next."""
+        """Whether this is the canary's last step before the new version gets all runs."""
         return len(self.begun_us) == len(self.rule.steps)
 
     @property
     def words(self) -> str:
-        """Who takes what, in a sentence."""
+        """A sentence that describes how the runs are split between the two versions."""
         return f"version {self.version} takes {self.percent} % of the runs, {self.base} the rest"
 
     def takes(self, run: int) -> bool:
-        """Whether the new version takes the run of this number.
+        """Return whether the run with this sequence number goes to the new version.
 
-        Steps of the golden ratio: the share holds for few runs, too, and for every second or
-        seventh one, so that no version gets all the nights or all the Sundays.
+        A golden ratio sequence keeps the share accurate for small numbers of runs, and for every
+        second or seventh run. No version therefore gets all the nights or all the Sundays.
 
         >>> canary = Canary(base=1, version=2, rule=CanaryRule(steps=(20,)), begun_us=(0,))
         >>> [run for run in range(20) if canary.takes(run)]
@@ -77,9 +80,9 @@ class Canary(Value, frozen=True, kw_only=True):
 
 
 def untried(before: JobSpec, after: JobSpec) -> str:
-    """The first field, as people write it, that two versions cannot have each for itself."""
+    """Return the public name of the first changed field that a canary cannot vary, or ""."""
     for field in JobSpec.__struct_fields__:
         if field not in TRIED and getattr(before, field) != getattr(after, field):
             return _SAID.get(field, field.removesuffix("_us"))
-    kinds = [(one.is_workflow, one.runs_elsewhere, one.labels) for one in (before, after)]
+    kinds = [(spec.is_workflow, spec.runs_elsewhere, spec.labels) for spec in (before, after)]
     return "dispatch" if kinds[0] != kinds[1] or after.runs_elsewhere else ""

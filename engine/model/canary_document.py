@@ -1,4 +1,4 @@
-"""What people write of a canary."""
+"""Parses requests to start a canary."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from engine.model.reader import Reader, shown
 
 RUNS_MAX: Final = 1_000
 STEPS_MAX: Final = 10
-_STEPS: Final = "percentages from 1 to 99 that rise, such as [5, 25, 50]"
+_STEPS: Final = "increasing percentages from 1 to 99, such as [5, 25, 50]"
 LONGEST_US: Final = 366 * 86_400 * SECOND_US
 COMMENT_BYTES_MAX: Final = 500
 
 
 class CanaryRequest(NamedTuple):
-    """What the new version changes, a merge patch; how it is tried, and why."""
+    """A request for a canary: the changes as a merge patch, the rollout rule and a comment."""
 
     changes: Document
     rule: CanaryRule
@@ -26,16 +26,20 @@ class CanaryRequest(NamedTuple):
 
 
 def parse_canary(document: Mapping[str, Any]) -> CanaryRequest:
-    """Check what a person wants to be tried.
+    """Parse and validate a user's request to start a canary.
 
     Raises:
-        InvalidDocument: one problem per fault.
+        InvalidDocument: the request is invalid, with one problem for each error.
     """
     problems: list[Problem] = []
     reader = Reader(document, "", problems)
     changes = reader.take("changes")
     if not isinstance(changes, dict) or not changes:
-        reader.fault("changes", "says nothing new", 'such as {"webhook": {"url": "https://..."}}')
+        reader.fault(
+            "changes",
+            "must be an object with at least one change",
+            'such as {"webhook": {"url": "https://..."}}',
+        )
     request = CanaryRequest(
         changes=changes,
         rule=CanaryRule(
@@ -54,12 +58,12 @@ def parse_canary(document: Mapping[str, Any]) -> CanaryRequest:
 
 
 def _steps(reader: Reader) -> tuple[int, ...]:
-    """The shares in turn."""
-    given = reader.take("steps")
-    if given is None:
+    """Read and validate the percentages of a canary's steps."""
+    supplied = reader.take("steps")
+    if supplied is None:
         return (10,)
-    steps = tuple(given) if isinstance(given, list) else ()
-    is_right = all(type(one) is int and 1 <= one <= 99 for one in steps)
+    steps = tuple(supplied) if isinstance(supplied, list) else ()
+    is_right = all(type(percent) is int and 1 <= percent <= 99 for percent in steps)
     if not is_right or not 1 <= len(steps) <= STEPS_MAX or list(steps) != sorted(set(steps)):
-        reader.fault("steps", f"{shown(given)} are no steps", _STEPS)
+        reader.fault("steps", f"{shown(supplied)} is not a valid list of steps", _STEPS)
     return steps

@@ -1,7 +1,6 @@
-"""What one replay does otherwise than its job: a frozen part of an execution, never of the job.
+"""Changes that a replay makes to its job's request. They belong to the run, not the job.
 
-`changed` is the one place where it takes effect: dispatch, history and documents all ask it. What
-to read next: `change_document.py`, which checks what a person writes.
+A change takes effect only through `changed`, which dispatch, the history and documents all use.
 """
 
 from __future__ import annotations
@@ -25,23 +24,23 @@ FIELDS: Final = (*REQUEST_FIELDS, "timeout")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Difference:
-    """A field of a request before and after a change, secrets hidden."""
+    """A field of a request before and after a change, with secrets redacted."""
 
     field: str
     before: Any
     after: Any
 
     def document(self) -> Document:
-        """The difference as JSON."""
+        """Return the difference as a JSON document."""
         return {"field": self.field, "before": self.before, "after": self.after}
 
 
 def changed(job: Job, change: Change | None) -> Job:
-    """The job as one execution runs it.
+    """Return a job with one run's change applied.
 
     Args:
-        job: as it is stored.
-        change: of the execution; None leaves the job as it is.
+        job: the job as it is stored.
+        change: the run's change. None leaves the job as it is.
     """
     if change is None:
         return job
@@ -72,14 +71,14 @@ def changed(job: Job, change: Change | None) -> Job:
 
 
 def change_document(change: Change | None) -> Document | None:
-    """What was changed, as the public sees it: only what is set, secrets as `***`."""
+    """Return a replay's change for the API, with only the fields it sets and secrets as `***`."""
     if change is None:
         return None
     document: Document = {}
     if change.options is not None:
-        others = shown_options(change.options)
-        document = {name: others.pop(name) for name in APART if name in others}
-        document |= {"options": others} if others else {}
+        options = shown_options(change.options)
+        document = {name: options.pop(name) for name in APART if name in options}
+        document |= {"options": options} if options else {}
     elif change.url is not None:
         document["url"] = redacted_url(change.url)
     if change.method is not None:
@@ -94,9 +93,9 @@ def change_document(change: Change | None) -> Document | None:
 
 
 def differences(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[Difference]:
-    """What of two requests differs, in the order of `FIELDS`; both with their secrets hidden.
+    """Return the fields in which two redacted requests differ, in the order of `FIELDS`.
 
-    Of a protocol other than HTTP, each option is a field, and the address follows from them.
+    For protocols other than HTTP, each option is a field, and the address is derived from them.
 
     >>> differences({"url": "a", "method": "GET"}, {"url": "b", "method": "GET"})
     [Difference(field='url', before='a', after='b')]
@@ -105,8 +104,11 @@ def differences(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[Dif
     names = FIELDS
     if old is not None or new is not None:
         before, after = {**before, **(old or {})}, {**after, **(new or {})}
-        own = dict.fromkeys([*(old or {}), *(new or {})])
-        names = (*own, *(name for name in FIELDS if name not in own and name != "url"))
+        option_names = dict.fromkeys([*(old or {}), *(new or {})])
+        names = (
+            *option_names,
+            *(name for name in FIELDS if name not in option_names and name != "url"),
+        )
     return [
         Difference(field=name, before=before.get(name), after=after.get(name))
         for name in names

@@ -1,6 +1,7 @@
-"""Reads the change of a replay as a person writes it, checked as a job is.
+"""Parses the change that a user requests for a replay, validating it like a job.
 
-So nothing runs which no job could be, and a secret that is shown as `***` and written back is kept.
+A replay therefore cannot send anything that a job could not. A secret that is shown as `***` and
+submitted unchanged keeps its stored value.
 """
 
 from __future__ import annotations
@@ -24,15 +25,15 @@ _HINT: Final = 'e.g. {"body": "{}"}; any of ' + ", ".join(FIELDS)
 
 
 def parse_change(document: Any, job: Job) -> Change:
-    """Check what a person wants otherwise; `***` keeps a secret that the job stores.
+    """Parse and validate the change for a replay. `***` keeps a secret that the job stores.
 
     Args:
-        document: any of url, method, headers (the whole set), body, and timeout ("30s"); of another
-            protocol than HTTP see `change_of_target`.
+        document: any of url, method, headers (the whole set), body, and timeout ("30s"). For
+            protocols other than HTTP, see `change_of_target`.
         job: the job that is run again.
 
     Raises:
-        InvalidDocument: one problem per fault, its field beginning with `change`.
+        InvalidDocument: one problem for each error, with a field path that starts with `change`.
     """
     change = _read_change(document, job)
     stored = {*malformed_references(job.spec)}
@@ -50,7 +51,10 @@ def _read_change(document: Any, job: Job) -> Change:
     if not isinstance(document, Mapping):
         raise InvalidDocument([Problem("change", "is not an object", _HINT)])
     if job.spec.is_workflow:
-        reason, hint = "is not for a workflow", "give it other inputs: chronosctl workflow restart"
+        reason, hint = (
+            "is not supported for a workflow",
+            "to use other inputs, run chronosctl workflow restart",
+        )
         raise InvalidDocument([Problem("change", reason, hint)])
     if job.spec.target is not None and not job.spec.runs_elsewhere:
         return change_of_target(document, job)
@@ -65,7 +69,10 @@ def _read_change(document: Any, job: Job) -> Change:
         if name in document and document[name] is None
     ]
     if not job.spec.calls_a_url:
-        reason, hint = "cannot be changed: the job calls no URL", "change its timeout"
+        reason, hint = (
+            "cannot be changed because the job does not call a URL",
+            "only the timeout can be changed",
+        )
         problems += [
             Problem(f"change.{name}", reason, hint) for name in REQUEST_FIELDS if name in document
         ]
@@ -77,8 +84,8 @@ def _read_change(document: Any, job: Job) -> Change:
     webhook = checked.spec.webhook
     body, missing = revealed_body(webhook.body, job.spec.webhook.body)
     if "body" in document and missing:
-        reason = f"hides its {missing[0]}, and nothing is stored for it"
-        raise InvalidDocument([Problem("change.body", reason, "write it out")])
+        reason = f"has a redacted {missing[0]}, and nothing is stored for it"
+        raise InvalidDocument([Problem("change.body", reason, "the real value instead of ***")])
     return Change(
         url=webhook.url if "url" in document else None,
         method=webhook.method if "method" in document else None,
@@ -89,19 +96,21 @@ def _read_change(document: Any, job: Job) -> Change:
 
 
 def _checked(document: Mapping[str, Any], job: Job) -> Job:
-    """The job with the change written into its document, as the parser of jobs reads it."""
-    whole = job_document(job)
+    """Apply a change to the job's document, and validate the result with the job parser."""
+    merged_document = job_document(job)
     if job.spec.calls_a_url:
-        whole["webhook"] |= {name: document[name] for name in REQUEST_FIELDS if name in document}
+        merged_document["webhook"] |= {
+            name: document[name] for name in REQUEST_FIELDS if name in document
+        }
     if "timeout" in document:
-        whole["timeout"] = document["timeout"]
+        merged_document["timeout"] = document["timeout"]
     try:
-        spec, _ = parse_job(whole, job)
+        spec, _ = parse_job(merged_document, job)
     except InvalidDocument as error:
         raise InvalidDocument(
             [
-                replace(one, field=f"change.{one.field.removeprefix('webhook.')}")
-                for one in error.problems
+                replace(problem, field=f"change.{problem.field.removeprefix('webhook.')}")
+                for problem in error.problems
             ]
         ) from None
     return structs.replace(job, spec=spec)

@@ -1,4 +1,4 @@
-"""What people write, checked by pydantic, with its faults in our words."""
+"""Pydantic base class and field types for user input, with Chronos-style error messages."""
 
 from __future__ import annotations
 
@@ -14,19 +14,20 @@ from engine.model.expression import Faulty, check
 from engine.timing.zones import find_zone
 
 LINE_MAX: Final = 8_000
-"""A text that may have more characters has lines: people paste it, or name its file."""
+"""A text field with a higher length limit is multi-line: users paste it or give a file name."""
 
 
 class Checked(BaseModel):
-    """Base of frozen documents that refuse a field which they do not know."""
+    """Base class for immutable documents that reject unknown fields."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", str_strip_whitespace=False)
 
 
 def names(*kinds: str) -> dict[str, Any]:
-    """What a field's schema says where it names things: `Field(json_schema_extra=names("job"))`.
+    """Return `json_schema_extra` that marks a field as naming resources of these kinds.
 
-    `@rota` stands for a rota that is written as `@NAME`.
+    Use it as `Field(json_schema_extra=names("job"))`. `@rota` means an on-call schedule that is
+    written as `@NAME`.
     """
     return {"x-names": list(kinds)}
 
@@ -35,27 +36,31 @@ Names = Annotated[tuple[str, ...], Field(max_length=1_000)]
 JobNames = Annotated[
     Names,
     Field(
-        description="Names such as etl/*; without a /, of any namespace.",
+        description=(
+            "Job name patterns such as etl/*. A pattern without a / matches in any namespace."
+        ),
         json_schema_extra=names("job"),
     ),
 ]
-JobTags = Annotated[Names, Field(description="Jobs with one of these, such as team:data.")]
-"""By both a kind says which jobs it is about: see `selecting`."""
+JobTags = Annotated[
+    Names, Field(description=("Selects jobs that have one of these tags, such as team:data."))
+]
+"""Field type for job tags. With `JobNames`, it selects a resource's jobs; see `selecting`."""
 
 
 def has_lines(field: Mapping[str, Any]) -> bool:
-    """Whether a field's schema is that of a text with several lines."""
+    """Return whether a field's schema describes a multi-line text."""
     return int(field.get("maxLength", 0)) > LINE_MAX
 
 
-def problem_of(fault: Any, model: type[Checked], path: str = "") -> Problem:
-    """A fault of pydantic's in our words; no value of a secret stands in them."""
-    field = ".".join(str(part) for part in (*filter(None, [path]), *fault["loc"]))
-    if fault["type"] == "missing":
+def problem_of(error: Any, model: type[Checked], path: str = "") -> Problem:
+    """Convert a pydantic error to a `Problem`, without including any secret value."""
+    field = ".".join(str(part) for part in (*filter(None, [path]), *error["loc"]))
+    if error["type"] == "missing":
         return Problem(field, "is missing")
-    if fault["type"] == "extra_forbidden":
+    if error["type"] == "extra_forbidden":
         return Problem(field, "is not a known field", "one of " + ", ".join(model.model_fields))
-    reason = str(fault["msg"]).removeprefix("Value error, ")
+    reason = str(error["msg"]).removeprefix("Value error, ")
     return Problem(field, reason[0].lower() + reason[1:])
 
 
@@ -69,7 +74,7 @@ def _is_duration(text: str) -> str:
 
 
 Duration = Annotated[str, AfterValidator(_is_duration)]
-"""A length of time such as "5m"; "" where there is none."""
+"""Field type for a duration such as "5m", or "" for none."""
 
 
 def _is_base64(text: str) -> str:
@@ -84,7 +89,7 @@ def _is_base64(text: str) -> str:
 Base64 = Annotated[
     str, AfterValidator(_is_base64), Field(json_schema_extra={"contentEncoding": "base64"})
 ]
-"""Bytes as text; it may be written in several lines."""
+"""Field type for base64-encoded bytes, which may be split over several lines."""
 
 
 def _is_zone(text: str) -> str:
@@ -95,7 +100,7 @@ def _is_zone(text: str) -> str:
 
 
 TimeZone = Annotated[str, AfterValidator(_is_zone), Field(json_schema_extra=names("timezone"))]
-"""An IANA name such as "Europe/Berlin"."""
+"""Field type for an IANA time zone name such as "Europe/Berlin"."""
 
 
 def _is_expression(text: str) -> str:
@@ -108,4 +113,4 @@ def _is_expression(text: str) -> str:
 
 
 Expression = Annotated[str, AfterValidator(_is_expression)]
-"""One in CEL, or nothing."""
+"""Field type for a CEL expression, which may be empty."""

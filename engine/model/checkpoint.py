@@ -18,7 +18,7 @@ from engine.model.targets.workflow import expressions_of
 from engine.model.workflow import Graph
 
 NO_ENTRY: Final = ""
-"""The entry key of a step that does not fan out."""
+"""The entry key of a workflow step that does not fan out."""
 _COMPUTED: Final = ("condition", "transform")
 _OUTPUT_REFERENCE: Final = re.compile(
     r"""(?<![\w.])steps\s*(?:\.\s*(\w+)\b|\[\s*["']([\w-]+)["']\s*\])"""
@@ -45,7 +45,7 @@ class Checkpoint(Value, frozen=True, kw_only=True):
 
 
 def entry_keys(values: Sequence[Any]) -> list[str]:
-    """Keys that identify the entries of a fan-out by value, so that the list may change.
+    """Return keys that identify fan-out entries by value, so that the list may change.
 
     >>> first, other, repeated = entry_keys(["a", "b", "a"])
     >>> entry_keys(["b", "a"]) == [other, first], first == repeated
@@ -60,7 +60,7 @@ def entry_keys(values: Sequence[Any]) -> list[str]:
 
 
 def index_key(index: int) -> str:
-    """The entry key in a run from before level 4, whose list was not recorded."""
+    """Return the entry key for a run before log format level 4, whose list was not recorded."""
     return f"#{index}"
 
 
@@ -71,7 +71,7 @@ def reusable(
     compensated: Collection[str],
     restart_from: Collection[str] = (),
 ) -> Checkpoint:
-    """Remove from the finished work of a run what has to be done again.
+    """Return a run's finished work without the steps that have to run again.
 
     Args:
         done: everything that succeeded.
@@ -94,7 +94,7 @@ def reusable(
 
 
 def stale_readers(graph: Graph, compensated: Collection[str]) -> set[str]:
-    """The other steps that read the output of a compensated step, directly or through others.
+    """Return the other steps that directly or indirectly read a compensated step's output.
 
     A step with a dynamic reference counts as reading every step that it follows.
     """
@@ -105,25 +105,25 @@ def stale_readers(graph: Graph, compensated: Collection[str]) -> set[str]:
         for expression in () if node.compensates else expressions_of(node):
             for dotted, quoted in _OUTPUT_REFERENCE.findall(expression):
                 readers[dotted or quoted].add(name)
-    found, waiting = set[str](), [*compensated]
+    stale, waiting = set[str](), [*compensated]
     while waiting:
         source = waiting.pop()
         dynamic = graph.dynamic_readers and graph.dynamic_readers & graph.behind([source])
-        new = (readers[source] | dynamic) - found
-        found |= new
+        new = (readers[source] | dynamic) - stale
+        stale |= new
         waiting += new
-    return found.difference(compensated)
+    return stale.difference(compensated)
 
 
 def follow_ups(graph: Graph, failed: Collection[str], succeeded: Collection[str]) -> set[str]:
-    """The steps that must run again after the failed steps have, even if they succeeded.
+    """Return the steps that must run again after the failed steps, even if they succeeded.
 
     These are error handlers and cleanup steps, the steps that follow only such steps, and the
     conditions and transforms that may now have another result.
     """
     affected = graph.behind(name for name in failed if name in graph.nodes)
     before = {name: [edge.node for edge in graph.before.get(name, ())] for name in affected}
-    found = set[str]()
+    repeated = set[str]()
     for name in TopologicalSorter(before).static_order():
         sources = before.get(name)
         if not sources:
@@ -132,15 +132,15 @@ def follow_ups(graph: Graph, failed: Collection[str], succeeded: Collection[str]
         reacts = any(
             (awaits_any_end or edge.when in ("complete", "failure"))
             and edge.node in affected
-            and (edge.node in found or edge.node not in succeeded)
+            and (edge.node in repeated or edge.node not in succeeded)
             for edge in graph.before[name]
         )
-        if reacts or found.issuperset(sources):
-            found.add(name)
-    return found | _computed_after(graph, affected)
+        if reacts or repeated.issuperset(sources):
+            repeated.add(name)
+    return repeated | _computed_after(graph, affected)
 
 
 def _computed_after(graph: Graph, steps: Iterable[str]) -> set[str]:
-    """The conditions and transforms that follow some steps. Repeating them has no side effect."""
+    """Return the conditions and transforms after some steps. They are safe to repeat."""
     following = graph.behind(edge.node for name in steps for edge in graph.after.get(name, ()))
     return {name for name in following if graph.nodes[name].type in _COMPUTED}

@@ -1,4 +1,4 @@
-"""A target that is not called as usual, and why; see `engine/dispatch/guards`."""
+"""The state of a target's circuit breaker, and the reason for it."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from engine.core.value import Record
 
 
 class State(StrEnum):
-    """Where a target stands, as a fuse says it; half-open while some runs may try it."""
+    """State of a circuit breaker. It is half-open while some runs may test the target."""
 
     CLOSED = "closed"
     OPEN = "open"
@@ -17,10 +17,10 @@ class State(StrEnum):
 
 
 class Circuit(Record, frozen=True, kw_only=True):
-    """What is decided of a target, as of a fuse: while it is open, no run is sent there.
+    """The circuit breaker of a target. While it is open, no run is sent to the target.
 
-    Without `by` the cluster found out, and tries again by itself. Else a person said so, until
-    `until_us`: that it is open, or that it is called whatever comes of it.
+    If `by` is empty, the cluster opened it and retries automatically. Otherwise a user forced it
+    until `until_us`: either open, or closed whatever the results.
     """
 
     target: str
@@ -30,11 +30,11 @@ class Circuit(Record, frozen=True, kw_only=True):
     by: str = ""
     until_us: Instant = 0
     is_tried: bool = False
-    """Whether some runs may go there all the same, to see if it is well again."""
+    """Whether some runs may be sent to the target anyway, to test whether it has recovered."""
 
     @property
     def state(self) -> State:
-        """As a fuse says it."""
+        """The state of the circuit breaker: closed, open or half-open."""
         if not self.is_open:
             return State.CLOSED
         return State.HALF_OPEN if self.is_tried else State.OPEN

@@ -1,4 +1,4 @@
-"""Expressions in the arguments of containers, where a value must remain one plain argument."""
+"""Handles expressions in container arguments, where a value must stay a single argument."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ _ARGUMENT_FIELDS: Final = ("entrypoint", "command", "args")
 """The fields that together make up the arguments of a container, in order."""
 _SHELLS: Final = frozenset({"sh", "ash", "bash", "dash", "ksh", "zsh", "pwsh", "powershell"})
 _SCRIPT_FLAG: Final = re.compile(r"-[a-z]*c[a-z]*", re.IGNORECASE)
-"""Such as `-c`, `-ec` and `-Command`."""
+"""Matches a shell option that introduces a script, such as `-c`, `-ec` or `-Command`."""
 _TAKES_ARGUMENT: Final = re.compile(r"[-+][a-z]*o", re.IGNORECASE)
-"""Such as the `-eo` of `-eo pipefail`."""
+"""Matches a shell option that takes an argument, such as the `-eo` of `-eo pipefail`."""
 
 
 def split_line(line: str) -> list[str]:
@@ -38,7 +38,9 @@ def split_line(line: str) -> list[str]:
 
 
 def shell_scripts(options: Any, field: str = "") -> Iterator[tuple[str, str]]:
-    """The field and text of each argument that a shell runs as its script, at any depth.
+    """Yield the field path and text of each argument that a shell would run as a script.
+
+    Nested options are searched at any depth.
 
     >>> list(shell_scripts({"command": ["/bin/sh", "-ec"], "args": ["echo $0", "a"]}))
     [('args.0', 'echo $0')]

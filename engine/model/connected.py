@@ -1,4 +1,4 @@
-"""What kinds have in common whose things may name a connection, also one of another namespace."""
+"""Mixin for resource kinds that can refer to a connection, even in another namespace."""
 
 from __future__ import annotations
 
@@ -8,19 +8,22 @@ from engine.model.resource import CONNECTION
 
 
 class Connected:
-    """Stands before `Spec` among the bases of a kind, which says itself what `connection` is."""
+    """Mixin for resource specs that have a `connection` field.
 
-    if TYPE_CHECKING:  # a field here would come before those of the kind
+    List it before `Spec` in the base classes. Each kind declares the field itself.
+    """
+
+    if TYPE_CHECKING:  # a real field here would be ordered before the kind's own
         connection: str
 
     def uses(self, namespace: str) -> tuple[str, ...]:
-        """The namespace of its connection."""
+        """Return the namespace of the resource's connection, if it has one."""
         return (self.connection_in(namespace).partition("/")[0],) if self.connection else ()
 
     def named(self, namespace: str) -> tuple[str, ...]:
-        """Its connection."""
+        """Return the resource key of the referenced connection, if there is one."""
         return (f"{CONNECTION}/{self.connection_in(namespace)}",) if self.connection else ()
 
     def connection_in(self, namespace: str) -> str:
-        """The connection as `namespace/name`, as somebody in a namespace names it."""
+        """Return the connection as `namespace/name`, resolving a bare name in `namespace`."""
         return self.connection if "/" in self.connection else f"{namespace}/{self.connection}"

@@ -1,4 +1,4 @@
-"""Where a server is and how to log in there, as whoever sends needs it."""
+"""A server's address and credentials, in the form that a dispatcher needs to connect."""
 
 from __future__ import annotations
 
@@ -16,18 +16,19 @@ _URL: Final = re.compile(
     r"([^/?#@\x00-\x20\x7f]*)([/?#][^\x00-\x20\x7f]*)?",
     re.IGNORECASE,
 )
-_WRITTEN: Final = "write scheme://host:port"
+_WRITTEN: Final = "use scheme://host:port"
 
 
 class Connection(NamedTuple):
-    """A server and its credentials, opened.
+    """A server's URL and its decrypted credentials.
 
-    `url` has none, and may name several hosts with commas between them. `ca` has certificates of
-    authorities that are trusted besides, `certificate` and `private_key` what the client shows, all
-    as PEM. `descriptors` are of the messages of a gRPC server, as base64. `auth` says what the
-    credentials are, and the rest how they become a token, as in `engine/model/kinds/connection.py`.
-    `vaulted` has what vaults gave for it, by its names. By `host_keys` an SSH server is known, as
-    `engine/model/host_keys.py` reads them.
+    `url` contains no credentials, and may list several hosts separated by commas. `ca` has
+    additional trusted CA certificates, and `certificate` and `private_key` identify the client, all
+    as PEM. `descriptors` are the message descriptors of a gRPC server, as base64.
+
+    `auth` is the type of the credentials, and the fields after it configure how they are exchanged
+    for a token, as in the `connection` resource kind. `vaulted` has the values fetched from vaults,
+    by name. `host_keys` identifies an SSH server, in the format that `host_keys_of` reads.
     """
 
     url: str
@@ -46,7 +47,7 @@ class Connection(NamedTuple):
     host_keys: str = ""
 
     def at(self, path: str) -> str:
-        """The URL of a path there.
+        """Return the full URL of a path on this server.
 
         >>> Connection("https://host/api/").at("/run?day=1")
         'https://host/api/run?day=1'
@@ -55,35 +56,35 @@ class Connection(NamedTuple):
 
     @property
     def origin(self) -> str:
-        """Scheme, host and port of its URL."""
+        """The scheme, host and port of the connection's URL."""
         parts = split_url(self.url)
         return f"{parts.scheme}://{parts.netloc}"
 
     def hosts(self, port: int) -> list[Place]:
-        """Its hosts, each with its port or this one; see `hosts_of`.
+        """Return the connection's hosts, using `port` for those without one; see `hosts_of`.
 
         >>> Connection("kafka://a:1,b").hosts(9092)
         [Place(host='a', port=1), Place(host='b', port=9092)]
         """
-        found = map(urlsplit, (f"//{host}" for host in split_url(self.url).netloc.split(",")))
-        return [Place(host.hostname or "", host.port or port) for host in found]
+        addresses = map(urlsplit, (f"//{host}" for host in split_url(self.url).netloc.split(",")))
+        return [Place(host.hostname or "", host.port or port) for host in addresses]
 
     @property
     def scheme(self) -> str:
-        """How its URL begins: which protocol it speaks."""
+        """The scheme of the connection's URL in lower case, which identifies the protocol."""
         return self.url.partition("://")[0].lower()
 
     def is_secured(self, scheme: str) -> bool:
-        """Whether it speaks TLS: its URL begins with this scheme, or it has certificates."""
+        """Return whether the connection uses TLS: it has this URL scheme or has certificates."""
         return self.scheme == scheme or bool(self.ca or self.certificate)
 
     @property
     def path(self) -> str:
-        """What follows the hosts, without its first slash: a database, a virtual host."""
+        """The URL's path without its leading slash, such as a database or virtual host name."""
         return unquote(split_url(self.url).path.removeprefix("/"))
 
     def filled(self, fill: Callable[[str], str]) -> Connection:
-        """The same with other texts in place of its credentials."""
+        """Return a copy of the connection with `fill` applied to each of its credentials."""
         return self._replace(
             username=fill(self.username),
             password=fill(self.password),
@@ -92,7 +93,9 @@ class Connection(NamedTuple):
 
 
 def split_url(url: str) -> SplitResult:
-    """Like `urlsplit`, which in recent Pythons rejects an IPv6 address in a list of hosts.
+    """Split a URL like `urlsplit`, but also accept an IPv6 address in a list of hosts.
+
+    Recent versions of `urlsplit` reject that.
 
     >>> split_url("kafka://a:1,[::1]:2/x")[:3]
     ('kafka', 'a:1,[::1]:2', '/x')
@@ -104,7 +107,7 @@ def split_url(url: str) -> SplitResult:
 
 @lru_cache(maxsize=1024)
 def connection_of(url: str) -> Connection:
-    """What a URL says that carries its own credentials; they may be the names of secrets.
+    """Parse a URL with embedded credentials, which may be secret references, as a connection.
 
     >>> connection_of("nats://ann:a%40b@host:4222/x")[:3]
     ('nats://host:4222/x', 'ann', 'a@b')
@@ -112,12 +115,12 @@ def connection_of(url: str) -> Connection:
     ('redis://host', '', '${secret:ops/redis}')
 
     Raises:
-        ValueError: it is none.
+        ValueError: the URL is not a valid server URL.
     """
-    found = _URL.fullmatch(url)
-    if found is None:
-        raise ValueError(f"is no URL of a server; {_WRITTEN}")
-    scheme, username, password, hosts, rest = found.groups(default="")
+    match = _URL.fullmatch(url)
+    if match is None:
+        raise ValueError(f"is not a server URL; {_WRITTEN}")
+    scheme, username, password, hosts, rest = match.groups(default="")
     server = Connection(f"{scheme.lower()}://{hosts}{rest}", unquote(username), unquote(password))
     if not all(host and 0 < port <= 0xFFFF for host, port in server.hosts(1)):
         raise ValueError(f"names no host; {_WRITTEN}")

@@ -1,4 +1,4 @@
-"""Countries by their codes of two letters (ISO 3166), as the time zone database lists them."""
+"""Countries and their two-letter ISO 3166 codes, as listed in the time zone database."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _LINES: Final = files("tzdata.zoneinfo").joinpath("iso3166.tab").read_text(encod
 COUNTRIES: Final = dict(
     line.split("\t") for line in _LINES.splitlines() if line and not line.startswith("#")
 )
-"""Each by its code, with its usual English name."""
+"""The usual English name of each country, by its ISO 3166 code."""
 _CODES: Final = {name.casefold(): code for code, name in COUNTRIES.items()} | {
     "uk": "GB",
     "united kingdom": "GB",
@@ -22,20 +22,20 @@ _CODES: Final = {name.casefold(): code for code, name in COUNTRIES.items()} | {
 
 
 def country_code(text: str) -> str:
-    """The code of a country that somebody names by its code or in English.
-
-    Raises:
-        ValueError: nobody can tell which one is meant.
+    """Return the ISO 3166 code of a country given by its code or its English name.
 
     >>> country_code("de"), country_code("Germany"), country_code("UK")
     ('DE', 'DE', 'GB')
+
+    Raises:
+        ValueError: the text does not identify a country.
     """
-    given = text.strip()
-    code = _CODES.get(given.casefold(), given.upper())
+    stripped = text.strip()
+    code = _CODES.get(stripped.casefold(), stripped.upper())
     if code not in COUNTRIES:
-        raise ValueError(f"{shown(text)} is no country of ISO 3166")
+        raise ValueError(f"{shown(text)} is not an ISO 3166 country")
     return code
 
 
 Country = Annotated[str, AfterValidator(country_code)]
-"""A country, kept as its code."""
+"""Field type for a country, which is stored as its two-letter code."""

@@ -1,4 +1,4 @@
-"""The other jobs that a job waits for: its field `dependencies`, read and written."""
+"""Parses and formats a job's `dependencies` field: the other jobs that it waits for."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ TIMEOUT_US: Final = 24 * 3600 * SECOND_US
 TIMEOUT_US_MAX: Final = 31 * TIMEOUT_US
 FIELD: Final = "dependencies"
 ALSO: Final = ("depends_on", "dependsOn")
-"""As other systems call it."""
+"""Aliases of the `dependencies` field that other systems use."""
 _HINT: Final = "names of jobs, such as [extract, billing/close]"
 
 
 class Condition(StrEnum):
-    """What must have become of the runs that a job waits for.
+    """The outcome that the runs of a job's dependencies must have before the job starts.
 
-    A fire time that was not run is no success, and nothing to wait for; it is not complete either.
+    A skipped fire time is not waited for, and counts as neither successful nor complete.
     """
 
     ALL_SUCCESS = "all_success"
@@ -34,9 +34,9 @@ class Condition(StrEnum):
 
 
 class Dependencies(Value, frozen=True, kw_only=True):
-    """The jobs that a job waits for, as `namespace/name`, until `condition` holds.
+    """The jobs, as `namespace/name`, that a job waits for until `condition` holds.
 
-    It waits for `timeout_us` microseconds at most.
+    It waits for at most `timeout_us` microseconds.
     """
 
     depends_on: tuple[str, ...]
@@ -45,104 +45,109 @@ class Dependencies(Value, frozen=True, kw_only=True):
 
 
 def read_dependencies(job: Reader, namespace: str, name: str) -> Dependencies | None:
-    """What a job's document says of them: names alone, or an object.
+    """Parse a job's dependencies, which are given as a list of names or as an object.
 
     Args:
-        job: reads the document of the job.
-        namespace: of the job.
-        name: of the job, too.
+        job: the reader of the job's document.
+        namespace: the job's namespace.
+        name: the job's name.
     """
-    said = [key for key in (FIELD, *ALSO) if job.take(key) not in (None, "", [], {})]
-    if not said:
+    present = [key for key in (FIELD, *ALSO) if job.take(key) not in (None, "", [], {})]
+    if not present:
         return None
-    field = said[0]
-    if len(said) > 1:
-        job.fault(said[1], f"stands beside {field}", "one of the two")
+    field = present[0]
+    if len(present) > 1:
+        job.fault(present[1], f"cannot be combined with {field}", "use only one of them")
     if isinstance(job.take(field), Mapping):
-        found = _read(Reader(job.take(field), field, job.problems), namespace)
+        dependencies = _read(Reader(job.take(field), field, job.problems), namespace)
     else:
-        found = Dependencies(depends_on=job.names(field, namespace, most=MOST, hint=_HINT))
-    if f"{namespace}/{name}" in found.depends_on:
+        dependencies = Dependencies(depends_on=job.names(field, namespace, most=MOST, hint=_HINT))
+    if f"{namespace}/{name}" in dependencies.depends_on:
         job.fault(field, f"{name} would wait for itself", "name other jobs")
-    return found if found.depends_on else None
+    return dependencies if dependencies.depends_on else None
 
 
 def _read(reader: Reader, namespace: str) -> Dependencies:
     key = next((key for key in ALSO if reader.take(key) is not None), ALSO[0])
-    found = Dependencies(
+    dependencies = Dependencies(
         depends_on=reader.names(key, namespace, most=MOST, hint=_HINT),
         condition=reader.choice("condition", Condition, Condition.ALL_SUCCESS),
         timeout_us=reader.duration("timeout", TIMEOUT_US, low=SECOND_US, high=TIMEOUT_US_MAX),
     )
     reader.close()
-    return found
+    return dependencies
 
 
-def dependencies_document(given: Dependencies | None, namespace: str) -> dict[str, Any] | None:
-    """The field as the public sees it; names are those of the job's namespace where they can be."""
-    if given is None:
+def dependencies_document(
+    dependencies: Dependencies | None, namespace: str
+) -> dict[str, Any] | None:
+    """Return a job's dependencies for the API, omitting the job's own namespace from names."""
+    if dependencies is None:
         return None
     return {
-        "depends_on": [name.removeprefix(f"{namespace}/") for name in given.depends_on],
-        "condition": str(given.condition),
-        "timeout": format_duration(given.timeout_us),
+        "depends_on": [name.removeprefix(f"{namespace}/") for name in dependencies.depends_on],
+        "condition": str(dependencies.condition),
+        "timeout": format_duration(dependencies.timeout_us),
     }
 
 
 def in_order(waits: Mapping[str, Collection[str]]) -> tuple[list[str], list[str]]:
-    """Jobs behind those that they wait for; and some that wait for each other in a circle.
+    """Sort jobs after the jobs that they wait for, and return them with one cycle, if any.
 
-    Those that are in a circle, or behind one, come last.
-
-    Args:
-        waits: for which others each waits; those that are not among them do not count.
+    Jobs that are in a cycle, or that depend on one, come last.
 
     >>> in_order({"report": ["extract", "else"], "extract": []})
     (['extract', 'report'], [])
     >>> in_order({"a": ["b"], "b": ["c"], "c": ["b"], "d": []})
     (['d', 'a', 'b', 'c'], ['b', 'c', 'b'])
+
+    Args:
+        waits: the jobs that each job waits for. Names that are not keys are ignored.
     """
-    left = {name: {one for one in others if one in waits} for name, others in waits.items()}
+    unmet = {
+        name: {dependency for dependency in upstream if dependency in waits}
+        for name, upstream in waits.items()
+    }
     users = defaultdict(list)
-    for name, others in left.items():
-        for one in others:
-            users[one].append(name)
-    found = [name for name, others in left.items() if not others]
-    for name in found:  # it grows
+    for name, upstream in unmet.items():
+        for dependency in upstream:
+            users[dependency].append(name)
+    ordered = [name for name, upstream in unmet.items() if not upstream]
+    for name in ordered:  # the list grows during the loop
         for user in users[name]:
-            left[user].discard(name)
-            if not left[user]:
-                found.append(user)
-    rest = [name for name, others in left.items() if others]
-    if not rest:
-        return found, []
+            unmet[user].discard(name)
+            if not unmet[user]:
+                ordered.append(user)
+    blocked = [name for name, upstream in unmet.items() if upstream]
+    if not blocked:
+        return ordered, []
     seen: dict[str, None] = {}
-    at = rest[0]
-    while at not in seen:
-        seen[at] = None
-        at = min(left[at])
-    path = [*seen, at]
-    return found + rest, path[path.index(at) :]
+    current = blocked[0]
+    while current not in seen:
+        seen[current] = None
+        current = min(unmet[current])
+    path = [*seen, current]
+    return ordered + blocked, path[path.index(current) :]
 
 
 def circle_through(
-    waits: Mapping[str, Collection[str]], known: Callable[[str], Collection[str]]
+    waits: Mapping[str, Collection[str]], existing: Callable[[str], Collection[str]]
 ) -> list[str]:
-    """Some jobs that would wait for each other in a circle; empty where none would.
+    """Return a dependency cycle that these dependencies would create, or an empty list.
 
     Args:
-        waits: for which others each is to wait.
-        known: for which others any other job waits already.
+        waits: the jobs that each new or edited job will wait for.
+        existing: returns the existing dependencies of any other job.
     """
     waits = dict(waits)
-    following = [one for others in waits.values() for one in others]
-    for one in following:  # it grows
-        if one not in waits:
-            waits[one] = known(one)
-            following += waits[one]
+    following = [dependency for upstream in waits.values() for dependency in upstream]
+    for job in following:  # the list grows during the loop
+        if job not in waits:
+            waits[job] = existing(job)
+            following += waits[job]
     return in_order(waits)[1]
 
 
 def circle_words(circle: Sequence[str]) -> str:
-    """What is wrong with jobs in a circle."""
+    """Return the error message for a dependency cycle."""
     return f"these would wait for each other for ever: {' -> '.join(circle)}"

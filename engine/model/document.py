@@ -1,6 +1,6 @@
-"""The public document of a job, and back: one parser for REST, YAML, CLI and console.
+"""Parses and formats job documents, with one parser for REST, YAML, the CLI and console.
 
-It collects every fault at once, each with the field's path, what was wrong and what would be right.
+The parser collects all errors at once, each with the field's path, the reason and a hint.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ from engine.timing.schedule import Schedule
 
 WINDOW_US_MAX = 24 * 3600 * 1_000_000
 LONG_TIMEOUT_US_MAX = 366 * 24 * 3600 * 1_000_000
-"""The longest timeout of a command or a workflow."""
+"""Maximum timeout of a command or a workflow, in microseconds."""
 ONCE = RetryPolicy(max_attempts=1)
 CATCH_UP_US_MAX = 366 * 24 * 3600 * 1_000_000
 ATTEMPTS_MAX = 200
@@ -74,13 +74,13 @@ _READ_ONLY_EXTRA = (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Defaults:
-    """What a job gets where its document says nothing; a node's own configuration."""
+    """Default values for fields that a job document omits, from the node's configuration."""
 
     timeout_us: int = 300_000_000
     missed_run_policy: MissedRunPolicy = MissedRunPolicy.EXECUTE_ONE
     retry_policy: RetryPolicy = field(default_factory=RetryPolicy)
     report_kinds: tuple[str, ...] = ()
-    """The kinds of reports that can be ordered; any, where none is named."""
+    """The kinds of reports that a job may request. If empty, any kind is allowed."""
 
 
 _BUILT_IN = Defaults()
@@ -89,15 +89,15 @@ _BUILT_IN = Defaults()
 def parse_job(
     document: Mapping[str, Any], stored: Job | None = None, defaults: Defaults = _BUILT_IN
 ) -> tuple[JobSpec, bool]:
-    """Check a job document and return its spec and whether it is enabled.
+    """Validate a job document, and return its spec and whether it is enabled.
 
     Args:
-        document: what a person wrote; read-only fields of a job read before are ignored.
-        stored: the job that it replaces; `"***"` keeps a secret of it.
-        defaults: what it gets where it says nothing.
+        document: the user's document. Read-only fields from an earlier response are ignored.
+        stored: the job that it replaces; `"***"` keeps one of that job's secrets.
+        defaults: the values for fields that the document omits.
 
     Raises:
-        InvalidDocument: one problem per fault, with field path, reason and hint.
+        InvalidDocument: the document is invalid, with a field path, reason and hint for each error.
     """
     problems: list[Problem] = []
     reader = Reader(document, "", problems)
@@ -115,10 +115,14 @@ def parse_job(
     guarantee = reader.choice("guarantee", Guarantee, Guarantee.AT_LEAST_ONCE)
     calls = bool(webhook.url or webhook.connection)
     if guarantee is Guarantee.EFFECT_ONCE and calls and not webhook.status_url:
-        reason = "has no webhook.status_url that could be asked"
+        reason = "needs a webhook.status_url to check the result"
         reader.fault("guarantee", reason, "webhook: {status_url: /runs/{execution_id}}")
     if guarantee is Guarantee.EFFECT_ONCE and target and target.protocol != HEARTBEAT:
-        reader.fault("guarantee", "can only ask a webhook's target", "at_least_once, at_most_once")
+        reader.fault(
+            "guarantee",
+            "effect_once works only with a webhook target",
+            "at_least_once, at_most_once",
+        )
     is_workflow = target is not None and target.protocol == WORKFLOW
     retries, timeout_us, most_us = defaults.retry_policy, defaults.timeout_us, CALL_TIMEOUT_US_MAX
     if is_workflow:  # its steps have their own
@@ -164,12 +168,17 @@ def parse_job(
 def _with_steps(
     spec: JobSpec, target: Target, defaults: Defaults, problems: list[Problem]
 ) -> JobSpec:
-    """A workflow with the requests of its steps, and with all secrets that these name."""
+    """Return a workflow's spec with its steps' requests and all secrets that they refer to."""
     usual = replace(defaults, report_kinds=())
     try:
-        steps = read_steps(spec, target, lambda one: parse_job(one, None, usual)[0])
+        steps = read_steps(
+            spec, target, lambda step_document: parse_job(step_document, None, usual)[0]
+        )
     except InvalidDocument as error:
-        problems += [replace(one, field=f"dispatch.workflow.{one.field}") for one in error.problems]
+        problems += [
+            replace(problem, field=f"dispatch.workflow.{problem.field}")
+            for problem in error.problems
+        ]
         return spec
     secrets = {name for step in steps.values() for name in step.secrets}
     return structs.replace(spec, steps=steps, secrets=tuple(sorted(secrets)))
@@ -178,7 +187,10 @@ def _with_steps(
 def _secrets(
     webhook: Webhook, target: Target | None, namespace: str, stored: Job | None
 ) -> tuple[str, ...]:
-    """The secrets that a target names; a text that named none when it was stored does not now."""
+    """Return the secrets that a job's target refers to.
+
+    Text that was not treated as a secret reference when the job was stored remains literal.
+    """
     if target is not None:
         return tuple(sorted(named_in_options(target.options, namespace)))
     named = named_in(webhook, namespace)
@@ -190,20 +202,20 @@ def _secrets(
 
 
 def _semaphores(reader: Reader, namespace: str) -> tuple[str, ...]:
-    """The semaphores that a job names, each as `namespace/name`, in one order for all jobs."""
+    """Return a job's semaphores as `namespace/name`, sorted so all jobs use the same order."""
     hint = "a list of names, such as [db-load]"
     return tuple(sorted(reader.names("semaphores", namespace, most=SEMAPHORES_MAX, hint=hint)))
 
 
 def parse_timing(document: Mapping[str, Any], key: str = "") -> JobSpec:
-    """Check what a document says of when to fire, and nothing else; the rest of the spec is blank.
+    """Validate only the timing fields of a job, and return an otherwise blank spec.
 
     Args:
-        document: the fields of a job that are about its timing, from `schedule` to `window_start`.
-        key: the job's id, where there is one.
+        document: the job's timing fields, from `schedule` to `window_start`.
+        key: the job's id, if it has one.
 
     Raises:
-        InvalidDocument: one problem per fault.
+        InvalidDocument: the timing is invalid, with one problem for each error.
     """
     problems: list[Problem] = []
     reader = Reader(document, "", problems)
@@ -215,10 +227,10 @@ def parse_timing(document: Mapping[str, Any], key: str = "") -> JobSpec:
 
 
 def document_timing(document: Mapping[str, Any]) -> JobSpec:
-    """When the job of a recorded document fires; the rest of the spec is blank.
+    """Parse the timing fields of a recorded job document into an otherwise blank spec.
 
     Raises:
-        InvalidDocument: a field of its timing is at fault.
+        InvalidDocument: a timing field is invalid.
     """
     problems: list[Problem] = []
     spec = _timed(Reader(document, "", problems), "")
@@ -271,25 +283,27 @@ def _parsed(timing: Timing, key: str, reader: Reader) -> Schedule | None:
 def _calendar(reader: Reader) -> str:
     name = reader.text("calendar")
     if name and not CALENDAR_NAME.fullmatch(name):
-        reader.fault("calendar", f"{shown(name)} is not a name of a calendar", "such as de-berlin")
+        reader.fault("calendar", f"{shown(name)} is not a valid calendar name", "such as de-berlin")
         return ""
     return name
 
 
 def _catch_up(reader: Reader) -> int | None:
-    """How old a missed fire time may be to be made up for; None sets no bound."""
+    """Read the maximum age of a missed fire time that is still run; None means no limit."""
     if reader.take("catch_up_window") in (None, ""):
         return None
     return reader.duration("catch_up_window", 0, low=1_000_000, high=CATCH_UP_US_MAX)
 
 
 def _window(reader: Reader, schedule: Schedule | None) -> int:
-    """How long after its fire time the job may start; shorter than from fire to fire."""
+    """Read a job's start window, which must be shorter than the time between fire times."""
     window = reader.duration("window", 0, low=0, high=WINDOW_US_MAX)
     interval = shortest_interval(schedule) if window and schedule else None
     if interval is not None and window >= interval:
-        reason = f"{format_duration(window)} reaches the next fire"
-        shorter = f"shorter than {format_duration(interval)}, the least time between two fires"
+        reason = f"{format_duration(window)} reaches the next fire time"
+        shorter = (
+            f"shorter than {format_duration(interval)}, the shortest time between two fire times"
+        )
         reader.fault("window", reason, shorter)
     return window
 
@@ -314,9 +328,7 @@ def _retry_policy(parent: Reader, default: RetryPolicy) -> RetryPolicy:
         multiplier=reader.number("multiplier", default.multiplier, 1.0, MULTIPLIER_MAX, float),
     )
     if policy.max_interval_us < policy.initial_interval_us:
-        reader.fault(
-            "max_interval", "is shorter than initial_interval", "make it as long or longer"
-        )
+        reader.fault("max_interval", "is shorter than initial_interval", "make it at least as long")
     reader.close()
     return policy
 
@@ -327,7 +339,7 @@ def _retry_policy(parent: Reader, default: RetryPolicy) -> RetryPolicy:
 def job_document(
     job: Job, *, next_us: Instant | None = None, last_us: Instant | None = None
 ) -> Document:
-    """A job as the public sees it: durations as text, times in RFC 3339, secrets as `"***"`."""
+    """Return a job for the API: durations as text, times in RFC 3339, secrets as `"***"`."""
     spec, policy = job.spec, job.spec.retry_policy
     return {
         "id": job.id,
@@ -373,7 +385,7 @@ def job_document(
 
 
 def execution_document(execution: Execution, job: Job | None) -> Document:
-    """An open execution in the public shape; finished ones come from the history."""
+    """Return an unfinished run as an API document. Finished runs come from the history."""
     spec = changed(job, execution.change).spec if job else None
     label = execution.injection
     return {
@@ -404,7 +416,7 @@ def execution_document(execution: Execution, job: Job | None) -> Document:
 
 
 def _waits(execution: Execution) -> str:
-    """What a pending execution waits for."""
+    """Return what a pending run is waiting for, or "" if it is not pending."""
     if execution.status is not Status.PENDING:
         return ""
     if execution.waits_for:
@@ -413,5 +425,5 @@ def _waits(execution: Execution) -> str:
         due = rfc3339(execution.due_us // 1_000_000 * 1_000_000)
         return f"waits for its next attempt, due at {due}"
     if execution.planned_us:
-        return f"starts at {rfc3339(execution.planned_us)}, drawn in the window of its job"
+        return f"starts at {rfc3339(execution.planned_us)}, a random time in its job's window"
     return ""

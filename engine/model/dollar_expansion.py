@@ -6,11 +6,11 @@ import re
 from typing import Final
 
 _COMPLETE: Final = re.compile(r"(?:[^$]+|\$\([^)]*\)|\$[^(])*")
-"""Text whose expansion does not depend on what follows it."""
+"""Matches text whose Kubernetes `$` expansion does not depend on what follows it."""
 
 
 def escape_dollars(text: str) -> str:
-    """The text that Kubernetes expands to `text`."""
+    """Escape a text so that Kubernetes' `$` expansion leaves it unchanged."""
     return text.replace("$", "$$")
 
 
@@ -24,7 +24,7 @@ def isolate(template: str, placeholders: re.Pattern[str]) -> str:
     for placeholder in placeholders.finditer(template):
         complete = _COMPLETE.match(template, start, placeholder.start())
         assert complete is not None  # the pattern matches the empty string
-        rest = template[complete.end() : placeholder.start()]
-        parts += [complete[0], escape_dollars(rest), placeholder[0]]
+        remainder = template[complete.end() : placeholder.start()]
+        parts += [complete[0], escape_dollars(remainder), placeholder[0]]
         start = placeholder.end()
     return "".join([*parts, template[start:]])

@@ -16,18 +16,21 @@ import msgspec
 from engine.model.resource import Resource
 
 PEOPLE: Final = frozenset({"by", "actor", "owner", "approvers", "members", "people"})
-"""Fields that hold names of people. So does every field that ends in `_by`."""
+"""Fields that hold names of people, in addition to every field that ends in `_by`."""
 PROSE: Final = frozenset({"comment", "note", "text", "message", "output"})
-"""Free text, in which the name is replaced wherever it is a whole word."""
+"""Free-text fields, in which an erased name is replaced wherever it is a whole word."""
 DEFINITIONS: Final = frozenset({"config", "body"})
-"""Documents that can be applied again. Only their fields of people change."""
+"""Fields with documents that can be applied again.
+
+Only their fields that name people are erased.
+"""
 KEPT: Final = frozenset(
     {
         *("spec", "template", "sql", "sealed", "change", "inputs", "values", "outputs"),
         *("tags", "headers", "env"),
     }
 )
-"""What determines the requests of jobs. Changing it could break them."""
+"""Fields that define the requests of jobs. They are never erased, since that could break jobs."""
 IDENTIFIERS: Final = frozenset(
     {
         *("name", "namespace", "job_name", "node_id", "step", "trigger", "subscription", "key"),
@@ -35,30 +38,36 @@ IDENTIFIERS: Final = frozenset(
         *("message", "detector", "signal", "unit", "fields", "tags"),
     }
 )
-"""Columns of the history that identify things other than people."""
+"""History columns that identify something other than a person, and are not erased."""
 REMAINS: Final = (
     "backups, retention archives, written reports, downloaded exports and server logs",
     "the Raft log on each node, until it is compacted",
     "the name itself in the replicated state for 30 days, so that nodes that are down erase it",
-    "answers to recent requests and the recent events in memory, until newer ones replace them",
-    "cold storage, for about two hours after the leader has rewritten it; a disabled depot",
+    "responses to recent requests and the recent events in memory, until newer ones replace them",
+    (
+        "cold storage, for about two hours after the leader has rewritten it, or while it is "
+        "disabled"
+    ),
     "unused disk space, including that inside the history file, until it is overwritten",
     "definitions of jobs and resources, such as names, descriptions, tags and requests",
-    "inputs of open runs, open drafts, request bins, and other wordings in responses and events",
+    (
+        "inputs of unfinished runs, open drafts, request bins, and other mentions in "
+        "responses and events"
+    ),
     "refused calls of the last hour that other nodes had not recorded yet: erase again later",
     "messages that were already sent, and other regions or clusters: erase the person there too",
 )
-"""What an erasure does not reach."""
+"""The locations from which an erasure does not remove a person's name."""
 T = TypeVar("T")
 
 
 def names_people(field: str) -> bool:
-    """Whether a field or column holds names of people."""
+    """Return whether a field or column holds names of people."""
     return field in PEOPLE or field.endswith("_by")
 
 
 class Eraser:
-    """Replaces a name with a pseudonym.
+    """Replaces a person's name with a pseudonym in nested values.
 
     >>> eraser = Eraser("ann", "per_1")
     >>> eraser.erase({"by": "ann", "job": "ann", "reason": "paused by ann", "note": "ask ann."})
@@ -73,17 +82,17 @@ class Eraser:
         self.escaped = msgspec.json.encode(name)[1:-1]
         word = rf"{re.escape(name)}(?![\w@/-]|[.:]\w)"
         self._word = re.compile(rf"(?<![\w./-])(?<!\w[@:]){word}")
-        # The wordings by which Chronos names people in reasons and errors.
+        # Matches the phrases with which Chronos names people in reasons and errors.
         self._phrase = re.compile(
             rf"(?:(?<=\bby )|(?<=\bowner )){word}|(?<!\S){word}(?= did not approve)"
         )
 
     def is_mentioned(self, text: str) -> bool:
-        """Whether the name is a whole word of a text."""
+        """Return whether the person's name appears as a whole word in a text."""
         return self._word.search(text) is not None
 
     def erase(self, value: T, field: str = "", *, is_definition: bool = False) -> T:
-        """A copy of a value without the name, or the same object if nothing changes."""
+        """Return a copy of a value with the name erased, or the same object if nothing changes."""
         result: Any = value
         if field in KEPT or isinstance(value, Enum | int | float | None):
             return value
@@ -109,9 +118,10 @@ class Eraser:
         if isinstance(value, dict):
             if field == "members":  # a team maps people to their roles
                 return {erase(key, field): part for key, part in value.items()}
-            kept = "owner" if value.get("kind") == "namespace" else None  # that is a team
+            # a namespace's owner is a team
+            preserved_key = "owner" if value.get("kind") == "namespace" else None
             return {
-                key: part if key == kept else erase(part, _field_of(field, key, part))
+                key: part if key == preserved_key else erase(part, _field_of(field, key, part))
                 for key, part in value.items()
             }
         if type(value) in (list, tuple):
@@ -122,7 +132,7 @@ class Eraser:
                 del parts["body"]
             return msgspec.structs.replace(value, **parts)
         if dataclasses.is_dataclass(value) and not isinstance(value, type):
-            names = [one.name for one in dataclasses.fields(value)]
+            names = [member.name for member in dataclasses.fields(value)]
             return dataclasses.replace(value, **{n: erase(getattr(value, n), n) for n in names})
         if hasattr(value, "_fields"):
             return type(value)(*map(erase, value, value._fields))
@@ -130,7 +140,7 @@ class Eraser:
 
 
 def _field_of(parent: str, key: object, value: object) -> str:
-    """The field name that decides about an entry of a map."""
+    """Return the field name that determines how an entry of a map is erased."""
     if parent == "set_by":  # maps fields to people
         return parent
     # The keys of a document are field names. Those of a map of records are chosen by users.

@@ -1,7 +1,7 @@
-"""Events from outside, as CloudEvents 1.0: what a trigger looks at, and a job takes values from.
+"""External events in CloudEvents 1.0 format, which triggers match and jobs read from.
 
-An event is an object with `id`, `source`, `type` and `data`, and whatever else its sender says. The
-names of the fields are those of the specification.
+An event is an object with `id`, `source`, `type` and `data`, plus any other attributes that its
+sender adds. The field names are those of the specification.
 """
 
 from __future__ import annotations
@@ -19,27 +19,32 @@ from engine.core.errors import InvalidDocument, Problem
 Event: TypeAlias = dict[str, Any]
 
 EVENT_BYTES_MAX: Final = 1 << 20
-"""The specification asks for 64 KiB; a push to a Git server may have more."""
+"""Maximum size of an event.
+
+The specification requires 64 KiB, but a Git push event can be larger.
+"""
 DEPTH_MAX: Final = 250
-"""Levels of arrays and objects, including the event's own. orjson encodes 254, and API responses
-wrap an event in four."""
+"""Maximum nesting depth of an event's arrays and objects, including the event itself.
+
+orjson encodes 254 levels, and API responses wrap an event in four.
+"""
 AT_ONCE_MAX: Final = 1_000
 TEXT_MAX: Final = 1_000
 STRUCTURED: Final = "application/cloudevents+json"
 BATCH: Final = "application/cloudevents-batch+json"
 PREFIX: Final = "ce-"
 OWN: Final = "chronos."
-"""So begin the types of events that the cluster itself sends; triggers name them to get them."""
+"""Type prefix of the cluster's own events. A trigger must name it explicitly to receive them."""
 RUN_STARTED: Final = f"{OWN}run.started"
 RUN_RETRYING: Final = f"{OWN}run.retrying"
 NODE_LEADS: Final = f"{OWN}cluster.leader"
 NODE_JOINED: Final = f"{OWN}cluster.node"
 WATCHED: Final = (RUN_STARTED, RUN_RETRYING, NODE_LEADS, NODE_JOINED)
-"""Own events that are written down only while somebody wants them; all others anyhow."""
+"""Cluster event types that are recorded only while something listens. Others always are."""
 HOPS: Final = "chronoshops"
-"""The attribute that counts how often an event was delivered by a subscription."""
+"""The event attribute that counts how often subscriptions have delivered the event."""
 HOPS_MAX: Final = 25
-"""As often somebody may send on what they were given; then it is a circle."""
+"""Maximum number of times that an event may be forwarded before it is treated as a loop."""
 DATA: Final = ("data", "data_base64")
 _TEXTS: Final = ("id", "source", "type", "subject", "time")
 TOO_DEEP: Final = Problem(
@@ -49,20 +54,22 @@ TOO_DEEP: Final = Problem(
 )
 
 
-def is_wanted(type_: str, wanted: Sequence[str]) -> bool:
-    """Whether a type of events is among those that somebody wrote; the cluster's own are by name.
+def is_wanted(type_: str, patterns: Sequence[str]) -> bool:
+    """Return whether an event type matches any of the patterns.
+
+    The cluster's own events match only patterns that start with their prefix.
 
     >>> is_wanted("order.paid", ["order.*"]), is_wanted("chronos.job.failed", ["*"])
     (True, False)
     """
     if type_.startswith(OWN):
-        # Or who listens to all events would hear of what they start themselves.
-        wanted = [one for one in wanted if one.startswith(OWN)]
-    return any(fnmatchcase(type_, one) for one in wanted)
+        # Otherwise a listener for all events would receive the events that it causes itself.
+        patterns = [pattern for pattern in patterns if pattern.startswith(OWN)]
+    return any(fnmatchcase(type_, pattern) for pattern in patterns)
 
 
 def hops_of(event: Event) -> int:
-    """How often subscriptions have delivered it.
+    """Return how many times subscriptions have delivered an event.
 
     >>> hops_of({"chronoshops": "2"}), hops_of({"chronoshops": "x"}), hops_of({})
     (2, 0, 0)
@@ -72,24 +79,29 @@ def hops_of(event: Event) -> int:
 
 
 def event_of(
-    said: Mapping[str, Any], *, identity: str, now: str | None, source: str = "", type_: str = ""
+    submitted: Mapping[str, Any],
+    *,
+    identity: str,
+    now: str | None,
+    source: str = "",
+    type_: str = "",
 ) -> Event:
-    """An event that somebody wrote, with what they left out.
+    """Validate a submitted event and fill in the attributes that it omits.
 
     Args:
-        said: the object.
-        identity: its id, if it says none.
-        now: its time, if it says none.
-        source: likewise.
-        type_: likewise.
+        submitted: the submitted event object.
+        identity: the default id.
+        now: the default time.
+        source: the default source.
+        type_: the default type.
 
     Raises:
-        InvalidDocument: an attribute is no text or too long, or the event cannot be stored.
+        InvalidDocument: an attribute is not a string or is too long, or the event cannot be stored.
     """
     usual = {"specversion": "1.0", "id": identity, "source": source, "type": type_, "time": now}
-    event = usual | {name: value for name, value in said.items() if value is not None}
+    event = usual | {name: value for name, value in submitted.items() if value is not None}
     problems = [
-        Problem(name, "is no text", "write it in quotes")
+        Problem(name, "is not a string", "write it in quotes")
         if not isinstance(event[name], str)
         else Problem(name, f"has more than {TEXT_MAX:,} characters", "put it into data")
         for name in _TEXTS
@@ -105,7 +117,7 @@ def event_of(
 
 
 def _encoding_problem(event: Event) -> Problem | None:
-    """Why an event cannot be stored as JSON, or None if it can."""
+    """Return why an event cannot be stored as JSON, or None if it can."""
     import orjson  # only nodes have it, and a plain chronosctl imports this module too
 
     try:
@@ -131,7 +143,7 @@ def _is_too_deep(event: Event) -> bool:
 
 
 def binary_event(headers: Mapping[str, str], kind: str, body: bytes) -> Event:
-    """An event whose attributes are headers, and whose data is the body.
+    """Parse a binary-mode CloudEvent, whose attributes are headers and whose data is the body.
 
     >>> binary_event({"ce-id": "1", "ce-type": "a%20b"}, "application/json", b'{"n": 1}')
     {'id': '1', 'type': 'a b', 'datacontenttype': 'application/json', 'data': {'n': 1}}
@@ -151,7 +163,7 @@ def binary_event(headers: Mapping[str, str], kind: str, body: bytes) -> Event:
 
 
 def data_of(kind: str, body: bytes) -> dict[str, Any]:
-    """The data of an event by its media type: a value of JSON, a text, or base64."""
+    """Return an event's data field for a body: JSON, text or base64, by its media type."""
     is_json = kind in ("", "application/json", "text/json") or kind.endswith("+json")
     try:
         text = body.decode()
